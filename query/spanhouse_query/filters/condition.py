@@ -83,7 +83,8 @@ async def _stored_attributes(reader: Reader, node: Node) -> StoredAttributes:
 async def _check_pattern(reader: Reader, text: str, pattern: str) -> None:
     """Raise Problem (400) for an invalid regular expression. Only ClickHouse can check it, as its syntax is RE2."""
     try:
-        await reader.rows("SELECT match('', {pattern:String})", pattern=pattern)
+        # `match` does not compile patterns that it takes for plain text, and so accepts a stray `)`.
+        await reader.rows("SELECT replaceRegexpOne('', {pattern:String}, '')", pattern=pattern)
     except (StoreUnavailable, QueryTimeout, QueryCancelled):
         raise
     except StoreError as error:

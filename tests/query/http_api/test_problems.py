@@ -43,6 +43,7 @@ def test_path_parameter_is_rejected_in_query(service):
         ("/api/v1/traces", "min_duration", "-1s", "unit of ns"),
         ("/api/v1/traces", "q", "service = ", "a string in double quotes"),
         ("/api/v1/traces", "q", 'x =~ "("', "RE2"),
+        ("/api/v1/traces", "q", 'x =~ "a)"', "RE2"),
         ("/api/v1/latency", "q", "duration > 5", "a duration such as 250ms"),
         ("/api/v1/latency", "step", "0s", "longer than 0"),
         ("/api/v1/latency", "percentiles", "\u0665", "numbers from 0 to 100"),
