@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal
 
 Scope = Literal["span", "point", "resource", "any", "event", "link", "instrumentation"]
@@ -68,11 +68,13 @@ class Compare:
 
     It is false if the span does not have the attribute, whatever the operator.
     A span can have several events and links. A condition on them is true if one event or link satisfies it.
+    written_pattern: the regular expression as it is in a TraceQL query, without the anchors that `value` has.
     """
 
     left: Field | Attribute
     operator: Operator
     value: Value
+    written_pattern: str | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

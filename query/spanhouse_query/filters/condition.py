@@ -57,6 +57,9 @@ async def node_condition(
         raise invalid_parameter("q", f"{detail}; one with & repeats those that it combines")
     for leaf in leaves(node):
         if isinstance(leaf, Compare) and leaf.operator in PATTERNS:
+            # The group between the anchors can balance the parentheses of an invalid pattern, such as `a)|(b`.
+            if leaf.written_pattern is not None:
+                await _check_pattern(reader, text, leaf.written_pattern)
             await _check_pattern(reader, text, str(leaf.value))
     return compile_filter(node, await _stored_attributes(reader, node), subject.columns, prefix=prefix)
 

@@ -247,8 +247,10 @@ def _compare_value(name: Field | Attribute, operator: Operator, literal: Literal
         raise token.error(f"{format_name(name)} to be compared with {', '.join(type_.choices)}")
     if isinstance(name, Field) and isinstance(value, float):
         return _compare_fraction(name, operator, value)
-    # In TraceQL a pattern has to match the whole value, in the filter language any part of it.
-    return Compare(name, operator, f"^(?:{value})$" if operator in PATTERNS else value)
+    if operator in PATTERNS:
+        # In TraceQL a pattern has to match the whole value, in the filter language any part of it.
+        return Compare(name, operator, f"^(?:{value})$", written_pattern=str(value))
+    return Compare(name, operator, value)
 
 
 def _compare_fraction(field: Field, operator: Operator, value: float) -> Node:
