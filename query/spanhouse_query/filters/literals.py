@@ -19,6 +19,8 @@ ROOT = "root"
 EQUALITY: tuple[Operator, ...] = ("=", "!=")
 ORDER: tuple[Operator, ...] = ("<", "<=", ">", ">=")
 PATTERNS: tuple[Operator, ...] = ("=~", "!~")
+# Pasted values contain line breaks and tabs, which JSON allows only as escapes.
+_CONTROL_ESCAPES = {ord("\t"): r"\t", ord("\n"): r"\n", ord("\r"): r"\r"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +59,7 @@ def _string(token: Token) -> str:
     if token.text.startswith("`"):
         return token.text[1:-1]
     try:
-        return str(orjson.loads(token.text.replace("\t", "\\t").replace("\n", "\\n")))
+        return str(orjson.loads(token.text.translate(_CONTROL_ESCAPES)))
     except ValueError:
         raise token.error("a string with the escapes of JSON") from None
 

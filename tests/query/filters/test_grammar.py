@@ -35,6 +35,7 @@ SERVER_ERROR = Compare(Attribute("any", "http.response.status_code"), ">=", 500.
         ("kind = server", Compare(Field("kind"), "=", "server")),
         ('status in (error, "ok")', In(Field("status"), ("error", "ok"))),
         ('x = "\\"\\\\\\u00e9\\n"', Compare(Attribute("any", "x"), "=", '"\\é\n')),
+        ('x = "a\r\n\tb"', Compare(Attribute("any", "x"), "=", "a\r\n\tb")),
         ("spans.of.mine = 1", Compare(Attribute("any", "spans.of.mine"), "=", 1.0)),
         ("service.name = 1", Compare(Attribute("any", "service.name"), "=", 1.0)),
         ('span."name" = 1', Compare(Attribute("span", "name"), "=", 1.0)),
