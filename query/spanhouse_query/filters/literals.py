@@ -46,7 +46,7 @@ def parse_literal(token: Token, words: Mapping[str, Literal] = BOOLEANS) -> Lite
     """
     match token.kind:
         case "string":
-            return Literal("string", _string(token))
+            return Literal("string", parse_string(token))
         case "number":
             return Literal("number", _number(token))
         case "duration":
@@ -55,9 +55,8 @@ def parse_literal(token: Token, words: Mapping[str, Literal] = BOOLEANS) -> Lite
             return words.get(token.text)
 
 
-def _string(token: Token) -> str:
-    if token.text.startswith("`"):
-        return token.text[1:-1]
+def parse_string(token: Token) -> str:
+    """Return the text of a string in double quotes. Raises FilterError for an escape that JSON does not have."""
     try:
         return str(orjson.loads(token.text.translate(_CONTROL_ESCAPES)))
     except ValueError:

@@ -49,6 +49,7 @@ from spanhouse_query.filters.traceql.names import (
     parse_parent_attribute,
     unsupported_error,
 )
+from spanhouse_query.filters.traceql.strings import parse_go_string
 from spanhouse_query.filters.values import is_single
 
 WORDS = {
@@ -163,6 +164,8 @@ class Conditions:
                 return Not(_condition(self._unary(), token))
             if token.text == "-":
                 return self._negate(token, self._power())
+        if token.kind == "string":
+            return Literal("string", parse_go_string(token))
         if operand := parse_literal(token, WORDS) or parse_name(token):
             return operand
         name = next((name for name in (*INTRINSICS, *WORDS) if name.lower() == token.text.lower()), "")

@@ -107,8 +107,8 @@ def parse_number(tokens: Tokens) -> float:
     while tokens.accept("-"):
         sign = -sign
     token = tokens.take()
-    literal = parse_literal(token)
-    if literal is None or literal.type != "number":
+    literal = parse_literal(token) if token.kind == "number" else None
+    if literal is None:
         raise token.error("a number", hint="arithmetic takes no durations" if token.kind == "duration" else "")
     return sign * (int(literal.value) if token.text.isdecimal() else float(literal.value))
 

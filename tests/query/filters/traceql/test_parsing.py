@@ -102,6 +102,21 @@ def test_parses_selected_spans(text, node):
     assert parse(text).spans == node
 
 
+@pytest.mark.parametrize(
+    ("string", "text"),
+    [
+        (r'"\x1b\033\a\v"', "\x1b\x1b\a\v"),
+        (r'"\xc3\xa9 \303\251 \u00e9 \U0001f600"', "é é é 😀"),
+        (r'"\x22\x5cn"', '"\\n'),
+        (r'"\\x41\\a"', r"\x41\a"),
+        (r'"\/\ud83d\ude00"', "/😀"),
+        (r"`\x41`", r"\x41"),
+    ],
+)
+def test_strings_have_escapes_of_go_and_json(string, text):
+    assert parse(f"{{ name = {string} }}").spans == Compare(Field("operation"), "=", text)
+
+
 def test_and_and_or_have_the_same_precedence():
     query = parse("{ true || true && status = error }")
 
@@ -196,6 +211,9 @@ def test_parses_arithmetic_between_metrics(text, query):
         ('{ trace:id = "xyz" }', 11, "hexadecimal"),
         ("{ # }", 2, "a name"),
         ("{ .a = 'b' }", 7, "double quotes"),
+        (r'{ .a =~ "\$1" }', 8, r"write \\ for a backslash"),
+        (r'{ .a = "\xff" }', 7, "escapes of Go"),
+        (r'{ .a = "\U00110000" }', 7, "escapes of Go"),
         ("{ Status = error }", 2, "write status"),
         ("{ status = Error }", 11, "write error"),
         ("{ RootName = `a` }", 2, "write rootName"),
