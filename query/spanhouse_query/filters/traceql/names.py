@@ -6,6 +6,7 @@ import re
 
 from spanhouse_query.filters.ast import Attribute, Field, FieldName, Scope
 from spanhouse_query.filters.lexer import FilterError, Token
+from spanhouse_query.filters.traceql.strings import parse_go_string
 
 # The first name of each field is the one in answers.
 INTRINSICS: dict[str, FieldName] = {
@@ -43,7 +44,7 @@ NESTED_PARENT = "nestedSetParent"
 
 _CANONICAL = {field: name for name, field in reversed(INTRINSICS.items())}
 _SCOPES: tuple[Scope, ...] = ("span", "resource", "event", "link", "instrumentation")
-_KEY_PARTS = re.compile(r'"((?:[^"\\]|\\.)*)"|([^"]+)')
+_QUOTED_PART = re.compile(r'"(?:[^"\\]|\\.)*"')
 
 
 def parse_name(token: Token) -> Field | Attribute | None:
@@ -59,7 +60,7 @@ def parse_name(token: Token) -> Field | Attribute | None:
         raise unsupported_error(
             token, f"{token.text} here", "an attribute of the span itself; the parent's stands first"
         )
-    return _attribute(scope, key)
+    return _attribute(token, scope, key)
 
 
 def parse_parent_attribute(token: Token) -> Attribute | None:
@@ -68,15 +69,14 @@ def parse_parent_attribute(token: Token) -> Attribute | None:
         return None
     name = token.text.removeprefix("parent.")
     scope, _, key = name.partition(".")
-    return _attribute(scope, key) if scope in _SCOPES and key else _attribute("", name)
+    return _attribute(token, scope, key) if scope in _SCOPES and key else _attribute(token, "", name)
 
 
-def _attribute(scope: str, key: str) -> Attribute:
+def _attribute(token: Token, scope: str, key: str) -> Attribute:
     """Return the attribute of a name, whose key can have quoted parts. An unknown scope stands for `any`."""
-    parts = (
-        re.sub(r"\\(.)", r"\1", quoted_part) if quoted_part else plain for quoted_part, plain in _KEY_PARTS.findall(key)
-    )
-    return Attribute(scope if scope in _SCOPES else "any", "".join(parts))
+    start = token.position + len(token.text) - len(key)
+    key = _QUOTED_PART.sub(lambda part: parse_go_string(Token("string", part[0], start + part.start())), key)
+    return Attribute(scope if scope in _SCOPES else "any", key)
 
 
 def format_name(name: Field | Attribute) -> str:
