@@ -20,8 +20,8 @@ def print_services(options: DemoOptions) -> None:
 
 def print_address(options: DemoOptions) -> None:
     """Print that the demo shop is running, and the address of the web UI that shows its traces."""
-    amount = f"{options.journeys} journeys" if options.journeys else "journeys until it is stopped"
-    click.echo(f"The shop is open: {amount}, {options.rate:g} per second. Ctrl-C stops it.")
+    limit = f", {options.journeys} in total" if options.journeys else ""
+    click.echo(f"The shop is open: {options.rate:g} customer journeys per second{limit}. Ctrl-C stops it.")
     click.echo(f"Look at {click.style(options.ui_url, bold=True)}\n")
 
 

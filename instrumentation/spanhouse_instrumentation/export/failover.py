@@ -70,7 +70,7 @@ class Failover:
         self._logged_outages.add(name)
         names = [endpoint.name for endpoint, _ in self._endpoints]
         fallbacks = names[names.index(name) + 1 :]
-        consequence = f"trying {fallbacks[0]} next" if fallbacks else "there is no further endpoint"
+        consequence = f"trying {fallbacks[0]} next" if fallbacks else "there is no fallback endpoint left"
         warn(f"{name} does not accept spans ({reason}); {consequence}")
 
     def _log_recovery(self, name: str) -> None:

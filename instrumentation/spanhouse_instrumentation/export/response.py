@@ -69,11 +69,10 @@ def parse_success(body: bytes) -> ExportResponse:
 def explain_wrong_port(reason: str) -> str:
     """Replace an error message by one with the right port if the cause is HTTP on a gRPC port or the reverse."""
     if _HTTP2_FRAME.search(reason):
-        return "this port expects gRPC: take the one for HTTP, usually 4318, or set OTEL_EXPORTER_OTLP_PROTOCOL=grpc"
+        return "this port expects gRPC: use the HTTP port, usually 4318, or set OTEL_EXPORTER_OTLP_PROTOCOL=grpc"
     if _NO_HTTP2_FRAME.search(reason):
         return (
-            "this port expects HTTP: take the one for gRPC, usually 4317, "
-            "or set OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf"
+            "this port expects HTTP: use the gRPC port, usually 4317, or set OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf"
         )
     return reason
 

@@ -62,12 +62,12 @@ def check(command: Sequence[str]) -> int:
 def _describe_service(command: Sequence[str], environment: MutableMapping[str, str]) -> str:
     if name := OTELResourceDetector().detect().attributes.get("service.name"):
         variable = "OTEL_SERVICE_NAME" if environment.get("OTEL_SERVICE_NAME") else "OTEL_RESOURCE_ATTRIBUTES"
-        return f"{name}, by {variable}"
+        return f"{name}, from {variable}"
     arguments = resolve_command(command)
     if not Path(arguments[0]).name.startswith("python"):
         arguments = [sys.executable, *arguments]
     guess = guess_service_name(parse_command_line(arguments), environment, Path.cwd())
-    return f"{guess}, after its command line" if guess else "unknown; set OTEL_SERVICE_NAME"
+    return f"{guess}, from the command line" if guess else "unknown; set OTEL_SERVICE_NAME"
 
 
 def _describe_instrumentations(instrumentations: Sequence[InstrumentationStatus]) -> Iterator[str]:
@@ -137,9 +137,9 @@ def _check_endpoint(
     if result.name == "SUCCESS":
         return f"{destination}, which answers", True
     if protocol != "grpc" and not url.startswith(("http://", "https://")):
-        return f"{destination}, which is not a URL: it has to begin with http:// or https://", False
+        return f"{destination}, which is not a URL: it must begin with http:// or https://", False
     reason = find_reason(log.buffer[0].getMessage() if log.buffer else "no reason given")
     hint = ""
     if protocol != "grpc" and ":4317" in url and "expects gRPC" not in reason:
-        hint = "; port 4317 is usually for gRPC: take port 4318, or set OTEL_EXPORTER_OTLP_PROTOCOL=grpc"
-    return f"{destination}, which does not answer: {remove_secrets(reason)}{hint}", False
+        hint = "; port 4317 is usually for gRPC: use port 4318, or set OTEL_EXPORTER_OTLP_PROTOCOL=grpc"
+    return f"{destination}, which fails: {remove_secrets(reason)}{hint}", False

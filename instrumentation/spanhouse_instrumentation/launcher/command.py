@@ -98,7 +98,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if options.action:
             return _ACTIONS[options.action][0](command)
         if not command or command == ["-m"]:
-            parser.error("which program? For example: spanhouse-run python app.py")
+            parser.error("no command given. Example: spanhouse-run python app.py")
         resolved_command = resolve_command(command)
     except NotFoundError as error:
         print(f"spanhouse-run: {error}: there is no such command or script", file=sys.stderr)

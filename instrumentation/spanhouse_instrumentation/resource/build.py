@@ -57,7 +57,7 @@ def build_resource(settings: Settings, environment: MutableMapping[str, str]) ->
 def _choose_name(guess: str, environment: MutableMapping[str, str]) -> str:
     parent_name = environment.get(_PARENT_SERVICE, "")
     if guess and guess != parent_name:
-        warn_once(f"this service is called {guess}, after its command line; OTEL_SERVICE_NAME gives it another name")
+        warn_once(f"using the service name {guess} from the command line; set OTEL_SERVICE_NAME to change it")
         environment[_PARENT_SERVICE] = guess
     return guess or parent_name
 

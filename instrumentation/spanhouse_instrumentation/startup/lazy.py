@@ -49,7 +49,7 @@ def _instrument_module(module: ModuleType, entry_point: EntryPoint) -> None:
 def default_exclusion(name: str, settings: Settings, environment: Mapping[str, str]) -> str:
     """Return the reason why an instrumentation is off by default, or an empty string if it is on."""
     if name in ("click", "asyncclick") and not settings.command_spans:
-        return "a server that a command starts would put all requests into one trace; SPANHOUSE_OTEL_COMMAND_SPANS=true"
+        return "would put all requests of a server into one trace; enable with SPANHOUSE_OTEL_COMMAND_SPANS=true"
     if name == "exceptions" and not exporter_names("logs", environment):
         return "it sends logs, and OTEL_LOGS_EXPORTER is none"
     return ""

@@ -15,7 +15,7 @@ def test_check_lists_instrumentations_and_endpoints(tmp_path):
 
     lines = " ".join(process.stdout.split())
     assert process.returncode == 0, process.stderr
-    assert "Service: billing, after its command line" in lines
+    assert "Service: billing, from the command line" in lines
     assert "fastapi, grpc_aio_client," in lines.partition("Not instrumented")[0]
     assert "flask disabled by OTEL_PYTHON_DISABLED_INSTRUMENTATIONS" in lines
     assert f"Traces go to {sink.http_url}/v1/traces (http/protobuf), which answers" in lines
@@ -26,8 +26,8 @@ def test_check_lists_instrumentations_and_endpoints(tmp_path):
 @pytest.mark.parametrize(
     ("variables", "service"),
     [
-        ({"OTEL_SERVICE_NAME": "checkout"}, "checkout, by OTEL_SERVICE_NAME"),
-        ({"OTEL_RESOURCE_ATTRIBUTES": "service.name=checkout"}, "checkout, by OTEL_RESOURCE_ATTRIBUTES"),
+        ({"OTEL_SERVICE_NAME": "checkout"}, "checkout, from OTEL_SERVICE_NAME"),
+        ({"OTEL_RESOURCE_ATTRIBUTES": "service.name=checkout"}, "checkout, from OTEL_RESOURCE_ATTRIBUTES"),
     ],
 )
 def test_check_shows_configured_service_name(variables, service, tmp_path):
@@ -43,7 +43,7 @@ def test_check_explains_unavailable_endpoint(tmp_path):
     process = run(["--check"], tmp_path, environment(None, **variables))
 
     assert process.returncode == 1
-    assert f"127.0.0.1:{port}/v1/traces (http/protobuf), which does not answer: Connection refused\n" in process.stdout
+    assert f"127.0.0.1:{port}/v1/traces (http/protobuf), which fails: Connection refused\n" in process.stdout
 
 
 def test_check_reports_invalid_options(tmp_path):
@@ -58,7 +58,7 @@ def test_check_reports_invalid_options(tmp_path):
     process = run(["--check"], tmp_path, environment(None, **variables))
 
     assert process.returncode == 1
-    assert "which is not a URL: it has to begin with http:// or https://\n" in process.stdout
+    assert "which is not a URL: it must begin with http:// or https://\n" in process.stdout
     assert f"cannot be stored in {tmp_path}/file/spool: Not a directory\n" in process.stdout
     option_message, rules_message = process.stderr.splitlines()
     assert (
@@ -101,7 +101,7 @@ def test_wrong_port_is_explained(tmp_path):
 
         assert len(messages) >= 2
         for message in messages:
-            assert f"this port expects {expected}: take the one for" in message
+            assert f"this port expects {expected}: use the" in message
             assert f"usually {port}" in message
             assert "\\x00" not in message
 

@@ -34,4 +34,4 @@ def test_request_has_one_span_of_service_named_after_application(command, servic
         assert [(service, name, Span.SPAN_KIND_SERVER)] * 2 == [
             (span.service, span.span.name, span.span.kind) for span in sink.spans
         ]
-        assert log.read_text("utf-8").count(f"this service is called {service},") == 1
+        assert log.read_text("utf-8").count(f"using the service name {service} ") == 1

@@ -82,7 +82,7 @@ def test_child_processes_have_service_name_of_parent(tmp_path):
         process = run(["python", "till.py"], tmp_path, environment(sink, SPANHOUSE_OTEL_EXIT_TIMEOUT="1m"))
 
     assert "from a child" in process.stdout
-    assert process.stderr.count("this service is called till") == 1
+    assert process.stderr.count("using the service name till") == 1
     resources = [resource.resource for request in sink.metrics for resource in request.resource_metrics]
     services = {
         pair.value.string_value for entry in resources for pair in entry.attributes if pair.key == "service.name"
