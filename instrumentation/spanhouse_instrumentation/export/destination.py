@@ -58,7 +58,9 @@ def read_destinations(
         traces_endpoint = environment.get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")
         first = traces_endpoint or add_traces_path(read("ENDPOINT") or _DEFAULT_HTTP_ENDPOINT)
         urls = [url for url in (first, *map(add_traces_path, fallbacks)) if _is_usable(url)]
-        urls = urls or [add_traces_path(_DEFAULT_HTTP_ENDPOINT)]
+        if not urls:
+            warn_once(f"no valid endpoint is set; sending traces to {_DEFAULT_HTTP_ENDPOINT}")
+            urls = [add_traces_path(_DEFAULT_HTTP_ENDPOINT)]
     compression = read("COMPRESSION").strip().lower() or ("none" if is_grpc else "gzip")
     headers = parse_headers("OTEL_EXPORTER_OTLP_HEADERS", read("HEADERS"))
     return [

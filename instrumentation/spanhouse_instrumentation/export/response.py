@@ -17,6 +17,8 @@ _MAX_REASON_LENGTH = 500
 _HTTP2_FRAME = re.compile(r"^\x00\x00|BadStatusLine\(['\"]\\x00\\x00")
 _NO_HTTP2_FRAME = re.compile(r"Failed parsing HTTP/2|http1\.x server", re.IGNORECASE)
 
+NOT_FOUND_HINT = "set OTEL_EXPORTER_OTLP_ENDPOINT to the OTLP port without /v1/..., such as http://localhost:4318"
+
 
 class ExportResult(Enum):
     """How an endpoint responded to an export request."""

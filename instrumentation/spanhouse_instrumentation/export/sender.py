@@ -11,7 +11,7 @@ from spanhouse_instrumentation.errors import warn_once
 from spanhouse_instrumentation.export.counts import DropReason, ExportCounts
 from spanhouse_instrumentation.export.failover import Failover
 from spanhouse_instrumentation.export.request import PendingRequest, split_body
-from spanhouse_instrumentation.export.response import ExportResponse, ExportResult
+from spanhouse_instrumentation.export.response import NOT_FOUND_HINT, ExportResponse, ExportResult
 from spanhouse_instrumentation.export.spool import Spool
 from spanhouse_instrumentation.export.spool_file import SpoolFile
 from spanhouse_instrumentation.spans.batch_encoder import Batch
@@ -83,7 +83,9 @@ class Sender:
         elif response.result is ExportResult.TOO_LARGE:
             self._send_halves(request, endpoint)
         else:
-            warn_once(f"{endpoint} refuses spans with {response.status}; dropping them", RuntimeError(response.reason))
+            reason = NOT_FOUND_HINT if response.status == "HTTP 404" else response.reason
+            error = RuntimeError(reason) if reason != response.status else None
+            warn_once(f"{endpoint} refuses spans with {response.status}; dropping them", error)
             request.complete(partial(self._drop, request, "refused"))
 
     def _record_success(self, request: PendingRequest, response: ExportResponse, endpoint: str) -> bool:

@@ -11,7 +11,7 @@ from typing import Any, Literal
 from opentelemetry.util._importlib_metadata import entry_points
 
 from spanhouse_instrumentation.errors import warn_once
-from spanhouse_instrumentation.export.response import explain_wrong_port
+from spanhouse_instrumentation.export.response import NOT_FOUND_HINT, explain_wrong_port
 from spanhouse_instrumentation.otel_variables import Signal, export_timeout, otlp_variable
 from spanhouse_instrumentation.startup.environment import DEFAULTS
 
@@ -22,6 +22,8 @@ _EXPORTER_LOGGERS = {
     "opentelemetry.exporter.otlp.proto.grpc.exporter": "telemetry",
 }
 _SYSTEM_ERROR = re.compile(r"\[Errno -?\d+\] ([^\"')]+)")
+_MISSING_SCHEME = re.compile(r"No connection adapters were found|No scheme supplied")  # errors of `requests`
+_NOT_FOUND = re.compile(r"\bcode: 404\b")
 
 OTLP = "otlp"
 
@@ -70,7 +72,11 @@ def exporter_class(signal: Signal, name: str, environment: Mapping[str, str]) ->
 
 
 def find_reason(message: str) -> str:
-    """Return the cause from an exporter's log message: the system's error, a hint at the right port, or all of it."""
+    """Return the cause from an exporter's log message: the system's error, a hint at the endpoint, or all of it."""
+    if _MISSING_SCHEME.search(message):
+        return "the endpoint must begin with http:// or https://"
+    if _NOT_FOUND.search(message):
+        return f"HTTP 404 ({NOT_FOUND_HINT})"
     match = _SYSTEM_ERROR.search(message)
     return match[1] if match else explain_wrong_port(message)
 

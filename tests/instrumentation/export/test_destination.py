@@ -62,6 +62,13 @@ def test_invalid_endpoint_is_logged_and_ignored(url, caplog):
     assert [url in message for message in caplog.messages] == [True]
 
 
+def test_replacement_of_invalid_endpoint_is_logged(caplog):
+    [destination] = read_destinations({PREFIX + "ENDPOINT": "127.0.0.1:4318"})
+
+    assert destination.url == "http://localhost:4318/v1/traces"
+    assert caplog.messages[-1].endswith("sending traces to http://localhost:4318")
+
+
 @pytest.mark.parametrize("value", ["soon", "0", "-1", "inf", "nan"])
 def test_invalid_timeout_is_logged_and_ignored(value, caplog):
     [destination] = read_destinations({PREFIX + "TIMEOUT": value})

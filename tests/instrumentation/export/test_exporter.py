@@ -67,6 +67,18 @@ def test_permanent_error_drops_spans_and_keeps_breaker_closed(collector, spool_d
     assert ["HTTP 401" in message and "no API key" in message for message in caplog.messages] == [True]
 
 
+@pytest.mark.parametrize(
+    ("status", "ending"), [(404, "such as http://localhost:4318)"), (500, "with HTTP 500; dropping them")]
+)
+def test_error_without_reason_is_logged_with_hint_or_status(status, ending, collector, create_exporter, caplog):
+    collector.default_reply = Reply(status, b"")
+
+    create_exporter(collector.url).export(create_batch(1))
+
+    [message] = caplog.messages
+    assert message.endswith(ending)
+
+
 def test_rejected_spans_are_counted_and_logged_once(collector, create_exporter, caplog):
     collector.default_reply = Reply(200, partial_success(1, "a span without a trace id"))
     exporter = create_exporter(collector.url)

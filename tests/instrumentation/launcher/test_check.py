@@ -4,6 +4,7 @@ from spanhouse_instrumentation.launcher.inventory import InstrumentationStatus, 
 from spanhouse_instrumentation.settings import Settings
 
 from tests.demo.otlp_sink import otlp_sink
+from tests.instrumentation.export.http_collector import Reply, running_http_collector
 from tests.instrumentation.running import environment, run
 from tests.support.ports import free_port
 
@@ -44,6 +45,29 @@ def test_check_explains_unavailable_endpoint(tmp_path):
 
     assert process.returncode == 1
     assert f"127.0.0.1:{port}/v1/traces (http/protobuf), which fails: Connection refused\n" in process.stdout
+
+
+def test_check_explains_unknown_path(tmp_path):
+    with running_http_collector() as collector:
+        collector.default_reply = Reply(404, b"")
+        variables = {"OTEL_EXPORTER_OTLP_ENDPOINT": f"{collector.url}/v1/traces", "OTEL_METRICS_EXPORTER": "none"}
+        process = run(["--check"], tmp_path, environment(None, **variables))
+
+    assert process.returncode == 1
+    assert "which fails: HTTP 404 (set OTEL_EXPORTER_OTLP_ENDPOINT to the OTLP port without /v1/" in process.stdout
+
+
+def test_metrics_endpoint_without_scheme_is_explained(tmp_path):
+    program = "from opentelemetry import metrics; metrics.get_meter('shop').create_counter('sales').add(1)"
+    variables = environment(
+        None,
+        OTEL_EXPORTER_OTLP_ENDPOINT=f"127.0.0.1:{free_port()}",
+        OTEL_TRACES_EXPORTER="none",
+        SPANHOUSE_OTEL_EXIT_TIMEOUT="30s",
+    )
+    process = run(["python", "-c", program], tmp_path, variables)
+
+    assert "metrics cannot be sent: the endpoint must begin with http:// or https://." in process.stderr
 
 
 def test_check_reports_invalid_options(tmp_path):
