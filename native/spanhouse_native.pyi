@@ -1,0 +1,29 @@
+"""Validation of OTLP requests, and their conversion to ClickHouse's format `Native`.
+
+All functions accept any bytes. They raise ValueError for input that is not protobuf, and for some encodings that
+protobuf allows but no library writes, such as groups.
+"""
+
+from typing import final
+
+VERSION: str
+
+@final
+class TraceCounts:
+    spans: int
+    invalid_ids: int
+    too_old: int
+    messages: int
+    """Protobuf messages of all types except attribute values."""
+    values: int
+    """Attribute values, and the messages in them."""
+
+def check_traces(body: bytes, too_old_start: int, too_old_end: int) -> TraceCounts:
+    """Validate an ExportTraceServiceRequest. Spans that start between the two unix nanoseconds count as too old."""
+
+def convert_traces(segment: bytes, shards: int = 1) -> list[list[tuple[str, bytes]]]:
+    """Return for each shard the tables and blocks of a log segment, in the order in which they must be inserted.
+
+    A trace belongs to the shard `jumpConsistentHash(cityHash64(trace_id), shards)`. Raises MemoryError if the
+    attributes of scopes and the names of services, which are stored for each span, take more than 256 MiB.
+    """

@@ -1,0 +1,184 @@
+//! Attributes of OTLP, and the form in which they are stored: a map of texts, and one letter for each type.
+
+use std::borrow::Cow;
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+
+use crate::error::{Error, Result};
+use crate::wire::{Reader, Wire};
+
+/// Further attributes, events and links of a list count as dropped.
+pub const MAX_ITEMS: usize = 1024;
+/// Longer texts and bytes are cut. Longer arrays and maps are stored empty.
+pub const MAX_VALUE_BYTES: usize = 65_536;
+
+/// An `AnyValue`. Arrays and maps stay serialized.
+#[derive(Clone, Copy, Default)]
+pub enum Value<'a> {
+    #[default]
+    Empty,
+    String(&'a [u8]),
+    Bool(bool),
+    Int(i64),
+    Double(f64),
+    Array(&'a [u8]),
+    Map(&'a [u8]),
+    Bytes(&'a [u8]),
+}
+
+impl<'a> Value<'a> {
+    /// Reads a serialized `AnyValue`. A message without a value leaves this one unchanged, as in protobuf.
+    #[inline(always)]
+    pub fn merge(&mut self, message: &'a [u8]) -> Result<()> {
+        let mut reader = Reader::new(message);
+        while let Some(field) = reader.field()? {
+            *self = match (field, *self) {
+                ((1, Wire::Bytes(text)), _) => Self::String(text),
+                ((2, Wire::Varint(number)), _) => Self::Bool(number != 0),
+                ((3, Wire::Varint(number)), _) => Self::Int(number as i64),
+                ((4, Wire::Fixed64(bits)), _) => Self::Double(f64::from_bits(bits)),
+                ((5, Wire::Bytes(_)), Self::Array(_)) | ((6, Wire::Bytes(_)), Self::Map(_)) => {
+                    return Err(Error::Malformed("an array or a map is divided into several fields"));
+                }
+                ((5, Wire::Bytes(array)), _) => Self::Array(array),
+                ((6, Wire::Bytes(map)), _) => Self::Map(map),
+                ((7, Wire::Bytes(bytes)), _) => Self::Bytes(bytes),
+                _ => continue,
+            };
+        }
+        Ok(())
+    }
+
+    /// Returns the number of the field of `AnyValue` that is set, or 0.
+    pub fn field_number(self) -> u8 {
+        match self {
+            Self::Empty => 0,
+            Self::String(_) => 1,
+            Self::Bool(_) => 2,
+            Self::Int(_) => 3,
+            Self::Double(_) => 4,
+            Self::Array(_) => 5,
+            Self::Map(_) => 6,
+            Self::Bytes(_) => 7,
+        }
+    }
+
+    pub fn type_letter(self) -> u8 {
+        b"nsbidakx"[usize::from(self.field_number())]
+    }
+
+    pub fn is_nested(self) -> bool {
+        matches!(self, Self::Array(_) | Self::Map(_))
+    }
+
+    /// Returns the length of a text, of bytes, or of a serialized array or map, and otherwise 0.
+    pub fn size(self) -> usize {
+        match self {
+            Self::String(bytes) | Self::Array(bytes) | Self::Map(bytes) | Self::Bytes(bytes) => bytes.len(),
+            _ => 0,
+        }
+    }
+
+    /// Returns the text that is stored for this value.
+    #[inline]
+    pub fn text(self) -> Cow<'a, [u8]> {
+        match self {
+            Self::String(text) if text.len() <= MAX_VALUE_BYTES => text.into(),
+            Self::String(text) => cut_text(text).into(),
+            Self::Empty => b"".into(),
+            Self::Bool(true) => b"true".into(),
+            Self::Bool(false) => b"false".into(),
+            Self::Int(number) => itoa::Buffer::new().format(number).as_bytes().to_vec().into(),
+            Self::Double(number) => format_double(number).into_bytes().into(),
+            Self::Array(bytes) | Self::Map(bytes) if bytes.len() > MAX_VALUE_BYTES => b"".into(),
+            Self::Array(bytes) | Self::Map(bytes) | Self::Bytes(bytes) => {
+                BASE64_STANDARD.encode(&bytes[..bytes.len().min(MAX_VALUE_BYTES)]).into_bytes().into()
+            }
+        }
+    }
+}
+
+/// Returns the longest start of a text that is allowed and ends with a whole character.
+fn cut_text(text: &[u8]) -> &[u8] {
+    let is_continuation = |index: &usize| text[*index] & 0xC0 == 0x80;
+    match (0..=MAX_VALUE_BYTES).rev().find(|index| !is_continuation(index)) {
+        // The views cannot tell a replacement character that was sent from one that their cut creates.
+        Some(MAX_VALUE_BYTES) => {
+            text[..MAX_VALUE_BYTES].strip_suffix("\u{FFFD}".as_bytes()).unwrap_or(&text[..MAX_VALUE_BYTES])
+        }
+        end => &text[..end.unwrap_or(0)],
+    }
+}
+
+/// Formats a number like ClickHouse's `toString`: with the fewest digits that identify it.
+fn format_double(number: f64) -> String {
+    if number.is_nan() {
+        "nan".into()
+    } else if number == 0.0 || (1e-6..1e21).contains(&number.abs()) {
+        format!("{number}")
+    } else {
+        format!("{number:e}")
+    }
+}
+
+#[derive(Clone, Copy, Default)]
+pub struct Attribute<'a> {
+    pub key: &'a [u8],
+    pub value: Value<'a>,
+}
+
+/// The attributes of a resource, scope, span, event or link. A key may occur several times.
+#[derive(Default)]
+pub struct Attributes<'a> {
+    pub all: Vec<Attribute<'a>>,
+    /// The number that the sender reports as dropped.
+    pub reported_dropped: u32,
+}
+
+impl<'a> Attributes<'a> {
+    /// Reads a serialized `KeyValue`.
+    #[inline(always)]
+    pub fn push(&mut self, message: &'a [u8]) -> Result<()> {
+        let mut attribute = Attribute::default();
+        let mut reader = Reader::new(message);
+        while let Some(field) = reader.field()? {
+            match field {
+                (1, Wire::Bytes(key)) => attribute.key = key,
+                (2, Wire::Bytes(value)) => attribute.value.merge(value)?,
+                _ => {}
+            }
+        }
+        self.all.push(attribute);
+        Ok(())
+    }
+
+    pub fn stored(&self) -> &[Attribute<'a>] {
+        stored(&self.all)
+    }
+
+    pub fn dropped(&self) -> u32 {
+        dropped(&self.all, self.reported_dropped)
+    }
+
+    pub fn is_truncated(&self) -> bool {
+        self.all.len() > MAX_ITEMS || self.all.iter().any(|attribute| attribute.value.size() > MAX_VALUE_BYTES)
+    }
+
+    /// Returns the first text that is not empty among the stored values of some keys.
+    pub fn first_text(&self, keys: &[&str]) -> Option<Cow<'a, [u8]>> {
+        keys.iter().find_map(|key| {
+            let attribute = self.stored().iter().find(|attribute| attribute.key == key.as_bytes())?;
+            Some(attribute.value.text()).filter(|text| !text.is_empty())
+        })
+    }
+}
+
+/// Returns the attributes, events or links of a list that are stored.
+pub fn stored<T>(items: &[T]) -> &[T] {
+    &items[..items.len().min(MAX_ITEMS)]
+}
+
+/// Returns how many attributes, events or links of a list were dropped, by the sender or because of `MAX_ITEMS`.
+pub fn dropped<T>(items: &[T], reported: u32) -> u32 {
+    reported.wrapping_add(items.len().saturating_sub(MAX_ITEMS) as u32)
+}

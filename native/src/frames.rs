@@ -1,0 +1,44 @@
+//! Log segments, which consist of length-delimited `Frame` messages (storage's otlp.proto).
+
+use crate::error::Result;
+use crate::wire::{Reader, Wire};
+
+pub const MILLISECOND: i64 = 1_000_000;
+pub const SECOND: i64 = 1000 * MILLISECOND;
+pub const MINUTE: i64 = 60 * SECOND;
+pub const HOUR: i64 = 60 * MINUTE;
+pub const DAY: i64 = 24 * HOUR;
+
+/// One OTLP request of a segment.
+#[derive(Clone, Copy, Default)]
+pub struct Frame<'a> {
+    pub tenant: &'a [u8],
+    /// Unix nanoseconds.
+    pub received_at: i64,
+    pub body: &'a [u8],
+}
+
+pub fn read_frames(segment: &[u8]) -> Result<Vec<Frame<'_>>> {
+    let mut frames = Vec::new();
+    let mut reader = Reader::new(segment);
+    while !reader.is_empty() {
+        let mut frame = Frame::default();
+        let mut fields = Reader::new(reader.delimited()?);
+        while let Some(field) = fields.field()? {
+            match field {
+                (1, Wire::Bytes(tenant)) => frame.tenant = tenant,
+                (2, Wire::Fixed64(time)) => frame.received_at = time as i64,
+                (4, Wire::Bytes(body)) => frame.body = body,
+                _ => {}
+            }
+        }
+        frames.push(frame);
+    }
+    Ok(frames)
+}
+
+/// Returns whether a time that a sender reports is between 30 days before and one hour after the arrival.
+pub fn is_plausible(time: u64, received_at: i64) -> bool {
+    let offset = i128::from(time) - i128::from(received_at);
+    (i128::from(-30 * DAY)..=i128::from(HOUR)).contains(&offset)
+}

@@ -1,0 +1,104 @@
+//! The Python module `spanhouse_native`. spanhouse_native.pyi documents its functions.
+//!
+//! It creates the same rows as the materialized views in storage's schema. tests/native compares both.
+
+mod attributes;
+mod block;
+mod error;
+mod frames;
+mod hash;
+mod resources;
+mod traces;
+mod validation;
+mod wire;
+
+use std::num::NonZeroU32;
+use std::panic::{UnwindSafe, catch_unwind};
+
+use pyo3::exceptions::{PyMemoryError, PyValueError};
+use pyo3::prelude::*;
+use pyo3::types::PyBytes;
+
+use crate::block::Block;
+use crate::error::Error;
+use crate::validation::Validator;
+
+/// For less input, getting the interpreter lock back can take longer than the work.
+const MIN_BYTES_WITHOUT_LOCK: usize = 1 << 20;
+
+type Shards<'py> = Vec<Vec<(&'static str, Bound<'py, PyBytes>)>>;
+
+#[pyclass(frozen, get_all, module = "spanhouse_native")]
+struct TraceCounts {
+    spans: usize,
+    invalid_ids: usize,
+    too_old: usize,
+    messages: usize,
+    values: usize,
+}
+
+#[pyfunction]
+fn check_traces(py: Python, body: &[u8], too_old_start: u64, too_old_end: u64) -> PyResult<TraceCounts> {
+    run(py, body, || {
+        let mut validator = Validator::default();
+        let counts = traces::check(&mut validator, body, too_old_start..too_old_end)?;
+        let Validator { messages, values } = validator;
+        Ok(TraceCounts {
+            spans: counts.spans,
+            invalid_ids: counts.invalid_ids,
+            too_old: counts.too_old,
+            messages,
+            values,
+        })
+    })
+}
+
+#[pyfunction]
+#[pyo3(signature = (segment, shards = NonZeroU32::MIN))]
+fn convert_traces<'py>(py: Python<'py>, segment: &[u8], shards: NonZeroU32) -> PyResult<Shards<'py>> {
+    let shards = run(py, segment, || traces::convert(segment, shards.get()))?;
+    shards.into_iter().map(|blocks| encode_blocks(py, blocks)).collect()
+}
+
+/// Runs a function on untrusted input. A panic refuses this input, instead of ending the caller's task.
+fn run<T: Send>(
+    py: Python,
+    input: &[u8],
+    function: impl FnOnce() -> error::Result<T> + Send + UnwindSafe,
+) -> PyResult<T> {
+    let result = if input.len() < MIN_BYTES_WITHOUT_LOCK {
+        catch_unwind(function)
+    } else {
+        py.detach(|| catch_unwind(function))
+    };
+    match result {
+        Ok(Ok(value)) => Ok(value),
+        Ok(Err(Error::Malformed(reason))) => Err(PyValueError::new_err(reason)),
+        Ok(Err(Error::TooLarge)) => Err(PyMemoryError::new_err("its rows would be far larger than its requests")),
+        Err(_) => Err(pyo3::exceptions::PyRuntimeError::new_err("internal error of spanhouse-native")),
+    }
+}
+
+/// Returns the table and the bytes of each block that has rows.
+fn encode_blocks(py: Python<'_>, blocks: Vec<Block>) -> PyResult<Vec<(&'static str, Bound<'_, PyBytes>)>> {
+    let encode = |block: Block| {
+        let table = block.table;
+        let [header, columns] = block.finish();
+        let bytes = PyBytes::new_with(py, header.len() + columns.len(), |bytes| {
+            bytes[..header.len()].copy_from_slice(&header);
+            bytes[header.len()..].copy_from_slice(&columns);
+            Ok(())
+        })?;
+        Ok((table, bytes))
+    };
+    blocks.into_iter().filter(|block| block.rows > 0).map(encode).collect()
+}
+
+#[pymodule]
+mod spanhouse_native {
+    #[pymodule_export]
+    use super::{TraceCounts, check_traces, convert_traces};
+
+    #[pymodule_export]
+    const VERSION: &str = env!("CARGO_PKG_VERSION");
+}

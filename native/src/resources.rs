@@ -1,0 +1,117 @@
+//! Resources, which describe the senders of spans and metrics, and the table `resources`.
+
+use crate::attributes::{Attributes, Value};
+use crate::block::{Block, MILLISECONDS, group_by};
+use crate::error::Result;
+use crate::frames::{Frame, MILLISECOND};
+use crate::hash::SipHash;
+use crate::wire::{Reader, Wire};
+
+/// A `ResourceSpans` or `ResourceMetrics` message.
+pub struct Resource<'a> {
+    pub frame: Frame<'a>,
+    pub id: u64,
+    pub service: &'a [u8],
+    /// Serialized `ScopeSpans` or `ScopeMetrics` messages.
+    pub scopes: Vec<&'a [u8]>,
+    attributes: Attributes<'a>,
+    schema_url: &'a [u8],
+}
+
+pub fn read_resources<'a>(frames: &[Frame<'a>]) -> Result<Vec<Resource<'a>>> {
+    let mut resources = Vec::new();
+    for &frame in frames {
+        let mut reader = Reader::new(frame.body);
+        while let Some(field) = reader.field()? {
+            if let (1, Wire::Bytes(message)) = field {
+                resources.push(read_resource(frame, message)?);
+            }
+        }
+    }
+    Ok(resources)
+}
+
+fn read_resource<'a>(frame: Frame<'a>, message: &'a [u8]) -> Result<Resource<'a>> {
+    let (mut attributes, mut scopes, mut schema_url) = (Attributes::default(), Vec::new(), &[][..]);
+    let mut reader = Reader::new(message);
+    while let Some(field) = reader.field()? {
+        match field {
+            (1, Wire::Bytes(resource)) => read_attributes(resource, &mut attributes)?,
+            (2, Wire::Bytes(scope)) => scopes.push(scope),
+            (3, Wire::Bytes(url)) => schema_url = url,
+            _ => {}
+        }
+    }
+    let name = attributes.all.iter().find(|attribute| attribute.key == b"service.name");
+    let service = match name.map(|attribute| attribute.value) {
+        Some(Value::String(name)) if !name.is_empty() => name,
+        _ => b"unknown_service",
+    };
+    Ok(Resource { frame, id: resource_id(&attributes, schema_url), service, scopes, attributes, schema_url })
+}
+
+fn read_attributes<'a>(resource: &'a [u8], attributes: &mut Attributes<'a>) -> Result<()> {
+    let mut reader = Reader::new(resource);
+    while let Some(field) = reader.field()? {
+        match field {
+            (1, Wire::Bytes(attribute)) => attributes.push(attribute)?,
+            (2, Wire::Varint(count)) => attributes.reported_dropped = count as u32,
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Returns `sipHash64(keys, values, dropped_attributes_count, schema_url)`, as the view `resources_mv` does.
+fn resource_id(attributes: &Attributes, schema_url: &[u8]) -> u64 {
+    let length = SipHash::array_length(attributes.all.len());
+    let keys = attributes.all.iter().map(|attribute| SipHash::of(attribute.key));
+    let values = attributes.all.iter().map(|attribute| hash_value(attribute.value));
+    let rest = [SipHash::of(&attributes.reported_dropped.to_le_bytes()), SipHash::of(schema_url)];
+    keys.chain([length]).chain(values).chain(rest).fold(length, SipHash::and).0
+}
+
+/// Hashes the tuple that ClickHouse reads an `AnyValue` into: the number of the field, and then all seven fields.
+fn hash_value(value: Value) -> SipHash {
+    let number = value.field_number();
+    let mut fields: [&[u8]; 8] = [&[number], b"", &[0], &[0; 8], &[0; 8], b"", b"", b""];
+    let bits;
+    fields[usize::from(number)] = match value {
+        Value::Empty | Value::Bool(false) => &[0],
+        Value::Bool(true) => &[1],
+        Value::Int(integer) => {
+            bits = integer.to_le_bytes();
+            &bits
+        }
+        Value::Double(double) => {
+            bits = double.to_le_bytes();
+            &bits
+        }
+        Value::String(bytes) | Value::Array(bytes) | Value::Map(bytes) | Value::Bytes(bytes) => bytes,
+    };
+    fields[1..].iter().map(|field| SipHash::of(field)).fold(SipHash::of(fields[0]), SipHash::and)
+}
+
+pub fn resources_block(resources: &[Resource]) -> Block {
+    let groups = group_by(resources, |resource| (resource.frame.tenant, resource.id));
+    let rows = || groups.iter().map(|(_, group)| group[0]);
+    let arrivals = || groups.iter().map(|(_, group)| group.iter().map(|row| row.frame.received_at / MILLISECOND));
+    let attributes = || rows().flat_map(|row| row.attributes.stored());
+    let types = rows().map(|row| Vec::from_iter(row.attributes.stored().iter().map(|item| item.value.type_letter())));
+
+    let mut block = Block::new("resources", groups.len());
+    block.column("tenant", "LowCardinality(String)").dictionary(rows().map(|row| row.frame.tenant));
+    block.column("id", "UInt64").fixed(rows().map(|row| row.id));
+    block.column("service", "String").strings(rows().map(|row| row.service));
+    block
+        .column("attributes", "Map(String, String)")
+        .offsets(rows().map(|row| row.attributes.stored().len()))
+        .strings(attributes().map(|attribute| attribute.key))
+        .strings(attributes().map(|attribute| attribute.value.text()));
+    block.column("attribute_types", "String").strings(types);
+    block.column("dropped_attributes", "UInt32").fixed(rows().map(|row| row.attributes.dropped()));
+    block.column("schema_url", "String").strings(rows().map(|row| row.schema_url));
+    block.column("first_seen", MILLISECONDS).fixed(arrivals().filter_map(Iterator::min));
+    block.column("last_seen", MILLISECONDS).fixed(arrivals().filter_map(Iterator::max));
+    block
+}

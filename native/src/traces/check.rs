@@ -1,0 +1,55 @@
+//! Validation of an `ExportTraceServiceRequest` in one pass, without allocating memory.
+
+use std::ops::Range;
+
+use super::span::parse_ids;
+use crate::error::Result;
+use crate::validation::{Validator, validate_text};
+use crate::wire::Wire;
+
+/// Numbers of spans in a request. A span that is too old does not count as invalid.
+#[derive(Default)]
+pub struct SpanCounts {
+    pub spans: usize,
+    pub invalid_ids: usize,
+    pub too_old: usize,
+}
+
+/// Validates a request. `too_old` has the start times of spans that are not stored, in unix nanoseconds.
+pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Result<SpanCounts> {
+    let mut counts = SpanCounts::default();
+    validator.request(body, |validator, span| {
+        let (mut trace_id, mut span_id, mut start) = (&[][..], &[][..], 0);
+        validator.message(span, |validator, field| {
+            match field {
+                (9, Wire::Bytes(attribute)) => validator.attribute(attribute)?,
+                (1, Wire::Bytes(id)) => trace_id = id,
+                (2, Wire::Bytes(id)) => span_id = id,
+                (3 | 5, Wire::Bytes(text)) => validate_text(text)?,
+                (7, Wire::Fixed64(time)) => start = time,
+                (11, Wire::Bytes(event)) => check_part(validator, event, 2, Some(3))?,
+                (13, Wire::Bytes(link)) => check_part(validator, link, 3, Some(4))?,
+                (15, Wire::Bytes(status)) => check_part(validator, status, 2, None)?,
+                _ => {}
+            }
+            Ok(())
+        })?;
+        counts.spans += 1;
+        if too_old.contains(&start) {
+            counts.too_old += 1;
+        } else if parse_ids(trace_id, span_id).is_err() {
+            counts.invalid_ids += 1;
+        }
+        Ok(())
+    })?;
+    Ok(counts)
+}
+
+/// Validates an event, a link or a status, given the numbers of its fields for a text and for attributes.
+fn check_part(validator: &mut Validator, message: &[u8], text: u32, attributes: Option<u32>) -> Result<()> {
+    validator.message(message, |validator, field| match field {
+        (number, Wire::Bytes(bytes)) if number == text => validate_text(bytes),
+        (number, Wire::Bytes(bytes)) if Some(number) == attributes => validator.attribute(bytes),
+        _ => Ok(()),
+    })
+}

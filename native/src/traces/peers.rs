@@ -1,0 +1,138 @@
+//! What a CLIENT or PRODUCER span says that it calls, by current and earlier semantic conventions.
+
+use std::borrow::Cow;
+use std::net::{Ipv4Addr, Ipv6Addr};
+
+use crate::attributes::Attributes;
+
+type Text<'a> = Cow<'a, [u8]>;
+
+pub const PEER_TYPE: &str = "Enum8('none' = 0, 'service' = 1, 'database' = 2, 'messaging' = 3, 'external' = 4)";
+
+#[derive(Clone, Copy, Default)]
+pub enum PeerType {
+    #[default]
+    None,
+    Service,
+    Database,
+    Messaging,
+    External,
+}
+
+pub fn named_peer<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
+    attributes.first_text(&["service.peer.name", "peer.service"])
+}
+
+pub fn called_peer<'a>(attributes: &Attributes<'a>, queue: Option<Text<'a>>) -> (PeerType, Text<'a>) {
+    if let Some(system) = attributes.first_text(&["db.system.name", "db.system"]) {
+        (PeerType::Database, database_name(attributes, &system).into())
+    } else if let Some(queue) = queue {
+        (PeerType::Messaging, queue)
+    } else if let Some(service) = named_peer(attributes) {
+        (PeerType::Service, service)
+    } else {
+        let address = server_host(attributes).or_else(|| other_host(attributes)).map(normalize_host);
+        let address = address.unwrap_or_default();
+        (if address.is_empty() { PeerType::None } else { PeerType::External }, address)
+    }
+}
+
+/// Returns `system:namespace@address`. The address follows the last @, and is left out if it is local.
+fn database_name(attributes: &Attributes, system: &[u8]) -> Vec<u8> {
+    let (mut name, address) = match named_peer(attributes) {
+        Some(name) => (name.into_owned(), None),
+        None => {
+            let name = match attributes.first_text(&["db.namespace", "db.name"]) {
+                Some(namespace) => [system, b":", &namespace].concat(),
+                None => system.to_vec(),
+            };
+            (name, server_host(attributes).map(normalize_host).filter(|address| !is_local(address)))
+        }
+    };
+    if address.is_some() || name.contains(&b'@') {
+        name.push(b'@');
+        name.extend_from_slice(&address.unwrap_or_default());
+    }
+    name
+}
+
+fn is_local(address: &[u8]) -> bool {
+    matches!(address, b"" | b"localhost" | b"::1" | [b'/', ..]) || address.starts_with(b"127.")
+}
+
+fn server_host<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
+    attributes
+        .first_text(&["server.address", "net.peer.name"])
+        .or_else(|| select(attributes.first_text(&["url.full", "http.url"])?, url_host))
+        .or_else(|| attributes.first_text(&["http.host"]))
+}
+
+/// Returns names that identify what an RPC calls, but not a database.
+fn other_host<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
+    attributes
+        .first_text(&["rpc.service"])
+        .or_else(|| select(attributes.first_text(&["rpc.method"])?, |method| Some(split_once(method, b'/')?.0)))
+        .or_else(|| attributes.first_text(&["network.peer.address", "net.peer.ip"]))
+}
+
+/// Returns a part of a text, unless there is none or it is empty.
+fn select<'a>(text: Text<'a>, part: fn(&[u8]) -> Option<&[u8]>) -> Option<Text<'a>> {
+    let part = match text {
+        Cow::Borrowed(text) => Cow::Borrowed(part(text)?),
+        Cow::Owned(text) => Cow::Owned(part(&text)?.to_vec()),
+    };
+    Some(part).filter(|part| !part.is_empty())
+}
+
+/// Returns the host of a URL without user and port, and with its brackets if it is an IPv6 address.
+fn url_host(url: &[u8]) -> Option<&[u8]> {
+    let (scheme, rest) = split_once(url, b':')?;
+    let is_scheme = scheme.first()?.is_ascii_alphabetic()
+        && scheme.iter().all(|byte| byte.is_ascii_alphanumeric() || b"+.-".contains(byte));
+    let mut rest = rest.strip_prefix(b"//").filter(|_| is_scheme)?;
+    if let [b'@', host @ ..] = &rest[before_any(rest, b"/?#@").len()..] {
+        rest = host;
+    }
+    match (rest, split_once(rest, b']')) {
+        ([b'[', ..], Some((address, _))) => Some(&rest[..=address.len()]),
+        _ => Some(before_any(rest, b"/?#:")),
+    }
+}
+
+/// Removes brackets and port, and writes IPv6 addresses in their short form, mapped ones as IPv4 addresses.
+fn normalize_host(host: Text) -> Text {
+    if !host.contains(&b':') {
+        return host;
+    }
+    let host = if host.starts_with(b"/") { &host } else { without_port(&host) };
+    let text = String::from_utf8_lossy(host);
+    let address = text.parse().map_or_else(|_| text.into_owned(), format_ipv6);
+    address.replacen("::ffff:", "", 1).into_bytes().into()
+}
+
+fn without_port(host: &[u8]) -> &[u8] {
+    let is_port = |text: &[u8]| text.iter().all(u8::is_ascii_digit);
+    match (host.strip_prefix(b"[").and_then(|rest| split_once(rest, b']')), split_once(host, b':')) {
+        (Some((address, [])), _) => address,
+        (Some((address, [b':', port @ ..])), _) if is_port(port) => address,
+        (_, Some((name, port))) if is_port(port) => name,
+        _ => host,
+    }
+}
+
+/// Formats an address like ClickHouse, which also writes the end of IPv4-compatible addresses with dots.
+fn format_ipv6(address: Ipv6Addr) -> String {
+    match u32::try_from(address.to_bits()) {
+        Ok(bits @ 0x1_0000..) => format!("::{}", Ipv4Addr::from_bits(bits)),
+        _ => address.to_string(),
+    }
+}
+
+fn split_once(text: &[u8], separator: u8) -> Option<(&[u8], &[u8])> {
+    let index = text.iter().position(|&byte| byte == separator)?;
+    Some((&text[..index], &text[index + 1..]))
+}
+
+fn before_any<'a>(text: &'a [u8], separators: &[u8]) -> &'a [u8] {
+    &text[..text.iter().position(|byte| separators.contains(byte)).unwrap_or(text.len())]
+}

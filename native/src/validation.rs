@@ -1,0 +1,139 @@
+//! Validation of the messages that all signals of OTLP share. What passes here also passes protobuf's parser.
+
+use crate::error::{Error, Result};
+use crate::wire::{Reader, Wire};
+
+/// Protobuf's parser allows 100 levels of messages. Each level of values takes up to three, and others lead to them.
+const MAX_VALUE_DEPTH: u32 = 28;
+
+/// Validates a request and counts its messages, whose number determines the memory that storing it takes.
+#[derive(Default)]
+pub struct Validator {
+    /// Messages of all types except attribute values.
+    pub messages: usize,
+    /// Attribute values, and the messages in them.
+    pub values: usize,
+}
+
+impl Validator {
+    /// Validates the resources and scopes of a request, and calls `visit` with each serialized span or metric.
+    pub fn request(&mut self, body: &[u8], mut visit: impl FnMut(&mut Self, &[u8]) -> Result<()>) -> Result<()> {
+        let mut reader = Reader::new(body);
+        while let Some(field) = reader.field()? {
+            if let (1, Wire::Bytes(resource_items)) = field {
+                self.resource_items(resource_items, &mut visit)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts a message, and calls `visit` with each of its fields.
+    #[inline(always)]
+    pub fn message<'a>(
+        &mut self,
+        message: &'a [u8],
+        mut visit: impl FnMut(&mut Self, (u32, Wire<'a>)) -> Result<()>,
+    ) -> Result<()> {
+        self.messages += 1;
+        let mut reader = Reader::new(message);
+        while let Some(field) = reader.field()? {
+            visit(self, field)?;
+        }
+        Ok(())
+    }
+
+    #[inline(always)]
+    pub fn attribute(&mut self, message: &[u8]) -> Result<()> {
+        self.messages += 1;
+        self.key_value(message, 0)
+    }
+
+    fn resource_items(&mut self, message: &[u8], visit: &mut impl FnMut(&mut Self, &[u8]) -> Result<()>) -> Result<()> {
+        self.message(message, |validator, field| match field {
+            (1, Wire::Bytes(resource)) => validator.resource(resource),
+            (2, Wire::Bytes(scope_items)) => validator.message(scope_items, |validator, field| match field {
+                (1, Wire::Bytes(scope)) => validator.scope(scope),
+                (2, Wire::Bytes(item)) => visit(validator, item),
+                (3, Wire::Bytes(schema_url)) => validate_text(schema_url),
+                _ => Ok(()),
+            }),
+            (3, Wire::Bytes(schema_url)) => validate_text(schema_url),
+            _ => Ok(()),
+        })
+    }
+
+    fn resource(&mut self, message: &[u8]) -> Result<()> {
+        self.message(message, |validator, field| match field {
+            (1, Wire::Bytes(attribute)) => validator.attribute(attribute),
+            (3, Wire::Bytes(entity)) => validator.message(entity, |_, field| match field {
+                (1..=4, Wire::Bytes(text)) => validate_text(text),
+                _ => Ok(()),
+            }),
+            _ => Ok(()),
+        })
+    }
+
+    fn scope(&mut self, message: &[u8]) -> Result<()> {
+        self.message(message, |validator, field| match field {
+            (1 | 2, Wire::Bytes(text)) => validate_text(text),
+            (3, Wire::Bytes(attribute)) => validator.attribute(attribute),
+            _ => Ok(()),
+        })
+    }
+
+    #[inline(always)]
+    fn key_value(&mut self, message: &[u8], depth: u32) -> Result<()> {
+        let mut reader = Reader::new(message);
+        while let Some(field) = reader.field()? {
+            match field {
+                (1, Wire::Bytes(key)) => validate_text(key)?,
+                (2, Wire::Bytes(value)) => self.value(value, depth)?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    #[inline(always)]
+    fn value(&mut self, message: &[u8], depth: u32) -> Result<()> {
+        self.values += 1;
+        let mut reader = Reader::new(message);
+        while let Some(field) = reader.field()? {
+            match field {
+                (1, Wire::Bytes(text)) => validate_text(text)?,
+                (number @ (5 | 6), Wire::Bytes(list)) => self.nested_values(list, number == 6, depth + 1)?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn nested_values(&mut self, message: &[u8], is_map: bool, depth: u32) -> Result<()> {
+        if depth > MAX_VALUE_DEPTH {
+            return Err(Error::Malformed("values are nested too deeply"));
+        }
+        self.values += 1;
+        let mut reader = Reader::new(message);
+        while let Some(field) = reader.field()? {
+            match field {
+                (1, Wire::Bytes(entry)) if is_map => {
+                    self.values += 1;
+                    self.key_value(entry, depth)?;
+                }
+                (1, Wire::Bytes(element)) => self.value(element, depth)?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+#[inline(always)]
+pub fn validate_text(text: &[u8]) -> Result<()> {
+    if text.is_ascii() || std::str::from_utf8(text).is_ok() {
+        Ok(())
+    } else {
+        Err(Error::Malformed("a text is not UTF-8"))
+    }
+}
