@@ -73,7 +73,7 @@ def _measure_steps(store: Store, segment: Path, spans: int, inserts: int) -> dic
         steps[view or "reading protobuf"] = round((cpu - previous) / spans, 3)
         previous = cpu
     store.command("SYSTEM START MERGES")
-    stored_spans = int(store.rows("SELECT count() AS n FROM spans")[0]["n"])
+    stored_spans = int(store.rows("SELECT count() AS n FROM all_spans")[0]["n"])
     steps[MERGING] = round(_measure_cpu(partial(merge_parts, store)) / stored_spans, 3)
     return steps
 

@@ -20,12 +20,13 @@ Read = Callable[[str, Mapping[str, Any]], Awaitable[bytes]]
 MINUTE = 60
 
 _IN_MINUTES = """tenant = {tenant:String}
-    AND h.minute >= toDateTime({since:Int64}, 'UTC') AND h.minute < toDateTime({until:Int64}, 'UTC')"""
+    AND h.minute >= toDateTime({since:Int64}, 'UTC') AND h.minute < toDateTime({until:Int64}, 'UTC')
+    AND h.ts >= toDateTime({since:Int64}, 'UTC') AND h.ts < toDateTime({until:Int64}, 'UTC')"""
 _SPANS = """
 SELECT h.side::UInt8 AS side, h.kind::UInt8 AS kind, toUnixTimestamp(h.minute) AS minute, key,
     toUnixTimestamp64Nano(h.ts) AS ts, service, duration, error, root, retry, h.peer_type::UInt8 AS peer_type, peer,
     trace_id, resource_id, adjusted_count, h.operation::UInt8 AS operation, related
-FROM call_halves AS h
+FROM call_spans AS h
 """
 # Spans that are not in call_halves as callers can be parents too. They get the same columns.
 _PARENTS = """
@@ -33,7 +34,7 @@ SELECT 0::UInt8 AS side, s.kind::UInt8 AS kind, toUnixTimestamp(toStartOfMinute(
     cityHash64(trace_id, span_id) AS key, toUnixTimestamp64Nano(s.ts) AS ts, service, duration,
     false AS error, false AS root, false AS retry, 0::UInt8 AS peer_type, ''::LowCardinality(String) AS peer,
     trace_id, resource_id, adjusted_count, 0::UInt8 AS operation, 0::UInt64 AS related
-FROM spans AS s
+FROM all_spans AS s
 WHERE tenant = {tenant:String} AND s.kind NOT IN ('client', 'producer')
     AND s.ts >= toDateTime({since:Int64}, 'UTC') AND s.ts < toDateTime({until:Int64}, 'UTC')
 """
@@ -112,7 +113,7 @@ class SpanReader:
         """Count the spans in each minute. The keys are the starts of the minutes in unix seconds."""
         sql = f"""
 SELECT toUnixTimestamp(h.minute) AS minute_start, count() AS spans
-FROM call_halves AS h WHERE {self._condition}
+FROM call_spans AS h WHERE {self._condition}
 GROUP BY minute_start ORDER BY minute_start"""
         columns = columns_of(await self.read(sql, self._bounds(0, 0)), self.names)
         return dict(zip(columns["minute_start"].tolist(), columns["spans"].tolist(), strict=True))
@@ -140,7 +141,7 @@ GROUP BY minute_start ORDER BY minute_start"""
         part = self.part
         if self.traces or part.slices > 1:
             return None
-        sql = f"SELECT h.key AS key FROM call_halves AS h\nWHERE {_IN_MINUTES} AND h.side != 'caller'"
+        sql = f"SELECT h.key AS key FROM call_spans AS h\nWHERE {_IN_MINUTES} AND h.side != 'caller'"
         if not part.has_gaps:
             since, until = (f"toDateTime({seconds}, 'UTC')" for seconds in (part.since, part.until))
             sql += f" AND NOT (h.minute >= {since} AND h.minute < {until})"

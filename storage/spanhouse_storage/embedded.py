@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
+import tempfile
 from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 import clickhouse_connect
 from clickhouse_connect.driver.client import Client
@@ -73,20 +75,37 @@ class EmbeddedEngine:
     def insert(self, client: Client, signal: Signal, segment: Path, token: str) -> None:
         """Insert a file, which the engine reads itself. Raises StoreError if no rows were written."""
         _require_literal_path(segment)
-        if not self._has_synced_logs:
-            sync_logs(self._path)
-            self._has_synced_logs = True
-        settings = settings_clause({**self.protobuf(signal.message), "insert_deduplication_token": token})
-        # Because of the comment at the end, the driver returns a summary instead of a result in this format.
-        result = client.command(
-            f"INSERT INTO {signal.table} FROM INFILE {literal(str(segment))} COMPRESSION 'none' "
-            f"{settings} FORMAT Protobuf -- frames"
-        )
-        if not int(getattr(result, "summary", {}).get("written_rows", 0)):  # such as for a path that matches no file
-            raise StoreError(f"the embedded engine stored nothing of {segment}")
+        settings = {**self.protobuf(signal.message), "insert_deduplication_token": token}
+        self._insert_file(client, signal.table, str(segment), "Protobuf", settings)
+
+    def insert_block(self, client: Client, table: str, block: bytes, token: str) -> None:
+        with _anonymous_file() as file:
+            file.write(block)
+            file.seek(0)
+            path = f"/dev/fd/{file.fileno()}"
+            self._insert_file(client, table, path, "Native", {"insert_deduplication_token": token})
 
     def close(self) -> None:
         """Do nothing, because the engine ends when its last client is closed."""
+
+    def _insert_file(self, client: Client, table: str, path: str, data_format: str, settings: Settings) -> None:
+        if not self._has_synced_logs:
+            sync_logs(self._path)
+            self._has_synced_logs = True
+        # Because of the comment at the end, the driver returns a summary instead of a result in this format.
+        result = client.command(
+            f"INSERT INTO {table} FROM INFILE {literal(path)} COMPRESSION 'none' "
+            f"{settings_clause(settings)} FORMAT {data_format} -- rows"
+        )
+        if not int(getattr(result, "summary", {}).get("written_rows", 0)):  # such as for a path that matches no file
+            raise StoreError(f"the embedded engine stored nothing of {path} in {table}")
+
+
+def _anonymous_file() -> IO[bytes]:
+    """Create a file that disappears with the process. It is in memory where the system supports this."""
+    if hasattr(os, "memfd_create"):
+        return os.fdopen(os.memfd_create("spanhouse-block"), "w+b")
+    return tempfile.TemporaryFile()
 
 
 def _require_literal_path(path: Path) -> None:

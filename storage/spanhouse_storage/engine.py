@@ -67,5 +67,8 @@ class Engine(Protocol):
     def insert(self, client: Client, signal: Signal, segment: Path, token: str) -> None:
         """Insert a file of received OTLP data in one statement. Repetitions with the same token have no effect."""
 
+    def insert_block(self, client: Client, table: str, block: bytes, token: str) -> None:
+        """Insert one block in the format `Native`. Repetitions with the same table and token have no effect."""
+
     def close(self) -> None:
         """Release the resources of the engine. All clients must be closed before."""

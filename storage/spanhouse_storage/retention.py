@@ -32,6 +32,8 @@ def apply_retention(store: Store, retention: Retention) -> list[str]:
 def _rules(retention: Retention) -> Iterator[tuple[str, str, int | None]]:
     """Yield each table with the SQL expression for the time of a row, and how many seconds rows are stored."""
     yield "spans", "toDateTime(ts)", retention.spans
+    yield "spans_v2", "toDateTime(ts)", retention.spans
+    yield "arrivals", "minute", retention.spans
     yield "trace_index", "toDateTime(last)", retention.spans
     yield "attribute_keys", "last_seen", retention.spans
     yield "call_halves", "minute", retention.spans

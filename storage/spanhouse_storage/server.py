@@ -104,6 +104,9 @@ class ServerEngine:
                 "", insert_block=_body(statement, file), transport_settings={"Content-Length": str(length)}
             )
 
+    def insert_block(self, client: Client, table: str, block: bytes, token: str) -> None:
+        client.raw_insert(table, insert_block=block, settings={"insert_deduplication_token": token}, fmt="Native")
+
     def close(self) -> None:
         self._pool.clear()
 

@@ -11,6 +11,7 @@ from typing import Any
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
 
+from spanhouse_storage import native
 from spanhouse_storage.config import EmbeddedConfig, StoreConfig
 from spanhouse_storage.embedded import EmbeddedEngine
 from spanhouse_storage.engine import LOAD_SETTINGS, TRACES, Engine, Settings, Signal
@@ -33,8 +34,11 @@ class Store:
         self._control = engine.client()
         self.queries = QueryPool(engine.client, config.query_clients, config.limits)
 
-    def insert_segment(self, segment: Path, token: str, signal: Signal = TRACES) -> None:
-        """Insert a file of received OTLP data: all of it or nothing, and at most once for each token.
+    def insert_segment(self, segment: Path, token: str, signal: Signal = TRACES, *, use_views: bool = False) -> None:
+        """Insert a file of received OTLP data. A repetition with the same token only adds the rows that are missing.
+
+        use_views: whether materialized views create the rows, even if spanhouse-native is installed. ClickHouse only
+        recognizes a repetition that takes the same way.
 
         Only one call for each signal may run at a time. Raises StoreUnavailable if a retry may succeed, otherwise
         DataRefused.
@@ -43,7 +47,11 @@ class Store:
             if signal not in self._loaders:
                 settings = {**LOAD_SETTINGS, "log_comment": self.inserter}
                 self._loaders[signal] = self._engine.client(settings)
-            self._engine.insert(self._loaders[signal], signal, segment, token)
+            if use_views or not native.can_convert(signal):
+                self._engine.insert(self._loaders[signal], signal, segment, token)
+            else:
+                for table, block in native.convert(signal, segment.read_bytes()):
+                    self._engine.insert_block(self._loaders[signal], table, block, token)
         except ClickHouseError as error:
             raise insert_error(error) from error
 

@@ -70,7 +70,7 @@ async def wait_until(condition, seconds=60):
 
 
 def count_spans(store):
-    return int(store.rows("SELECT count() AS n FROM spans")[0]["n"])
+    return int(store.rows("SELECT count() AS n FROM all_spans")[0]["n"])
 
 
 @pytest.fixture

@@ -20,10 +20,10 @@ def record_inserts(patch, before_insert=lambda path, token: None):
     """Return a list that gets the tokens of inserted segments. `before_insert` may raise."""
     insert_segment, tokens = Store.insert_segment, []
 
-    def record(store, path, token, *signal):
+    def record(store, path, token, *signal, **options):
         tokens.append(token)
         before_insert(path, token)
-        insert_segment(store, path, token, *signal)
+        insert_segment(store, path, token, *signal, **options)
 
     patch.setattr(Store, "insert_segment", record)
     return tokens

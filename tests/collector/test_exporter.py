@@ -123,7 +123,7 @@ async def test_data_waits_in_the_log_while_clickhouse_is_down(tmp_path, data):
         await wait_until(lambda: collector.status()["log"]["trouble"])
         with running_front(directory, port=port):
             await wait_until(lambda: not collector.status()["log"]["bytes"], 40)
-            assert store.rows("SELECT count() AS n FROM spans") == [{"n": 3}]
+            assert store.rows("SELECT count() AS n FROM all_spans") == [{"n": 3}]
             assert collector.status()["log"]["trouble"] is None
             await collector.stop(5)
             store.close()

@@ -117,7 +117,7 @@ async def test_crash_while_a_segment_is_split_stores_nothing_twice(start, store,
     async with start() as running:
         await running.wait_for_empty_log()
     rows = store.rows(
-        "SELECT name, count() AS n FROM spans WHERE tenant = {tenant:String} GROUP BY name ORDER BY name",
+        "SELECT name, count() AS n FROM all_spans WHERE tenant = {tenant:String} GROUP BY name ORDER BY name",
         {"tenant": tenant},
     )
     assert rows == [{"name": str(index), "n": 1} for index in range(5)]
@@ -173,7 +173,7 @@ async def test_only_damaged_frame_is_quarantined_on_export(store, data):
     damaged_frame = unvalidated_frame(INVALID_BODY)[:-1] + b"\xfe"
     frames = [frame(request_body("a"), tenant=tenant), damaged_frame, frame(request_body("b"), tenant=tenant)]
     export_without_removing(store, Quarantine(data.quarantine / "traces"), write_segment(data, b"".join(frames)))
-    rows = store.rows("SELECT count() AS n FROM spans WHERE tenant = {tenant:String}", {"tenant": tenant})
+    rows = store.rows("SELECT count() AS n FROM all_spans WHERE tenant = {tenant:String}", {"tenant": tenant})
     assert rows == [{"n": 2}]
     assert [path.read_bytes() for path in (data.quarantine / "traces").glob("*.torn")] == [damaged_frame]
     assert list((data.quarantine / "traces").glob("*.frame*")) == []

@@ -76,7 +76,7 @@ async def count_attempts(running, body):
 
 
 async def wait_for_name(store, name):
-    sql, parameters = "SELECT count() AS n FROM spans WHERE name = {name:String}", {"name": name}
+    sql, parameters = "SELECT count() AS n FROM all_spans WHERE name = {name:String}", {"name": name}
     async with asyncio.timeout(60):
         while not (await to_thread.run_sync(store.rows, sql, parameters))[0]["n"]:
             await asyncio.sleep(0.02)
@@ -104,7 +104,7 @@ async def test_new_data_is_queryable_before_the_backlog_is_stored(start, store, 
         assert await attempts <= 5
 
         await running.wait_for_empty_log(60)
-        rows = store.rows("SELECT name, count() AS n, uniq(span_id) AS ids FROM spans GROUP BY name")
+        rows = store.rows("SELECT name, count() AS n, uniq(span_id) AS ids FROM all_spans GROUP BY name")
         expected = dict.fromkeys([*bodies, "after"], (SPANS, SPANS)) | {"large": (6 * SPANS, 6 * SPANS)}
         assert {row["name"]: (row["n"], row["ids"]) for row in rows} == expected
         assert running.status["quarantined"] == 0

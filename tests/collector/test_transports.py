@@ -74,7 +74,7 @@ async def test_span_with_invalid_text_is_stored(start):
             body = request({"web": [span("valid"), span("caf\xe9")]}).SerializeToString()
             await send(body.replace("é".encode(), b"\xe9!"))
         await running.wait_for_spans(4)
-        (row,) = running.store.rows("SELECT count() AS n FROM spans WHERE name = 'caf\ufffd!'")
+        (row,) = running.store.rows("SELECT count() AS n FROM all_spans WHERE name = 'caf\ufffd!'")
         assert row["n"] == 2
 
 

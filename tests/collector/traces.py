@@ -1,7 +1,5 @@
 """Shortcuts for requests and segments with traces."""
 
-import secrets
-import time
 from functools import partial
 
 from spanhouse_collector.exporter.canonical import canonicalize_frame, canonicalize_request
@@ -9,6 +7,7 @@ from spanhouse_collector.signals import TRACES, Arrival, Repairs
 from spanhouse_collector.transports.otlp_json import request_from_json
 from spanhouse_collector.validation.request import validate_request
 from spanhouse_collector.write_ahead_log import Segment
+from spanhouse_collector.write_ahead_log.segment import create_token
 
 from tests.support.spans import request, span
 
@@ -33,6 +32,6 @@ def write_segment(data, content, token=None):
     """Write a segment to the log, as an earlier process would leave it."""
     directory = data.log / "traces"
     directory.mkdir(parents=True, exist_ok=True)
-    path = directory / f"{token or f'{time.time_ns():020d}-{secrets.token_hex(4)}'}.frames"
+    path = directory / f"{token or create_token()}.frames"
     path.write_bytes(content)
     return Segment(path, len(content), 0)

@@ -16,7 +16,7 @@ def insert_same_segment(store, directory):
 
 def count_spans(store):
     queries = (
-        "SELECT count() AS n FROM spans",
+        "SELECT count() AS n FROM all_spans",
         "SELECT sum(spans) AS n FROM trace_index",
         "SELECT count() AS n FROM call_halves",
         "SELECT sum(requests) AS n FROM red_1m",

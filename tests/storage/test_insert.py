@@ -23,7 +23,7 @@ def test_span_is_stored_with_all_fields(store, tmp_path):
         "GET /", kind=SERVER, duration=7 * MILLISECOND, error=True, attributes={"http.route": "/", "n": 3}
     )
     insert(store, tmp_path, segment([request({"web": [server_span]}).SerializeToString()]))
-    row = select_row(store, "SELECT *, toUnixTimestamp64Nano(ts) AS start FROM spans")
+    row = select_row(store, "SELECT *, toUnixTimestamp64Nano(ts) AS start FROM all_spans")
     expected = {
         "tenant": "default",
         "trace_id": server_span.trace_id,
@@ -62,7 +62,7 @@ def test_repeated_token_is_ignored_in_all_tables(store, tmp_path):
         insert(store, tmp_path, data, "same")
     counts = select_row(
         store,
-        """SELECT (SELECT count() FROM spans) AS spans, (SELECT sum(spans) FROM trace_index) AS indexed,
+        """SELECT (SELECT count() FROM all_spans) AS spans, (SELECT sum(spans) FROM trace_index) AS indexed,
         (SELECT sum(requests) FROM red_1m) AS red, (SELECT count() FROM resources) AS resources""",
     )
     assert counts == {"spans": 2, "indexed": 2, "red": 2, "resources": 1}
@@ -72,14 +72,14 @@ def test_same_data_with_other_token_is_inserted_again(store, tmp_path):
     data = segment([request({"web": [span()]}).SerializeToString()])
     insert(store, tmp_path, data, "first")
     insert(store, tmp_path, data, "second")
-    assert select_row(store, "SELECT count() AS n FROM spans") == {"n": 2}
+    assert select_row(store, "SELECT count() AS n FROM all_spans") == {"n": 2}
 
 
 def test_truncated_segment_is_refused_and_stores_nothing(store, tmp_path):
     data = segment([request({"web": [span()]}).SerializeToString()] * 3)
     with pytest.raises(DataRefused):
         insert(store, tmp_path, data[:-4])
-    assert select_row(store, "SELECT count() AS n FROM spans") == {"n": 0}
+    assert select_row(store, "SELECT count() AS n FROM all_spans") == {"n": 0}
 
 
 def test_implausible_start_time_is_replaced_and_can_be_restored(store, tmp_path):
@@ -95,7 +95,7 @@ def test_implausible_start_time_is_replaced_and_can_be_restored(store, tmp_path)
     insert(store, tmp_path, frame(request({"web": spans}).SerializeToString(), received_at=now))
     rows = store.rows(
         """SELECT name, marks, abs(toUnixTimestamp64Nano(ts) - {now}) < 1000 AS arrival,
-        toUInt64(toUnixTimestamp64Nano(ts) + clock_offset) AS start FROM spans""".replace("{now}", str(now))
+        toUInt64(toUnixTimestamp64Nano(ts) + clock_offset) AS start FROM all_spans""".replace("{now}", str(now))
     )
     assert {int(row["name"]): (row["marks"], row["arrival"], row["start"]) for row in rows} == {
         start: (mark, mark, start) for start, mark in starts.items()
@@ -106,7 +106,7 @@ def test_span_that_ends_before_its_start_has_no_duration(store, tmp_path):
     backwards = span()
     backwards.end_time_unix_nano = backwards.start_time_unix_nano - 5
     insert(store, tmp_path, segment([request({"web": [backwards]}).SerializeToString()]))
-    assert select_row(store, "SELECT duration, marks FROM spans") == {"duration": 0, "marks": 2}
+    assert select_row(store, "SELECT duration, marks FROM all_spans") == {"duration": 0, "marks": 2}
 
 
 def test_spans_with_invalid_ids_are_rejected_and_listed(store, tmp_path):
@@ -114,7 +114,7 @@ def test_spans_with_invalid_ids_are_rejected_and_listed(store, tmp_path):
     invalid = [span("short", trace_id=b"abc"), span("zero", span_id=bytes(8)), span("long", span_id=b"123456789")]
     body = request({"web": [invalid[0], valid, *invalid[1:]]}).SerializeToString()
     insert(store, tmp_path, frame(body, rejected=3))
-    assert select_row(store, "SELECT name FROM spans") == {"name": "valid"}
+    assert select_row(store, "SELECT name FROM all_spans") == {"name": "valid"}
     rejects = store.rows("SELECT name, reason, service FROM rejects ORDER BY name")
     assert [(row["name"], row["reason"], row["service"]) for row in rejects] == [
         ("long", "span_id length", "web"),
@@ -181,7 +181,7 @@ def test_paths_with_other_special_characters_work(tmp_path, embedded_stores, nam
     directory = tmp_path / name
     with embedded_stores.open(directory / "engine") as store:
         insert(store, directory, segment([request({"web": [span()]}).SerializeToString()]))
-        assert store.rows("SELECT count() AS n FROM spans") == [{"n": 1}]
+        assert store.rows("SELECT count() AS n FROM all_spans") == [{"n": 1}]
 
 
 def test_insert_of_a_segment_without_rows_fails(tmp_path, embedded_stores):

@@ -11,7 +11,7 @@ def insert_and_select(store, directory, large_span, *columns):
     path = directory / "segment.frames"
     path.write_bytes(segment([request({"web": [large_span]}).SerializeToString()]))
     store.insert_segment(path, "segment")
-    (row,) = store.rows(f"SELECT {', '.join(columns)} FROM spans")
+    (row,) = store.rows(f"SELECT {', '.join(columns)} FROM all_spans")
     return row
 
 
@@ -101,7 +101,7 @@ def test_resources_have_the_same_limits(store, tmp_path):
     store.insert_segment(path, "segment")
     (row,) = store.rows(
         "SELECT length(attributes) AS count, length(attributes['key0000']) AS long, dropped_attributes AS dropped, "
-        "length(attribute_types) AS types, id = (SELECT resource_id FROM spans) AS is_referenced FROM resources"
+        "length(attribute_types) AS types, id = (SELECT resource_id FROM all_spans) AS is_referenced FROM resources"
     )
     assert row == {"count": 1024, "long": LIMIT, "dropped": 7, "types": 1024, "is_referenced": 1}
 
@@ -120,7 +120,7 @@ def test_truncated_resources_do_not_mark_spans_and_names_are_not_truncated(store
     store.insert_segment(path, "segment")
     (row,) = store.rows(
         "SELECT marks, dropped_attributes AS dropped, length(scope_attributes) AS count, "
-        "[length(service), length(name), length(scope_name), length(status_message)] AS lengths FROM spans"
+        "[length(service), length(name), length(scope_name), length(status_message)] AS lengths FROM all_spans"
     )
     assert row == {"marks": 0, "dropped": 0, "count": 1024, "lengths": [LIMIT + 1] * 4}
 

@@ -69,7 +69,7 @@ def test_missing_database_is_only_created_on_request(protected_url):
     with closing(open_store(store_config, create_database=True)) as store:
         assert migrate(store)
     with closing(open_store(store_config)) as store:
-        assert store.rows("SELECT count() AS n FROM spans") == [{"n": 0}]
+        assert store.rows("SELECT count() AS n FROM all_spans") == [{"n": 0}]
 
 
 @pytest.mark.parametrize("url", ["http://user:secret@host:8123", "https://user@host", "http://:secret@host"])

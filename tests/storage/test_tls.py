@@ -48,11 +48,11 @@ def test_certificate_of_a_configured_authority_is_accepted(server, tmp_path, hos
     url = server.url.replace("127.0.0.1", host)
     with closing(open_server(ServerConfig(url=url, ca_cert=server.certificate))) as store:
         migrate(store)
-        previous_count = store.rows("SELECT count() AS n FROM spans")[0]["n"]
+        previous_count = store.rows("SELECT count() AS n FROM all_spans")[0]["n"]
         path = tmp_path / "segment"
         path.write_bytes(segment([request({"web": [span()]}).SerializeToString()]))
         store.insert_segment(path, f"segment-{host}")
-        assert store.rows("SELECT count() AS n FROM spans")[0]["n"] == previous_count + 1
+        assert store.rows("SELECT count() AS n FROM all_spans")[0]["n"] == previous_count + 1
 
 
 def test_unknown_certificate_is_rejected_and_not_retryable(server):

@@ -18,10 +18,10 @@ FAILURE_RATE = 0.2
 def add_failures(insert, log):
     """Return a method of Store that calls `insert` and sometimes fails."""
 
-    def insert_or_fail(*arguments):
+    def insert_or_fail(*arguments, **options):
         number = random.random()
         if number > FAILURE_RATE:
-            insert(*arguments)
+            insert(*arguments, **options)
         if number < 2 * FAILURE_RATE:
             with log.open("ab") as file:
                 file.write(AFTER if number > FAILURE_RATE else BEFORE)

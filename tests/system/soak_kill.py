@@ -146,7 +146,7 @@ def find_errors(store, tenant, acknowledged):
     """Compare the stored spans of a tenant with the acknowledged ones."""
     parameters = {"tenant": tenant}
     rows = store.rows(
-        "SELECT hex(span_id) AS id, count() AS n FROM spans WHERE tenant = {tenant:String} GROUP BY id", parameters
+        "SELECT hex(span_id) AS id, count() AS n FROM all_spans WHERE tenant = {tenant:String} GROUP BY id", parameters
     )
     (red,) = store.rows("SELECT toUInt64(sum(requests)) AS n FROM red_1m WHERE tenant = {tenant:String}", parameters)
     stored = {bytes.fromhex(row["id"]) for row in rows}

@@ -91,7 +91,8 @@ class Exporter:
                 return []
             attributes: dict[str, str | int] = {"spanhouse.segment": segment.token, "spanhouse.bytes": segment.size}
             with trace_if_slow("load segment", attributes, is_failing=self.error is not None):
-                self._store.insert_segment(segment.path, segment.token, self._signal.storage_signal)
+                signal = self._signal.storage_signal
+                self._store.insert_segment(segment.path, segment.token, signal, use_views=segment.uses_views)
         except (StoreError, OSError) as error:
             self._window.sync()
             if read_error := find_read_error(segment.path):

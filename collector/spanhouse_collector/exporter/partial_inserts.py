@@ -24,7 +24,7 @@ _MAX_FRAMES = 500
 _DAY = 86_400 * 10**9
 
 _COUNT = """
-SELECT uniqExact(tenant, trace_id, span_id) AS count FROM spans
+SELECT uniqExact(tenant, trace_id, span_id) AS count FROM all_spans
 WHERE tenant IN {tenants:Array(String)}
     AND ts BETWEEN fromUnixTimestamp64Nano({first:Int64}, 'UTC') AND fromUnixTimestamp64Nano({last:Int64}, 'UTC')
     AND (tenant, trace_id, span_id) IN

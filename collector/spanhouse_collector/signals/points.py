@@ -196,5 +196,6 @@ METRICS = OtlpSignal(
     retention_field="minutes",
     max_item_bytes=16 << 20,  # a bucket count of one byte takes eight bytes in memory, and as many in ClickHouse
     validate=validate_points,
+    validate_natively=lambda body, arrival: None,
     is_idempotent=True,
 )

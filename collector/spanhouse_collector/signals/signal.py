@@ -5,7 +5,7 @@ from __future__ import annotations
 import reprlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from google.protobuf.message import Message
 from spanhouse_storage.engine import Signal
@@ -67,6 +67,17 @@ class ValidationResult:
         return replace(self, repairs=self.repairs + repairs.count, message=message)
 
 
+class NativeValidation(NamedTuple):
+    """The result of spanhouse-native for a valid request.
+
+    messages: number of protobuf messages except attribute values. values: number of these, and of the messages in them.
+    """
+
+    result: ValidationResult
+    messages: int
+    values: int
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class OtlpSignal:
     """An OTLP signal, traces or metrics, with everything that the collector does differently for each of them."""
@@ -82,6 +93,7 @@ class OtlpSignal:
     retention_field: str  # of `Retention`
     max_item_bytes: int
     validate: Callable[[Any, bytes, Arrival], ValidationResult] = field(repr=False)  # gets the request parsed and raw
+    validate_natively: Callable[[bytes, Arrival], NativeValidation | None] = field(repr=False)  # None: use `validate`
     is_idempotent: bool  # whether queries count an item once that is stored twice
 
     @property

@@ -1,12 +1,11 @@
 """The OTLP signal "traces", and the validation of spans.
 
-Span ids and start times are extracted in C and compared with numpy. Python loops over the spans only if some are
-invalid, to count them.
+Without spanhouse-native, span ids and start times are extracted in C and compared with numpy. Python loops over the
+spans only if some are invalid, to count them.
 """
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Any
 
 import numpy as np
@@ -16,9 +15,9 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
     ExportTraceServiceResponse,
 )
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
-from spanhouse_storage import engine
+from spanhouse_storage import engine, native
 
-from spanhouse_collector.signals.signal import TRUSTED_PAST, Arrival, OtlpSignal, ValidationResult
+from spanhouse_collector.signals.signal import TRUSTED_PAST, Arrival, NativeValidation, OtlpSignal, ValidationResult
 
 INVALID_IDS = "with an invalid id: trace_id must be 16 bytes and span_id 8 bytes, neither all zero"
 TOO_OLD = "older than retention_spans, which may be up to 30d"
@@ -67,7 +66,7 @@ def validate_spans(request: ExportTraceServiceRequest, body: bytes, arrival: Arr
     Spans are invalid without valid ids, and too old beyond the retention period, because ClickHouse would delete them
     at once. A span with an implausible start time is stored with the arrival time instead, so it is never too old.
     """
-    too_old = range(arrival.time - TRUSTED_PAST, arrival.retention_start)
+    too_old = _too_old(arrival)
     ids_request = _IdsRequest.FromString(body)
     ids_request.DiscardUnknownFields()
     records = b"".join([scope.SerializeToString() for resource in ids_request.parts for scope in resource.parts])
@@ -79,12 +78,29 @@ def validate_spans(request: ExportTraceServiceRequest, body: bytes, arrival: Arr
         for scope_spans in resource_spans.scope_spans
         for span in scope_spans.spans
     ]
-    counts = Counter(filter(None, errors))
-    if not counts:
-        return ValidationResult(len(errors))
-    reasons = "; ".join(f"{count} {error}" for error, count in counts.items())
-    message = f"spans rejected: {counts.total()} of {len(errors)}: {reasons}"
-    return ValidationResult(len(errors), counts.total(), message)
+    return _create_result(len(errors), errors.count(INVALID_IDS), errors.count(TOO_OLD))
+
+
+def validate_spans_natively(body: bytes, arrival: Arrival) -> NativeValidation | None:
+    """Do the same as `validate_spans` with spanhouse-native. Return None if it is missing or refuses the request."""
+    counts = native.check_traces(body, _too_old(arrival))
+    if counts is None:
+        return None
+    result = _create_result(counts.spans, counts.invalid_ids, counts.too_old)
+    return NativeValidation(result, counts.messages, counts.values)
+
+
+def _too_old(arrival: Arrival) -> range:
+    return range(arrival.time - TRUSTED_PAST, arrival.retention_start)
+
+
+def _create_result(spans: int, invalid_ids: int, too_old: int) -> ValidationResult:
+    rejected = invalid_ids + too_old
+    if not rejected:
+        return ValidationResult(spans)
+    counts = {INVALID_IDS: invalid_ids, TOO_OLD: too_old}
+    reasons = "; ".join(f"{count} {error}" for error, count in counts.items() if count)
+    return ValidationResult(spans, rejected, f"spans rejected: {rejected} of {spans}: {reasons}")
 
 
 def _are_valid(records: bytes, too_old: range) -> bool:
@@ -111,5 +127,6 @@ TRACES = OtlpSignal(
     retention_field="spans",
     max_item_bytes=1 << 30,  # up to max_body, because attributes may have long texts
     validate=validate_spans,
+    validate_natively=validate_spans_natively,
     is_idempotent=False,
 )

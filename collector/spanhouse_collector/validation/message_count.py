@@ -16,6 +16,7 @@ from google.protobuf.message import DecodeError, Message
 
 from spanhouse_collector.errors import PayloadTooLarge
 from spanhouse_collector.signals import OtlpSignal
+from spanhouse_collector.signals.signal import NativeValidation
 from spanhouse_collector.validation.schema_variants import create_variant
 from spanhouse_collector.validation.splitting import PART_BYTES
 
@@ -26,22 +27,26 @@ _MAX_VALUES = 2_000_000
 _HEADER_BYTES = 2
 
 
-def check_message_count(signal: OtlpSignal, part: bytes) -> None:
+def check_message_count(signal: OtlpSignal, part: bytes, counts: NativeValidation | None = None) -> None:
     """Raise PayloadTooLarge if a request has far more attributes and other messages than usual for its size.
 
     part: a request, or a part of a large one that was split. A part above the usual size has a single span, metric or
     resource that cannot be split, so its attribute values are counted too.
+    counts: the numbers of messages, if spanhouse-native has counted them.
     """
     if len(part) > signal.max_item_bytes:
         raise PayloadTooLarge(f"the request has a single item or resource of more than {signal.max_item_bytes} bytes")
     limit = _ALWAYS_ALLOWED + min(len(part), PART_BYTES) // _BYTES_PER_MESSAGE
-    messages = _count(signal, part, limit, with_values=False)
+    messages = counts.messages if counts else _count(signal, part, limit, with_values=False)
     if messages > limit:
         raise PayloadTooLarge(
             f"the request has {messages} attributes and other messages in {len(part)} bytes; allowed are {limit}, "
             f"one for each {_BYTES_PER_MESSAGE} bytes"
         )
-    if len(part) > 2 * PART_BYTES and _count(signal, part, _MAX_VALUES, with_values=True) > _MAX_VALUES:
+    if len(part) <= 2 * PART_BYTES:
+        return
+    values = counts.messages + counts.values if counts else _count(signal, part, _MAX_VALUES, with_values=True)
+    if values > _MAX_VALUES:
         raise PayloadTooLarge(f"the request has an item or a resource with more than {_MAX_VALUES} values")
 
 

@@ -1,6 +1,7 @@
 """Validation of the bodies of OTLP requests.
 
-Protobuf's C parser reads the whole body, a large one in parts. Requests that it refuses are repaired, if possible.
+spanhouse-native reads the whole body, a large one in parts. Where it is missing or refuses a part, protobuf's C parser
+decides. Requests that this parser refuses are repaired, if possible.
 """
 
 from __future__ import annotations
@@ -30,7 +31,6 @@ def validate_request(signal: OtlpSignal, body: bytes, max_items: int, arrival: A
     parts = []
     items = 0
     for part in split_request(signal, body):
-        check_message_count(signal, part)
         result = _validate_part(signal, part, arrival, repairs)
         items += result.items
         if items > max_items:
@@ -45,6 +45,10 @@ def validate_request(signal: OtlpSignal, body: bytes, max_items: int, arrival: A
 
 
 def _validate_part(signal: OtlpSignal, body: bytes, arrival: Arrival, repairs: Repairs) -> ValidationResult:
+    native_result = signal.validate_natively(body, arrival)
+    check_message_count(signal, body, native_result)
+    if native_result is not None:
+        return native_result.result
     try:
         return signal.validate(signal.request_type.FromString(body), body, arrival)
     except DecodeError:

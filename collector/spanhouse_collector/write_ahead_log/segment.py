@@ -11,6 +11,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from spanhouse_storage import native
+
 from spanhouse_collector.durable_files import sync_directory
 from spanhouse_collector.frame import SEGMENT_SUFFIX
 
@@ -24,6 +26,8 @@ _PERMANENT_READ_ERRORS = {
     errno.ESTALE,
     errno.ENOENT,
 }
+_NATIVE_MARK = "n"
+VIEWS_MARK = "v"  # of the replacement of a segment that was written for spanhouse-native
 _BUFFERS_PER_WRITE = min(os.sysconf("SC_IOV_MAX"), 1024)
 
 
@@ -48,6 +52,16 @@ class Segment:
         return self.path.stem
 
     @property
+    def uses_views(self) -> bool:
+        """Whether materialized views convert this file to rows, and not spanhouse-native.
+
+        The name records this, because ClickHouse only recognizes a repeated insert that takes the same way.
+        """
+        _, _, name = self.token.partition("-")
+        random_part, *replacements = name.split("-")
+        return not random_part.endswith(_NATIVE_MARK) or VIEWS_MARK in replacements
+
+    @property
     def age(self) -> float:
         """Seconds since the file was created, the maximum age of its data. 0 if its name contains no time."""
         creation_time = self.path.stem.partition("-")[0]
@@ -57,6 +71,11 @@ class Segment:
         """Cut off incomplete data that a failed write has left at the end of the log file. Raises OSError."""
         if self.path.stat().st_size != self.size:
             os.truncate(self.path, self.size)
+
+
+def create_token() -> str:
+    """Return a unique name for a new segment. Names sort by creation time."""
+    return f"{time.time_ns():020d}-{secrets.token_hex(4)}{_NATIVE_MARK if native.is_available() else ''}"
 
 
 def find_read_error(path: Path) -> OSError | None:
@@ -71,10 +90,10 @@ def find_read_error(path: Path) -> OSError | None:
 
 
 class OpenSegment:
-    """The file that requests are appended to. File names sort by creation time. The constructor raises OSError."""
+    """The file that requests are appended to. The constructor raises OSError."""
 
     def __init__(self, directory: Path, fsync: Callable[[int], None] = os.fsync) -> None:
-        self.path = directory / f"{time.time_ns():020d}-{secrets.token_hex(4)}{SEGMENT_SUFFIX}"
+        self.path = directory / f"{create_token()}{SEGMENT_SUFFIX}"
         self.size = 0
         self.items = 0
         self.creation_time = time.monotonic()

@@ -10,7 +10,7 @@ _MAX_GENERATIONS = 250
 
 def spans_with(condition: str, columns: str) -> str:
     """Return an SQL subquery for the spans that satisfy an SQL condition."""
-    return f"SELECT {columns} FROM spans WHERE {SPANS_IN_RANGE} AND {condition}"
+    return f"SELECT {columns} FROM all_spans WHERE {SPANS_IN_RANGE} AND {condition}"
 
 
 def in_trace(condition: str) -> str:
@@ -50,7 +50,7 @@ def _has_sibling(condition: str) -> str:
         FROM
         (
             SELECT trace_id, span_id, parent_span_id, {condition} AS satisfies
-            FROM spans WHERE {SPANS_IN_RANGE} AND parent_span_id != toFixedString('', 8)
+            FROM all_spans WHERE {SPANS_IN_RANGE} AND parent_span_id != toFixedString('', 8)
         )
         GROUP BY trace_id, parent_span_id
         HAVING satisfying > 0
@@ -72,11 +72,11 @@ def _climbing(condition: str) -> str:
     WITH RECURSIVE climbing AS
     (
         SELECT trace_id AS trace, span_id AS origin, parent_span_id AS at, 1 AS steps, at AS met
-        FROM spans WHERE {SPANS_IN_RANGE} AND {has_parent} AND {condition}
+        FROM all_spans WHERE {SPANS_IN_RANGE} AND {has_parent} AND {condition}
         UNION ALL
         SELECT c.trace, c.origin, s.parent_span_id, c.steps + 1,
             if(bitCount(c.steps + 1) = 1, s.parent_span_id, c.met)
-        FROM (SELECT trace_id, span_id, parent_span_id FROM spans WHERE {SPANS_IN_RANGE} AND {has_parent}) AS s
+        FROM (SELECT trace_id, span_id, parent_span_id FROM all_spans WHERE {SPANS_IN_RANGE} AND {has_parent}) AS s
         INNER JOIN climbing AS c ON s.trace_id = c.trace AND s.span_id = c.at
         WHERE c.steps < {_MAX_GENERATIONS} AND s.parent_span_id != c.met
     )"""

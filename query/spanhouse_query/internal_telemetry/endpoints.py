@@ -108,10 +108,10 @@ STATUS_SQL = """
 SELECT
     version() AS engine,
     (SELECT max(version) FROM schema_migrations) AS schema_version,
-    (SELECT count() FROM spans) AS spans,
+    (SELECT count() FROM all_spans) AS spans,
     (SELECT count() FROM trace_index) AS traces,
     (SELECT sum(bytes_on_disk) FROM system.parts WHERE active AND database = currentDatabase()) AS bytes_on_disk,
-    (SELECT toUnixTimestamp64Nano(max(ts)) FROM spans) AS newest
+    (SELECT toUnixTimestamp64Nano(max(ts)) FROM all_spans) AS newest
 """
 
 

@@ -68,7 +68,7 @@ class Selection:
     @property
     def trace_ids(self) -> str | None:
         """SQL subquery for the ids of the selected traces. None if all traces are selected."""
-        return f"SELECT DISTINCT trace_id FROM spans WHERE {self.traces.sql}" if self.traces else None
+        return f"SELECT DISTINCT trace_id FROM all_spans WHERE {self.traces.sql}" if self.traces else None
 
 
 async def parse_selection(
@@ -175,7 +175,7 @@ SELECT
         AS percentiles
 FROM
 (
-    SELECT service, resource_id, kind, parent_span_id, status, duration, adjusted_count FROM spans
+    SELECT service, resource_id, kind, parent_span_id, status, duration, adjusted_count FROM all_spans
     WHERE {SPANS_IN_RANGE}{traces}
 ) AS s{join}
 GROUP BY name

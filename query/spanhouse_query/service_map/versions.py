@@ -29,7 +29,7 @@ SELECT
 FROM
 (
     SELECT service::String AS service, resource_id, ts < after_from AS earlier
-    FROM spans
+    FROM all_spans
     WHERE tenant = {{tenant:String}} AND service IN {{services:Array(String)}} AND ({_BEFORE} OR {_AFTER})
     GROUP BY service, resource_id, earlier
 ) AS sent

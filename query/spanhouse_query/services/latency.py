@@ -186,7 +186,7 @@ def exact_sql(
         sumIf(adjusted_count, status = 'error') AS errors,
         max({_DURATION})::UInt64 AS largest,
         {exact_percentiles_sql(quantiles, _DURATION, weight=SPAN_WEIGHT if is_sampled else None)} AS percentiles
-    FROM spans
+    FROM all_spans
     WHERE {where.sql}
     GROUP BY keys, step"""
     return _group_by_series(inner)

@@ -70,5 +70,5 @@ async def build_span_filter(
 
 async def has_sampled_spans(reader: Reader, where: SpanFilter) -> bool:
     """Return whether any selected span was sampled, and so represents more than one span."""
-    sql = f"SELECT 1 AS sampled FROM spans WHERE adjusted_count > 1 AND {where.sql} LIMIT 1"
+    sql = f"SELECT 1 AS sampled FROM all_spans WHERE adjusted_count > 1 AND {where.sql} LIMIT 1"
     return bool(await reader.rows(sql, where.parameters))

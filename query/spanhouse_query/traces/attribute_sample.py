@@ -41,7 +41,7 @@ SELECT
 FROM
 (
     SELECT {value} AS typed, substring(typed, 1, 1) IN ('a', 'k') AS is_nested
-    FROM spans
+    FROM all_spans
     WHERE {where.sql} AND typed != '' AND (is_nested OR startsWith(substring(typed, 2), {{prefix:String}}))
     LIMIT {SAMPLE_SIZE}
 )

@@ -79,7 +79,7 @@ SELECT 'span' AS scope, pair.1 AS name, count() AS seen, uniq(pair.2)::Int64 AS 
 FROM
 (
     SELECT arrayConcat([('', '')], arrayZip(mapKeys(attributes)::Array(String), mapValues(attributes))) AS pairs
-    FROM spans
+    FROM all_spans
     WHERE {where.sql}
     LIMIT {SAMPLE_SIZE}
 )

@@ -145,7 +145,7 @@ def exceptions_sql(where: SpanFilter, *, with_callers: bool = False) -> str:
     with_callers: whether a missing message is replaced by the status message of the calling span.
     """
     failed = f"has(events.name, 'exception') AND {where.sql}"
-    spans = f"SELECT {_COLUMNS}, status_message AS status_text FROM spans WHERE {failed}"
+    spans = f"SELECT {_COLUMNS}, status_message AS status_text FROM all_spans WHERE {failed}"
     if with_callers:
         # A gRPC server does not mark its span as failed for codes like FAILED_PRECONDITION. Only the client's span has
         # the message.
@@ -154,16 +154,16 @@ def exceptions_sql(where: SpanFilter, *, with_callers: bool = False) -> str:
     FROM
     (
         SELECT {_COLUMNS}, parent_span_id, status_message AS own_text
-        FROM spans
+        FROM all_spans
         WHERE {failed}
     ) AS failed
     LEFT ANY JOIN
     (
         SELECT trace_id AS of_trace, span_id AS caller, status_message AS caller_text
-        FROM spans
+        FROM all_spans
         WHERE {SPANS_IN_RANGE} AND status_message != ''
             AND (trace_id, span_id) IN
-            (SELECT trace_id, parent_span_id FROM spans WHERE {failed} AND status_message = '')
+            (SELECT trace_id, parent_span_id FROM all_spans WHERE {failed} AND status_message = '')
     ) AS callers ON trace_id = of_trace AND parent_span_id = caller"""
     return f"""
     SELECT

@@ -31,7 +31,7 @@ SELECT
 FROM
 (
     SELECT trace_id, toUnixTimestamp64Nano(min(ts)) AS seen
-    FROM spans
+    FROM all_spans
     WHERE ts >= fromUnixTimestamp64Nano({{since:Int64}}, 'UTC') AND ts < fromUnixTimestamp64Nano({{until:Int64}}, 'UTC')
         AND {where.sql}
     GROUP BY trace_id

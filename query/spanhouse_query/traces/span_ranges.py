@@ -37,7 +37,7 @@ FROM
     FROM
     (
         SELECT ({START}, span_id) AS place, byteSize(name, status_message, attributes, events, links) AS bytes
-        FROM spans
+        FROM all_spans
         WHERE %s
     )
 )
@@ -47,7 +47,7 @@ ORDER BY part
 
 SPAN_SQL = f"""
 SELECT {START} AS start
-FROM spans
+FROM all_spans
 WHERE %s AND span_id = unhex({{span_id:String}})::FixedString(8)
 ORDER BY start
 LIMIT 1
@@ -55,7 +55,7 @@ LIMIT 1
 
 NEXT_PAGE_SQL = f"""
 SELECT DISTINCT {START} AS start, lower(hex(span_id)) AS id
-FROM spans
+FROM all_spans
 WHERE %s
 ORDER BY start, id
 LIMIT 1 OFFSET {{spans:UInt32}}

@@ -122,7 +122,7 @@ FROM
 (
     SELECT trace_id, {_MEASURES}, -{_SORT_COLUMNS[sort]} AS key
     FROM trace_index AS i
-    WHERE {_IN_DAYS} AND trace_id IN (SELECT trace_id FROM spans WHERE {where.sql})
+    WHERE {_IN_DAYS} AND trace_id IN (SELECT trace_id FROM all_spans WHERE {where.sql})
     GROUP BY trace_id
     HAVING {_HAVING}
 )

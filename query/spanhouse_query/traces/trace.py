@@ -98,7 +98,7 @@ SELECT
     status::Int8 AS status,
     toString({START}) AS start,
     duration AS duration_ns
-FROM spans
+FROM all_spans
 WHERE %s
 ORDER BY {START}, span_id
 """

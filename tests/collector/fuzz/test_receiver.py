@@ -58,7 +58,7 @@ class Target:
         self.valid_requests += 1
 
     def count_stored_requests(self):
-        sql = "SELECT uniqExact(span_id) AS n, count() AS all FROM spans WHERE tenant = {tenant:String}"
+        sql = "SELECT uniqExact(span_id) AS n, count() AS all FROM all_spans WHERE tenant = {tenant:String}"
         (row,) = self.running.store.rows(sql, {"tenant": self.tenant})
         assert row["n"] == row["all"], "a valid span was stored twice"
         return int(row["n"])

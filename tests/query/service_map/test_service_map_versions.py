@@ -99,7 +99,7 @@ def test_windows_with_deleted_spans_use_the_time_of_arrival(service, tenant):
     begin = START - 8 * 24 * HOUR
     for start, version, peer in ((begin, "1", "old"), (begin + 10 * MINUTE, "2", "new")):
         service.feed(build_call(start, ("web", version), (peer, "9")), tenant=tenant, received_at=start + 2 * SECOND)
-    service.store.command("DELETE FROM spans WHERE tenant = {tenant:String}", {"tenant": tenant})
+    service.store.command("DELETE FROM spans_v2 WHERE tenant = {tenant:String}", {"tenant": tenant})
 
     window = {"from": begin + 10 * MINUTE, "to": begin + 20 * MINUTE}
     diff = service.get(DIFF, window, tenant=tenant)

@@ -16,7 +16,7 @@ FROM
                     splitByString('', attribute_types::String)),
                 [('', ''), ('service', concat('s', service)), ('operation', concat('s', name)),
                  ('kind', concat('s', kind::String)), ('status', concat('s', status::String))]) AS pairs
-        FROM spans
+        FROM all_spans
         WHERE tenant = {tenant:String} AND ts >= fromUnixTimestamp64Nano({from:Int64}, 'UTC') AND ts < fromUnixTimestamp64Nano({to:Int64}, 'UTC') AND cityHash64(span_id) % if(chosen, {of_selected:UInt64}, {of_rest:UInt64}) = 0
     )
     ARRAY JOIN pairs AS pair

@@ -8,7 +8,7 @@ SELECT
         AS percentiles
 FROM
 (
-    SELECT service, resource_id, kind, parent_span_id, status, duration, adjusted_count FROM spans
+    SELECT service, resource_id, kind, parent_span_id, status, duration, adjusted_count FROM all_spans
     WHERE tenant = {tenant:String} AND ts >= fromUnixTimestamp64Nano({from:Int64}, 'UTC') AND ts < fromUnixTimestamp64Nano({to:Int64}, 'UTC')
 ) AS s
 ANY LEFT JOIN (

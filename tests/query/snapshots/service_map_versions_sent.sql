@@ -6,7 +6,7 @@ SELECT
 FROM
 (
     SELECT service::String AS service, resource_id, ts < after_from AS earlier
-    FROM spans
+    FROM all_spans
     WHERE tenant = {tenant:String} AND service IN {services:Array(String)} AND ((ts >= before_from AND ts < before_to) OR (ts >= after_from AND ts < after_to))
     GROUP BY service, resource_id, earlier
 ) AS sent

@@ -23,7 +23,7 @@ FROM
         maxIf(least(duration, 2592000000000000), (kind IN ('server', 'consumer') OR parent_span_id = toFixedString('', 8)) AND ts >= fromUnixTimestamp64Nano({from:Int64}, 'UTC')) AS largest,
         quantilesExactWeightedInterpolatedStateIf(0.5, 0.9, 0.95, 0.99)(least(duration, 2592000000000000), round(adjusted_count)::UInt64, (kind IN ('server', 'consumer') OR parent_span_id = toFixedString('', 8)) AND ts >= fromUnixTimestamp64Nano({from:Int64}, 'UTC')) AS durations,
         max(ts) AS latest
-    FROM spans
+    FROM all_spans
     WHERE tenant = {tenant:String} AND ts >= fromUnixTimestamp64Nano({previous:Int64}, 'UTC')
         AND ts < fromUnixTimestamp64Nano({to:Int64}, 'UTC')
     GROUP BY resource_id

@@ -9,7 +9,7 @@ FROM
     FROM
     (
         SELECT ((toUnixTimestamp64Nano(ts) + clock_offset)::UInt64, span_id) AS place, byteSize(name, status_message, attributes, events, links) AS bytes
-        FROM spans
+        FROM all_spans
         WHERE trace_id IN (SELECT toFixedString(unhex(arrayJoin({trace_ids:Array(String)})), 16))
     )
 )

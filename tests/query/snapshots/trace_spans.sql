@@ -7,5 +7,5 @@ SELECT
         l -> (hex(l.1), hex(l.2), l.trace_state, l.attributes, l.attribute_types, l.dropped_attributes, l.flags),
         links),
     trace_state, flags, dropped_attributes, dropped_events, dropped_links
-FROM spans
+FROM all_spans
 WHERE trace_id IN (SELECT toFixedString(unhex(arrayJoin({trace_ids:Array(String)})), 16))

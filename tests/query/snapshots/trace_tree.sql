@@ -3,5 +3,5 @@ SELECT
     toUnixTimestamp64Nano(ts), least(duration, 2592000000000000), resource_id, status_message,
     (arrayFirst(e -> e.name = 'exception', events).attributes AS thrown)['exception.type'],
     thrown['exception.message']
-FROM spans
+FROM all_spans
 WHERE trace_id IN (SELECT toFixedString(unhex(arrayJoin({trace_ids:Array(String)})), 16))

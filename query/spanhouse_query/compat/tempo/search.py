@@ -125,7 +125,7 @@ SELECT
     groupArraySorted({spans})((
         toUnixTimestamp64Nano(ts), lower(hex(span_id)), name::String, duration, [{", ".join(values)}]::Array(String)
     )) AS spans
-FROM spans
+FROM all_spans
 WHERE {where.sql} AND trace_id IN (SELECT toFixedString(unhex(arrayJoin({{ids:Array(String)}})), 16))
 GROUP BY trace_id, keys
 ORDER BY keys

@@ -33,7 +33,7 @@ WITH chosen AS MATERIALIZED
         {selection.sql} AS selected,
         intDiv(toUnixTimestamp64Nano(ts) - {{from:Int64}}, {{step:Int64}}) AS number,
         adjusted_count AS weight, resource_id, name, kind, status, attributes, attribute_types
-    FROM spans
+    FROM all_spans
     WHERE {where.sql}
 )
 SELECT

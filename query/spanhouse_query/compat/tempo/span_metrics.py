@@ -66,7 +66,7 @@ FROM
         (
             SELECT *, toUnixTimestamp64Nano(ts) AS start, intDiv(start - {{from:Int64}}, {{step:Int64}}) AS number,
                 adjusted_count AS weight, assumeNotNull({_number(metric, bind)}) AS x
-            FROM spans
+            FROM all_spans
             WHERE {where.sql} AND {_number(metric, bind)} {">= 0" if is_sketch else "IS NOT NULL"}
         )
         GROUP BY groups, number

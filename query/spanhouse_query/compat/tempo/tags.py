@@ -37,7 +37,7 @@ SELECT
         SELECT groupUniqArrayArray(mapKeys(attributes)) FROM resources
         WHERE tenant = {{tenant:String}} AND last_seen >= fromUnixTimestamp64Nano({{since:Int64}}, 'UTC')
     ) AS resource
-FROM (SELECT attributes, events, links, scope_attributes FROM spans WHERE {SPANS_IN_RANGE} LIMIT {SAMPLE_SIZE})
+FROM (SELECT attributes, events, links, scope_attributes FROM all_spans WHERE {SPANS_IN_RANGE} LIMIT {SAMPLE_SIZE})
 """
 
 

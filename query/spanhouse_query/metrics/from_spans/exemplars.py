@@ -148,7 +148,7 @@ SELECT
     intDiv(toUnixTimestamp(ts), {{interval:Int64}}) AS number,
     argMax((toUnixTimestamp64Milli(ts), lower(hex(trace_id)), lower(hex(span_id))), duration) AS slowest,
     least(max(duration), {MAX_DURATION}) AS largest
-FROM spans
+FROM all_spans
 WHERE {SPANS_IN_RANGE} AND {where}
 GROUP BY {names}, number
 ORDER BY {names}, number

@@ -87,7 +87,7 @@ FROM
         maxIf({_DURATION}, {_IS_REQUEST}) AS largest,
         {function}StateIf({_LEVELS})({value}, {_IS_REQUEST}) AS durations,
         max(ts) AS latest
-    FROM spans
+    FROM all_spans
     WHERE tenant = {{tenant:String}} AND ts >= fromUnixTimestamp64Nano({{previous:Int64}}, 'UTC')
         AND ts < fromUnixTimestamp64Nano({{to:Int64}}, 'UTC')
     GROUP BY resource_id

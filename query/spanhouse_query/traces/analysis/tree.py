@@ -23,7 +23,7 @@ SELECT
     toUnixTimestamp64Nano(ts), least(duration, {MAX_DURATION}), resource_id, status_message,
     (arrayFirst(e -> e.name = 'exception', events).attributes AS thrown)['exception.type'],
     thrown['exception.message']
-FROM spans
+FROM all_spans
 WHERE %s
 """
 _NO_PARENT = "0" * 16

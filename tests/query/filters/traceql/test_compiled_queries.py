@@ -118,7 +118,7 @@ def selected_spans(service, tenant, node):
     answer = service.client.portal.call(
         service.store.queries.rows,
         "SELECT lower(hex(trace_id)) AS trace, lower(hex(span_id)) AS span "
-        f"FROM spans WHERE {SPANS_IN_RANGE} AND {condition.sql}",
+        f"FROM all_spans WHERE {SPANS_IN_RANGE} AND {condition.sql}",
         {"tenant": tenant, "from": NOW - 10**9, "to": NOW + 10**9, **condition.parameters},
     )
     return {(row["trace"], row["span"]) for row in answer.rows}

@@ -1,0 +1,51 @@
+"""The rows that a segment of traces adds to each table, in a form that can be compared."""
+
+import secrets
+import time
+from collections import Counter
+
+import pytest
+from spanhouse_collector.frame import encode_frame
+
+_RED = "* EXCEPT tenant REPLACE (round(duration_sum / 1e3, 2) AS duration_sum)"
+_COLUMNS = {
+    "all_spans": "* EXCEPT (tenant, arrived, sides, operation, peer_type, peer)",
+    "call_spans": "* EXCEPT tenant",
+    "trace_index FINAL": "* EXCEPT tenant REPLACE (arraySort(services::Array(String)) AS services)",
+    "red_1m FINAL": _RED,
+    "red_1h FINAL": _RED,
+    "red_1d FINAL": _RED,
+    "attribute_keys FINAL": "* EXCEPT tenant",
+    "rejects": "* EXCEPT tenant",
+    "resources FINAL": "* EXCEPT tenant",
+}
+
+
+def assert_both_ways_store_the_same(store, directory, bodies, received_at=None):
+    """Store requests as native blocks and through the views, for a tenant each. Return the rows of each table."""
+    received_at = received_at or time.time_ns()
+    tenants = {use_views: secrets.token_hex(8) for use_views in (False, True)}
+    for use_views, tenant in tenants.items():
+        path = directory / tenant
+        # The views only look for invalid ids in frames that announce some.
+        frames = [encode_frame(tenant, received_at + n * 10**6, body, rejected=1) for n, body in enumerate(bodies)]
+        path.write_bytes(b"".join(frames))
+        store.insert_segment(path, tenant, use_views=use_views)
+    tables = {}
+    for table in _COLUMNS:
+        native_rows, view_rows = (read_rows(store, table, tenant) for tenant in tenants.values())
+        if native_rows != view_rows:
+            only_native, only_views = (list(rows)[:2] for rows in (native_rows - view_rows, view_rows - native_rows))
+            pytest.fail(f"{table} differs:\nnative: {str(only_native)[:3000]}\nviews:  {str(only_views)[:3000]}")
+        tables[table.split()[0]] = native_rows.total()
+    assert not store.rows("SELECT 1 FROM spans WHERE tenant = {tenant:String}", {"tenant": tenants[False]})
+    assert not store.rows("SELECT 1 FROM spans_v2 WHERE tenant = {tenant:String}", {"tenant": tenants[True]})
+    return tables
+
+
+def read_rows(store, table, tenant):
+    """Return how often each row of a tenant is in a table. Rows are texts, with escapes for all bytes."""
+    sql = f"""
+        SELECT hex(formatRow('TSKV', *)) AS row
+        FROM (SELECT {_COLUMNS[table]} FROM {table} WHERE tenant = {{tenant:String}})"""
+    return Counter(bytes.fromhex(row["row"]) for row in store.rows(sql, {"tenant": tenant}))
