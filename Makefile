@@ -7,6 +7,11 @@ BIN := $(VENV)/bin
 UV := $(BIN)/uv
 STAMP := $(VENV)/.installed
 TOOLS := $(VENV)/.tools
+PYTHON_STAMP := $(VENV)/.packages
+NATIVE_STAMP := $(VENV)/.native
+PYTHON_SOURCES := constraints-demo.txt pyproject.toml instrumentation/pyproject.toml $(shell git ls-files query/ui 2>/dev/null)
+NATIVE_SOURCES := $(wildcard native/Cargo.* native/pyproject.toml native/*.pyi native/src/*.rs native/src/*/*.rs)
+HAS_CARGO := cargo --version >/dev/null 2>&1
 PACKAGES := calls cli collector demo instrumentation query server storage
 IN_RANGE := import sys, venv, ensurepip; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 13))
 
@@ -21,7 +26,7 @@ help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
 
 .PHONY: install
-install: $(STAMP) ## Create .venv and install Spanhouse and the demo shop at the pinned versions
+install: $(STAMP) ## Create .venv and install Spanhouse, its native module and the demo shop at the pinned versions
 
 # uv reads neither pip's configuration nor PIP_INDEX_URL, so pip is asked for the index that this machine uses.
 define INSTALL
@@ -30,20 +35,55 @@ define INSTALL
 	$(UV) pip install --quiet --python $(BIN)/python --no-deps
 endef
 
+# Print the pin of one package with its hashes.
+PIN = awk '/^$(1)==/ {pin = 1} pin {print} pin && !/\\$$/ {exit}' constraints-dev.txt
+
 $(UV): constraints-dev.txt
 	@[ -n "$(PYTHON)" ] && "$(PYTHON)" -c '$(IN_RANGE)' || { \
 		echo "No usable Python: Spanhouse needs Python 3.11, 3.12 or 3.13 with the venv and ensurepip modules" \
 			"(found: '$(PYTHON)'). Install one, or name it: make PYTHON=/path/to/python3.12" >&2; exit 1; }
 	"$(PYTHON)" -m venv --clear $(VENV)
-	awk '/^uv==/ {pin = 1} pin {print} pin && !/\\$$/ {exit}' constraints-dev.txt >$(VENV)/uv.txt
+	$(call PIN,uv) >$(VENV)/uv.txt
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(VENV)/uv.txt
 	@touch $@
 
+$(STAMP): $(UV) $(PYTHON_SOURCES) $(NATIVE_SOURCES)
+	@$(MAKE) --no-print-directory --jobs=2 $(PYTHON_STAMP) $(NATIVE_STAMP)
+	@touch $@
+
+# `make install` tries again while the native module is missing. Other targets continue without it.
+ifneq ($(and $(filter install,$(MAKECMDGOALS)),$(NATIVE_SOURCES),$(if $(wildcard $(NATIVE_STAMP)),,missing)),)
+$(STAMP): FORCE
+FORCE:
+endif
+
 # --no-deps: the pins are complete. The build runs in an environment of its own, which gets Node.js only where it is needed.
-$(STAMP): $(UV) constraints-demo.txt pyproject.toml instrumentation/pyproject.toml $(shell git ls-files query/ui 2>/dev/null)
+$(PYTHON_STAMP): $(UV) $(PYTHON_SOURCES)
 	@$(INSTALL) --only-binary :all: --require-hashes -r constraints-demo.txt
 	@$(INSTALL) --build-constraints constraints-build.txt --editable . --editable instrumentation
 	@touch $@
+
+MATURIN_BUILD := maturin build --release --manifest-path native/Cargo.toml --interpreter $(BIN)/python
+NATIVE_DIR := $(VENV)/native
+
+# maturin gets a directory of its own, because uv locks the environment while it installs the other packages.
+define INSTALL_NATIVE
+	$(call PIN,maturin) >$(NATIVE_DIR)/maturin.txt \
+	&& ($(INSTALL) --target $(NATIVE_DIR) --only-binary :all: --require-hashes -r $(NATIVE_DIR)/maturin.txt) \
+	&& $(NATIVE_DIR)/bin/$(MATURIN_BUILD) --compatibility off --out $(NATIVE_DIR) \
+	&& ($(INSTALL) --reinstall $(NATIVE_DIR)/*.whl)
+endef
+
+# A module that was built from other sources is removed, because its blocks may not fit the tables.
+$(NATIVE_STAMP): $(UV) $(NATIVE_SOURCES)
+	@rm -rf $@ $(NATIVE_DIR); mkdir $(NATIVE_DIR)
+	@if ! $(HAS_CARGO); then problem="cargo is missing: install Rust 1.85 or newer"; \
+	elif echo "Building spanhouse-native"; { $(INSTALL_NATIVE); } >$(NATIVE_DIR)/build.log 2>&1; then touch $@; exit; \
+	else tail -n 20 $(NATIVE_DIR)/build.log >&2; problem="its build failed: correct the error in $(NATIVE_DIR)/build.log"; fi; \
+	$(UV) pip uninstall --quiet --python $(BIN)/python spanhouse-native; \
+	echo "spanhouse-native is not installed, so storing data takes about three times the CPU time;" \
+		"$$problem, then run make install" >&2; \
+	[ "$(NATIVE_BUILD)" != required ]
 
 $(TOOLS): $(STAMP)
 	@$(INSTALL) --only-binary :all: --require-hashes -r constraints-dev.txt
@@ -64,7 +104,7 @@ test: $(TOOLS) ## Run the tests in two processes; TEST_EFFORT=full includes slow
 
 .PHONY: fuzz
 fuzz: $(TOOLS) ## Send damaged requests of each kind for FUZZ_SECONDS (default 300); with atheris, try the parsers too
-	FUZZ_SECONDS=$(or $(FUZZ_SECONDS),300) $(BIN)/python -m pytest tests/collector/fuzz $(ARGS)
+	FUZZ_SECONDS=$(or $(FUZZ_SECONDS),300) $(BIN)/python -m pytest tests/collector/fuzz tests/native $(ARGS)
 	@if $(BIN)/python -c 'import atheris' 2>/dev/null; then \
 		$(BIN)/python -m tests.collector.fuzz.parsers -max_total_time=$(or $(FUZZ_SECONDS),300); \
 	else echo "atheris is not installed ($(BIN)/pip install atheris): the parsers were tried by hypothesis alone"; fi
@@ -74,11 +114,14 @@ soak-kill: $(TOOLS) ## Kill Spanhouse ROUNDS times (default 200) under load, and
 	@$(BIN)/python -m tests.system.soak_kill --rounds $(or $(ROUNDS),200) $(ARGS)
 
 .PHONY: lint
-lint: $(TOOLS) ## Check style, formatting, import directions and YAML
+lint: $(TOOLS) ## Check style, formatting, import directions, YAML and Rust
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/lint-imports
 	$(BIN)/yamllint --strict .
+	@if $(HAS_CARGO); then cd native; export PYO3_PYTHON="$(abspath $(BIN))/python"; set -x; \
+		cargo fmt --check; cargo clippy --quiet --locked -- -D warnings; \
+	else echo "cargo is missing: native/ was not checked"; fi
 
 .PHONY: types
 types: $(TOOLS) ## Check the types of the source (mypy --strict)
@@ -134,9 +177,11 @@ bench-outage: $(TOOLS) ## Stop ClickHouse for MINUTES (default 3) under load, an
 	@$(BIN)/python -m benchmarks.outage --minutes $(or $(MINUTES),3) $(ARGS)
 
 .PHONY: wheel
-wheel: $(TOOLS) ## Build the sdist and the wheel into dist/
+wheel: $(TOOLS) ## Build the sdist and the wheels of Spanhouse and its native module into dist/
 	@rm -rf dist
 	UI_BUILD=required $(BIN)/python -m hatchling build --directory dist
+	@if $(HAS_CARGO); then set -x; $(BIN)/$(MATURIN_BUILD) --out dist; \
+	else echo "cargo is missing: the wheel of spanhouse-native was not built" >&2; [ "$(NATIVE_BUILD)" != required ]; fi
 
 COMPILE = $(UV) pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate \
 	--custom-compile-command "make lock" --no-emit-index-url --no-emit-find-links
@@ -156,5 +201,5 @@ lock: $(UV) ## Pin the versions anew from pyproject.toml (UPGRADE=1 takes newer 
 .PHONY: clean
 clean: ## Remove .venv, caches, build output and coverage data (never the data folder)
 	rm -rf $(VENV) build dist htmlcov .coverage .coverage.* .mypy_cache .ruff_cache .pytest_cache \
-		.hypothesis .import_linter_cache query/ui/node_modules query/spanhouse_query/static
+		.hypothesis .import_linter_cache native/target query/ui/node_modules query/spanhouse_query/static
 	find $(PACKAGES) tests benchmarks -name __pycache__ -type d -prune -exec rm -rf {} +

@@ -26,7 +26,7 @@ def test_copied_files_exist_and_are_in_the_build_context(instructions):
         for source in arguments.split()[:-1]
     ]
     assert [source for source in sources if not (ROOT / source).exists()] == []
-    assert sorted(sources) == sorted(context)
+    assert set(sources) == set(context)
 
 
 def test_all_sources_of_the_wheel_are_copied(instructions):
@@ -39,6 +39,14 @@ def test_all_sources_of_the_wheel_are_copied(instructions):
     }
 
 
+def test_native_module_is_built_in_its_own_stage_and_installed(instructions):
+    stage = instructions[instructions.index(("FROM", "${PYTHON_IMAGE} AS native")) :]
+    stage = stage[: stage.index(("FROM", "${PYTHON_IMAGE} AS build"))]
+    assert re.fullmatch("maturin build --release .* --out /dist", last_arguments(stage, "RUN"))
+    installation = instructions[instructions.index(("COPY", "--from=native /dist /dist")) + 1]
+    assert installation[1].endswith("install --no-deps /dist/*.whl")
+
+
 def test_packages_are_installed_with_hashes(instructions):
     commands = [
         command
@@ -47,7 +55,7 @@ def test_packages_are_installed_with_hashes(instructions):
         for command in arguments.split("&&")
         if "pip" in command and "install" in command
     ]
-    assert len(commands) == 3
+    assert len(commands) == 4
     assert [command for command in commands if "--require-hashes" not in command and "--no-deps" not in command] == []
 
 

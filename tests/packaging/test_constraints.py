@@ -97,6 +97,12 @@ def test_cluster_installation_only_lacks_the_embedded_engine():
     }
 
 
+def test_crates_are_documented():
+    crates = tomllib.loads((ROOT / "native/Cargo.toml").read_text())["dependencies"]
+    section = (ROOT / "docs/dependencies.md").read_text().split("## Native module")[1].split("\n## ")[0]
+    assert re.findall(r"^\| `([^`]+)` \|", section, re.MULTILINE) == sorted(crates)
+
+
 def test_direct_dependencies_are_documented_with_their_range():
     rows = re.findall(r"^\| `([^`]+)` \| `([^`]+)` \|", (ROOT / "docs/dependencies.md").read_text(), re.MULTILINE)
     documentation = {(canonicalize_name(name), str(Requirement(f"x{versions}").specifier)) for name, versions in rows}

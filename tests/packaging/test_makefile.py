@@ -11,9 +11,8 @@ from tests.packaging.conftest import ROOT
 
 def make(directory, *arguments, path=None):
     """Run `make` in a directory, without the variables of an outer `make`."""
-    environment = {
-        name: value for name, value in os.environ.items() if name not in {"MAKEFLAGS", "MAKELEVEL", "PYTHON"}
-    }
+    outer = {"MAKEFLAGS", "MAKELEVEL", "NATIVE_BUILD", "PYTHON"}
+    environment = {name: value for name, value in os.environ.items() if name not in outer}
     if path is not None:
         environment["PATH"] = path
     command = ["make", "--no-print-directory", "-C", f"{directory}", *arguments]
@@ -88,6 +87,59 @@ def test_install_is_repeated_only_after_changes(checkout):
     newer = (checkout / ".venv/.installed").stat().st_mtime + 1
     os.utime(checkout / "constraints-dev.txt", (newer, newer))
     assert make(checkout, "--question", "install").returncode == 1
+
+
+@pytest.fixture
+def make_with_crate(checkout, programs):
+    """Return a function that runs `make` with a crate and without cargo. uv and maturin only record their calls."""
+    for name in ("mkdir", "rm", "tail", "touch", "ln"):
+        (programs / name).symlink_to(shutil.which(name))
+    (checkout / "native/src").mkdir(parents=True)
+    (checkout / "native/src/lib.rs").touch()
+    (checkout / ".venv/bin").mkdir(parents=True)
+    write_script(checkout / "maturin", "echo maturin >>calls; cargo build")
+    install_maturin = "mkdir .venv/native/bin; ln maturin .venv/native/bin"
+    write_script(checkout / ".venv/bin/uv", f'echo "$*" >>calls; case "$*" in *maturin.txt) {install_maturin};; esac')
+
+    def run(*arguments):
+        (checkout / "calls").write_text("")
+        return make(checkout, *arguments, path=f"{programs}"), (checkout / "calls").read_text()
+
+    return run
+
+
+def test_missing_cargo_is_reported_in_one_line(make_with_crate):
+    result, calls = make_with_crate("install")
+    assert result.returncode == 0
+    assert "--editable ." in calls
+    (line,) = (result.stdout + result.stderr).splitlines()
+    assert "cargo is missing: install Rust" in line
+    assert make_with_crate("install", "NATIVE_BUILD=required")[0].returncode != 0
+
+
+def test_native_module_is_built_when_cargo_appears_and_after_changes(make_with_crate, checkout, programs):
+    make_with_crate("install")
+    write_script(programs / "cargo", "exit 0")
+    result, calls = make_with_crate("install")
+    assert (result.returncode, result.stderr) == (0, "")
+    assert "--reinstall .venv/native/" in calls
+    assert make_with_crate("install")[1] == ""
+    newer = (checkout / ".venv/.installed").stat().st_mtime + 1
+    os.utime(checkout / "native/src/lib.rs", (newer, newer))
+    _, calls = make_with_crate("install")
+    assert "--reinstall .venv/native/" in calls
+    assert "--editable" not in calls
+
+
+def test_failed_native_build_stops_the_installation_only_if_it_is_required(make_with_crate, programs):
+    write_script(programs / "cargo", '[ "$1" = --version ] || { echo "linker not found" >&2; exit 1; }')
+    result, calls = make_with_crate("install")
+    assert result.returncode == 0
+    assert "linker not found" in result.stderr
+    assert "its build failed" in result.stderr
+    assert "pip uninstall" in calls
+    assert "maturin" not in make_with_crate(".venv/.tools")[1]
+    assert make_with_crate("install", "NATIVE_BUILD=required")[0].returncode != 0
 
 
 def listed_targets():
