@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from base64 import b64encode
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from typing import Any
 
 import numpy as np
@@ -12,23 +12,16 @@ from anyio import to_thread
 from numpy.typing import NDArray
 from spanhouse_storage.columns import Flags, Names, columns_of
 
-from spanhouse_calls.spans import NO_SPANS, CallSpans, clock_skew
+from spanhouse_calls.span_sources import CALLED_SIDES, call_spans_sql
+from spanhouse_calls.spans import NO_SPANS, CallSpans, Side, clock_skew
 
 Read = Callable[[str, Mapping[str, Any]], Awaitable[bytes]]
 """Runs a statement with bound parameters and returns its answer in the format `Native`."""
 
 MINUTE = 60
 
-_IN_MINUTES = """tenant = {tenant:String}
-    AND h.minute >= toDateTime({since:Int64}, 'UTC') AND h.minute < toDateTime({until:Int64}, 'UTC')
-    AND h.ts >= toDateTime({since:Int64}, 'UTC') AND h.ts < toDateTime({until:Int64}, 'UTC')"""
-_SPANS = """
-SELECT h.side::UInt8 AS side, h.kind::UInt8 AS kind, toUnixTimestamp(h.minute) AS minute, key,
-    toUnixTimestamp64Nano(h.ts) AS ts, service, duration, error, root, retry, h.peer_type::UInt8 AS peer_type, peer,
-    trace_id, resource_id, adjusted_count, h.operation::UInt8 AS operation, related
-FROM call_spans AS h
-"""
-# Spans that are not in call_halves as callers can be parents too. They get the same columns.
+_FIELDS = [column.name for column in fields(CallSpans)]
+# Spans that are no callers can be parents too. They get the same columns.
 _PARENTS = """
 SELECT 0::UInt8 AS side, s.kind::UInt8 AS kind, toUnixTimestamp(toStartOfMinute(s.ts)) AS minute,
     cityHash64(trace_id, span_id) AS key, toUnixTimestamp64Nano(s.ts) AS ts, service, duration,
@@ -107,20 +100,21 @@ class SpanReader:
     parameters: Mapping[str, Any] = field(default_factory=dict)
 
     async def spans(self, limit: int | None = None) -> CallSpans:
-        return await self._spans(f"{_SPANS}WHERE {self._condition}" + (f"\nLIMIT {limit}" if limit else ""), 0, 0)
+        sql = f"SELECT * FROM {call_spans_sql(_FIELDS)}\nWHERE {self._condition}"
+        return await self._spans(sql + (f"\nLIMIT {limit}" if limit else ""), 0, 0)
 
     async def count_by_minute(self) -> dict[int, int]:
         """Count the spans in each minute. The keys are the starts of the minutes in unix seconds."""
         sql = f"""
-SELECT toUnixTimestamp(h.minute) AS minute_start, count() AS spans
-FROM call_spans AS h WHERE {self._condition}
-GROUP BY minute_start ORDER BY minute_start"""
+SELECT minute, count() AS spans FROM {call_spans_sql(("minute", "key", "related", "trace_id"))}
+WHERE {self._condition}
+GROUP BY minute ORDER BY minute"""
         columns = columns_of(await self.read(sql, self._bounds(0, 0)), self.names)
-        return dict(zip(columns["minute_start"].tolist(), columns["spans"].tolist(), strict=True))
+        return dict(zip(columns["minute"].tolist(), columns["spans"].tolist(), strict=True))
 
     async def callers(self, keys: NDArray[np.uint64]) -> CallSpans:
         """Read the calling spans with the given keys, from all minutes where they can be."""
-        sql = f"{_SPANS}WHERE {_IN_MINUTES} AND h.side = 'caller'"
+        sql = f"SELECT * FROM {call_spans_sql(_FIELDS, [Side.CALLER])}\nWHERE"
         return await self._with_keys(keys, sql, self.lookback, clock_skew(self.lookback))
 
     async def callees(self, keys: NDArray[np.uint64], levels: int = 1) -> CallSpans:
@@ -128,7 +122,7 @@ GROUP BY minute_start ORDER BY minute_start"""
 
         levels: length of the chain of calls from this part of the time range to the called spans.
         """
-        sql = f"{_SPANS}WHERE {_IN_MINUTES} AND h.side != 'caller'"
+        sql = f"SELECT * FROM {call_spans_sql(_FIELDS, CALLED_SIDES)}\nWHERE"
         return await self._with_keys(keys, sql, clock_skew(self.lookback) * levels, self.lookback * levels)
 
     async def callee_keys_nearby(self, limit: int) -> NDArray[np.uint64] | None:
@@ -141,10 +135,8 @@ GROUP BY minute_start ORDER BY minute_start"""
         part = self.part
         if self.traces or part.slices > 1:
             return None
-        sql = f"SELECT h.key AS key FROM call_spans AS h\nWHERE {_IN_MINUTES} AND h.side != 'caller'"
-        if not part.has_gaps:
-            since, until = (f"toDateTime({seconds}, 'UTC')" for seconds in (part.since, part.until))
-            sql += f" AND NOT (h.minute >= {since} AND h.minute < {until})"
+        excluded = None if part.has_gaps else (part.since, part.until)
+        sql = f"SELECT key FROM {call_spans_sql(['key'], CALLED_SIDES, excluded=excluded)}"
         answer = await self.read(f"{sql}\nLIMIT {limit + 1}", self._bounds(clock_skew(self.lookback), self.lookback))
         keys = columns_of(answer, self.names)["key"] if answer else np.empty(0, np.uint64)
         return await to_thread.run_sync(np.sort, keys) if len(keys) <= limit else None
@@ -154,14 +146,14 @@ GROUP BY minute_start ORDER BY minute_start"""
         if not len(callees):
             return NO_SPANS
         traces = await to_thread.run_sync(_array, "FixedString(16)", callees.trace_id)
-        sql = f"{_PARENTS}    AND trace_id IN ({traces})"
+        sql = f"{_PARENTS}    AND trace_id IN ({traces}) AND"
         return await self._with_keys(callees.key, sql, self.lookback, clock_skew(self.lookback))
 
     async def _with_keys(self, keys: NDArray[np.uint64], sql: str, before: int, after: int) -> CallSpans:
         if not len(keys):
             return NO_SPANS
         key_array = await to_thread.run_sync(_array, "UInt64", keys)
-        return await self._spans(f"{sql} AND key IN ({key_array})", before, after)
+        return await self._spans(f"{sql} key IN ({key_array})", before, after)
 
     async def _spans(self, sql: str, before: int, after: int) -> CallSpans:
         answer = await self.read(sql, self._bounds(before, after))
@@ -170,16 +162,16 @@ GROUP BY minute_start ORDER BY minute_start"""
     @property
     def _condition(self) -> str:
         part = self.part
-        conditions = [_IN_MINUTES]
+        conditions = []
         if part.has_gaps:
-            conditions.append(f"toUnixTimestamp(h.minute) IN ({', '.join(map(str, part.minutes))})")
+            conditions.append(f"minute IN ({', '.join(map(str, part.minutes))})")
         if part.slices > 1:
             # A span can stand for the call of another one, whose key is in `related`. Both must be in the same slice.
             in_slice = f"% {part.slices} = {part.slice}"
             conditions.append(f"(key {in_slice} OR related != 0 AND related {in_slice})")
         if self.traces:
             conditions.append(f"trace_id IN ({self.traces})")
-        return " AND ".join(conditions)
+        return " AND ".join(conditions) or "true"
 
     def _bounds(self, before: int, after: int) -> dict[str, Any]:
         """Return the query parameters for this part of the time range, extended by minutes before and after it."""

@@ -46,12 +46,12 @@ class Operation(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class CallSpans(Table):
-    """Rows of the table call_halves: spans that call a service or are called, and their span links.
+    """Spans that call a service or are called, and their span links.
 
     key: hash of the calling span's trace id and span id, by which called spans and span links refer to it.
     related: the span's own key if another span can belong to the same call or message, otherwise 0.
     minute: start of the minute in unix seconds. ts: start of the span in unix nanoseconds. duration: nanoseconds.
-    service, peer: indexes of names, 0 for none. peer_type: index in NODE_TYPES.
+    service, peer: indexes of names. peer_type: index in NODE_TYPES; `peer` is undefined if this is NONE.
     """
 
     side: NDArray[np.uint8]

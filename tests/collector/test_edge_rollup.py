@@ -137,7 +137,8 @@ async def test_internal_parent_may_arrive_while_the_collector_is_stopped(store, 
     await create_rollup(store).step()
     insert("stopped", serialized("web", parent))
     # Pretend that the last step was 49 minutes ago, just after the child arrived.
-    store.command("ALTER TABLE call_halves UPDATE arrived = ts WHERE tenant = 'stopped' SETTINGS mutations_sync = 1")
+    for change in ("call_halves UPDATE arrived = ts", "arrivals UPDATE stored = minute"):
+        store.command(f"ALTER TABLE {change} WHERE tenant = 'stopped' SETTINGS mutations_sync = 1")
     store.command(
         "INSERT INTO edge_progress "
         "SELECT 1, fromUnixTimestamp64Milli({at:Int64}, 'UTC'), max(settled), max(version) + 1 "

@@ -3,14 +3,18 @@
 import secrets
 import time
 from collections import Counter
+from dataclasses import fields
 
 import pytest
+from spanhouse_calls.span_sources import call_spans_sql
+from spanhouse_calls.spans import CallSpans
 from spanhouse_collector.frame import encode_frame
 
 _RED = "* EXCEPT tenant REPLACE (round(duration_sum / 1e3, 2) AS duration_sum)"
+_SUBQUERIES = {"call_spans": call_spans_sql(["tenant", *(field.name for field in fields(CallSpans))])}
 _COLUMNS = {
     "all_spans": "* EXCEPT (tenant, arrived, sides, operation, peer_type, peer)",
-    "call_spans": "* EXCEPT tenant",
+    "call_spans": "* EXCEPT tenant REPLACE (if(peer_type = 0, '', peer) AS peer)",
     "trace_index FINAL": "* EXCEPT tenant REPLACE (arraySort(services::Array(String)) AS services)",
     "red_1m FINAL": _RED,
     "red_1h FINAL": _RED,
@@ -47,5 +51,7 @@ def read_rows(store, table, tenant):
     """Return how often each row of a tenant is in a table. Rows are texts, with escapes for all bytes."""
     sql = f"""
         SELECT hex(formatRow('TSKV', *)) AS row
-        FROM (SELECT {_COLUMNS[table]} FROM {table} WHERE tenant = {{tenant:String}})"""
-    return Counter(bytes.fromhex(row["row"]) for row in store.rows(sql, {"tenant": tenant}))
+        FROM (SELECT {_COLUMNS[table]} FROM {_SUBQUERIES.get(table, table)} WHERE tenant = {{tenant:String}})"""
+    return Counter(
+        bytes.fromhex(row["row"]) for row in store.rows(sql, {"tenant": tenant, "since": 0, "until": 2**32 - 1})
+    )

@@ -1,72 +1,124 @@
-"""Search for the minutes in which new spans change the edges of the service map."""
+"""Search for the minutes in which new spans change the edges of the service map.
+
+New spans change their own minutes, and those of the other spans of their calls. Only published minutes that do not wait
+for the rollup anyway are searched for the latter. Keys in `spans_v2` are computed while reading, so a search by trace
+id comes first. It usually shows that there is nothing to find.
+"""
+
+# ruff: noqa: S608 - only constants are inserted into statements
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from typing import Any
 
+from spanhouse_calls.span_sources import CALLED_SIDES, NATIVE_SOURCES, call_spans_sql, halves, union
+from spanhouse_calls.spans import Side
 from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_collector.background_job import DatabaseTask
-from spanhouse_collector.edges.units import Unit
+from spanhouse_collector.edges.units import MINUTE, Unit
 
-_ARRIVALS = """
-SELECT DISTINCT toUnixTimestamp(minute) AS start
-FROM call_halves WHERE arrived >= fromUnixTimestamp64Milli({watermark:Int64}, 'UTC') ORDER BY start
+_WATERMARK = "fromUnixTimestamp64Milli({watermark:Int64}, 'UTC')"
+_ARRIVALS = f"""
+SELECT tenant, toUnixTimestamp(minute) AS start, sum(spans) AS spans
+FROM
+(
+    SELECT tenant, minute, call_spans AS spans FROM arrivals WHERE stored >= {_WATERMARK} AND call_spans > 0
+    UNION ALL
+    SELECT tenant, minute, 1 AS spans FROM call_halves WHERE arrived >= {_WATERMARK}
+)
+GROUP BY tenant, start
 """
 
-# The minutes of the new spans, and those of the spans on the other side of their calls.
-_CHANGED_MINUTES = """
-SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start
-FROM call_halves
-WHERE minute >= toDateTime({first:Int64}, 'UTC') AND minute <= toDateTime({last:Int64}, 'UTC')
-    AND key % {slices:UInt32} = {slice:UInt32}
-    AND key IN (
-        SELECT key FROM call_halves
-        WHERE arrived >= fromUnixTimestamp64Milli({watermark:Int64}, 'UTC') AND key % {slices:UInt32} = {slice:UInt32})
+# The following statements read the minutes from {since} to {until}. New spans are in those from {first} to {end}.
+_OF_TENANTS = "s.tenant IN {tenants:Array(String)}"
+_IN_RANGE = "minute >= toDateTime({since:Int64}, 'UTC') AND minute < toDateTime({until:Int64}, 'UTC')"
+_PUBLISHED = f"""
+SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM edge_minutes AS s WHERE {_OF_TENANTS} AND {_IN_RANGE}
+"""
+_HAS_HALVES = f"SELECT 1 FROM call_halves AS s WHERE {_OF_TENANTS} AND {_IN_RANGE} LIMIT 1"
+
+_IS_NEW = f"{_OF_TENANTS} AND s.arrived IN (SELECT arrived FROM arrivals WHERE stored >= {_WATERMARK})"
+_IN_SLICE = "% {slices:UInt32} = {slice:UInt32}"
+_SPANS = replace(NATIVE_SOURCES[Side.CALLER], condition="s.sides != 0")
+_LINKS = NATIVE_SOURCES[Side.LINK]
+
+# Rows with equal keys refer to the same trace: their own, or the one that they link to.
+_NEW_TRACES = union(
+    [
+        _SPANS.select(["trace_id"], _IS_NEW, "first", "end"),
+        _LINKS.select(["linked_trace_id"], _IS_NEW, "first", "end"),
+        _LINKS.select(["linked_trace_id"], f"{_OF_TENANTS} AND {_LINKS.expressions['related']} != 0"),
+    ]
+)
+_TRACES = union(
+    [
+        _SPANS.select(["tenant", "minute", "trace_id"], _OF_TENANTS),
+        _LINKS.select(["tenant", "minute", "linked_trace_id"], _OF_TENANTS),
+    ]
+)
+_WITH_NEW_TRACES = f"""
+SELECT DISTINCT tenant, minute AS start FROM {_TRACES}
+WHERE cityHash64(trace_id) IN (SELECT cityHash64(trace_id) AS hash FROM {_NEW_TRACES} WHERE hash {_IN_SLICE})
 """
 
-_HAS_RELATED = """
-SELECT 1 FROM call_halves
-WHERE minute >= toDateTime({first:Int64}, 'UTC') AND minute <= toDateTime({last:Int64}, 'UTC') AND related != 0
-LIMIT 1
-"""
-
-# The minutes of spans that stand for the same call as one that a new span answers.
-_CHANGED_BY_RELATED_SPANS = """
-SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start
-FROM call_halves
-WHERE minute >= toDateTime({first:Int64}, 'UTC') AND minute <= toDateTime({last:Int64}, 'UTC')
-    AND key IN (
-        SELECT key FROM call_halves
-        WHERE minute >= toDateTime({first:Int64}, 'UTC') AND minute <= toDateTime({last:Int64}, 'UTC')
-            AND related != 0 AND related % {slices:UInt32} = {slice:UInt32}
-            AND related IN (
-                SELECT key FROM call_halves
-                WHERE arrived >= fromUnixTimestamp64Milli({watermark:Int64}, 'UTC')
-                    AND key % {slices:UInt32} = {slice:UInt32}))
+_NEW_SPANS = union(
+    [
+        halves().select(["key"], f"{_OF_TENANTS} AND s.arrived >= {_WATERMARK}", "first", "end"),
+        *(source.select(["key"], _IS_NEW, "first", "end") for source in NATIVE_SOURCES.values()),
+    ]
+)
+_NEW_KEYS = f"SELECT key FROM {_NEW_SPANS} WHERE key {_IN_SLICE}"
+# The keys of spans that stand for the same call as one that a new span answers.
+_RELATED_KEYS = f"""
+SELECT key FROM {call_spans_sql(["key", "related"], CALLED_SIDES, where=_OF_TENANTS)}
+WHERE related != 0 AND related IN ({_NEW_KEYS})"""
+_WITH_NEW_KEYS = f"""
+SELECT DISTINCT tenant, minute AS start FROM {call_spans_sql(["tenant", "minute", "key"], where=_OF_TENANTS)}
+WHERE key IN ({_NEW_KEYS} UNION ALL {_RELATED_KEYS})
 """
 
 
 class ChangedMinutes(DatabaseTask):
-    """Finds minutes whose edges must be computed again. lookback: maximum seconds between both spans of a call."""
+    """Finds minutes whose edges must be computed again. lookback: maximum seconds between both spans of a call.
+
+    A watermark is the time from which stored spans are new, in unix milliseconds.
+    """
 
     def __init__(self, store: Store, limits: QueryLimits, lookback: int) -> None:
         super().__init__(store, limits)
         self._lookback = lookback
 
-    async def since(self, watermark: int) -> set[Unit]:
-        """Return the minutes whose edges may change because of spans stored since `watermark`, in unix milliseconds."""
-        minutes = [row["start"] for row in await self._rows(_ARRIVALS, watermark=watermark)]
+    async def count_new_spans(self, watermark: int) -> dict[Unit, int]:
+        """Return the minutes with new spans that can be part of a call, and the number of these spans."""
+        return {(row["tenant"], row["start"]): row["spans"] for row in await self._rows(_ARRIVALS, watermark=watermark)}
+
+    async def find_others(self, watermark: int, minutes: Collection[Unit], pending: Collection[Unit]) -> set[Unit]:
+        """Return the minutes that the new spans of `minutes` change, except these and the `pending` ones."""
         changed_minutes: set[Unit] = set()
-        for first, last in join_close_minutes(minutes, 2 * self._lookback):
-            bounds = {"first": first - self._lookback, "last": last + self._lookback}
-            statements = [_CHANGED_MINUTES]
-            if await self._rows(_HAS_RELATED, **bounds):
-                statements.append(_CHANGED_BY_RELATED_SPANS)
-            for sql in statements:
-                for rows in await self._run_in_slices(self._rows, sql, **bounds, watermark=watermark):
-                    changed_minutes |= {(row["tenant"], row["start"]) for row in rows}
+        for first, last in join_close_minutes(sorted({start for _, start in minutes}), 2 * self._lookback):
+            tenants = sorted({tenant for tenant, start in minutes if first <= start <= last})
+            end = last + MINUTE
+            new_spans = {"tenants": tenants, "watermark": watermark, "first": first, "end": end}
+            bounds = {"since": first - self._lookback, "until": end + self._lookback}
+            candidates = _units(await self._rows(_PUBLISHED, tenants=tenants, **bounds)).difference(minutes, pending)
+            if candidates and not await self._rows(_HAS_HALVES, tenants=tenants, **bounds):
+                with_new_traces = await self._search(_WITH_NEW_TRACES, new_spans | bounds)
+                candidates &= with_new_traces
+                starts = [start for _, start in with_new_traces]
+                bounds = {"since": min(starts, default=first), "until": max(starts, default=last) + MINUTE}
+            if candidates:
+                changed_minutes |= candidates & await self._search(_WITH_NEW_KEYS, new_spans | bounds)
         return changed_minutes
+
+    async def _search(self, sql: str, parameters: dict[str, Any]) -> set[Unit]:
+        return {unit for rows in await self._run_in_slices(self._rows, sql, **parameters) for unit in _units(rows)}
+
+
+def _units(rows: Sequence[dict[str, Any]]) -> set[Unit]:
+    return {(row["tenant"], row["start"]) for row in rows}
 
 
 def join_close_minutes(minutes: Sequence[int], max_gap: int) -> list[tuple[int, int]]:

@@ -21,17 +21,19 @@ from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.edges.changed_minutes import ChangedMinutes
 from spanhouse_collector.edges.tiers import DAY, HOUR, EdgeTiers
-from spanhouse_collector.edges.units import IncompleteMinutes, Unit, Window, split_into_windows
+from spanhouse_collector.edges.units import MINUTE, IncompleteMinutes, Unit, Window, split_into_windows
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.internal_telemetry.slow_spans import trace_if_slow
 
 logger = logging.getLogger(__name__)
 
-MINUTE = 60
 _MAX_WINDOW = 30 * MINUTE
 _SWEEP_INTERVAL_MS = 3_600_000
 _TIER_INTERVAL_MS = 60_000
 _VERSIONS_PER_MS = 1000
+# A search for changed minutes reads all spans of `lookback`, however few are new. While more spans than this arrive
+# between two steps, it waits until a minute is due.
+_MANY_SPANS = 5000
 
 # Times are numbers, because the driver converts dates by the time zone of the machine: minutes in unix seconds,
 # arrivals in unix milliseconds. Versions are microseconds whose last three digits belong to this process, so that two
@@ -87,6 +89,8 @@ class EdgeRollup(BackgroundJob):
         self._pending: dict[Unit, int] = {}  # with the watermark from which on their spans arrived
         self._incomplete = IncompleteMinutes(int(config.recheck * 1000), config.lookback * MINUTE * 1000)
         self._finder = ChangedMinutes(store, self._limits, config.lookback * MINUTE)
+        self._settled_until = 0
+        self._postponed_spans = 0
         self._last_sweep = 0
         self._process_digits = secrets.randbelow(_VERSIONS_PER_MS)
         self._tiers = EdgeTiers(store, self._limits)
@@ -100,9 +104,12 @@ class EdgeRollup(BackgroundJob):
         async with self._inserting:
             now: int = (await self._rows(_NOW))[0]["now"]
         watermark = await self._resume(now) if self._watermark is None else self._watermark
-        for minute in await self._finder.since(watermark):
-            self._pending.setdefault(minute, watermark)
         settled_until = _start_of_minute(now // 1000 - int(self._config.settle))
+        new_spans = await self._finder.count_new_spans(watermark)
+        if self._postpone(new_spans, settled_until):
+            return []
+        for minute in {*new_spans, *await self._finder.find_others(watermark, new_spans, self._pending)}:
+            self._pending.setdefault(minute, watermark)
         await self._drop_late_minutes(now)
         due = sorted(minute for minute in {*self._pending, *self._incomplete.due(now)} if minute[1] < settled_until)
         changes = [start for _, start in due if start < settled_until // HOUR * HOUR]
@@ -123,6 +130,14 @@ class EdgeRollup(BackgroundJob):
         with trace_if_slow("roll up edges", attributes, is_failing=self._is_failing):
             await self.step()
         self._metrics.edge_step_seconds.observe(time.monotonic() - start)
+
+    def _postpone(self, new_spans: Mapping[Unit, int], settled_until: int) -> bool:
+        """Return whether the new spans are left to a later step, because many arrive and no minute is due."""
+        total = sum(new_spans.values())
+        is_due = settled_until != self._settled_until or any(start < settled_until for _, start in new_spans)
+        can_wait = total - self._postponed_spans > _MANY_SPANS and not is_due and not self._is_failing
+        self._postponed_spans = total if can_wait else 0
+        return can_wait
 
     async def _resume(self, now: int) -> int:
         """Return the time up to which an earlier process has handled new spans, in unix milliseconds.
@@ -182,7 +197,7 @@ class EdgeRollup(BackgroundJob):
 
     async def _save_progress(self, now: int, settled_until: int) -> None:
         """Save the time from which the next process has to look for new spans."""
-        self._watermark = now
+        self._watermark, self._settled_until = now, settled_until
         watermark = min((now, *self._pending.values()))
         await self._execute(_SAVE_PROGRESS, watermark=watermark, settled=settled_until, version=now)
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+MINUTE = 60
+
 Unit = tuple[str, int]
 """A tenant, and the start of the unit in unix seconds."""
 
@@ -37,9 +39,9 @@ def split_into_windows(units: Iterable[Unit], seconds: int, max_seconds: int) ->
 class IncompleteMinutes:
     """Minutes with spans whose parent span was not stored yet.
 
-    The service map depends on these parents, but nothing reports the arrival of a parent of kind INTERNAL, because the
-    table call_halves does not contain it. The edges of these minutes are therefore computed twice more: after `delay`
-    and after `lookback`, both in milliseconds.
+    The service map depends on these parents, but a parent of kind INTERNAL has no role in calls, so its arrival is
+    not noticed. The edges of these minutes are therefore computed twice more: after `delay` and after `lookback`, both
+    in milliseconds.
     """
 
     def __init__(self, delay: int, lookback: int) -> None:
