@@ -25,5 +25,5 @@ def convert_traces(segment: bytes, shards: int = 1) -> list[list[tuple[str, byte
     """Return for each shard the tables and blocks of a log segment, in the order in which they must be inserted.
 
     A trace belongs to the shard `jumpConsistentHash(cityHash64(trace_id), shards)`. Raises MemoryError if the
-    attributes of scopes and the names of services, which are stored for each span, take more than 256 MiB.
+    scopes and the names of services, which are stored for each span, take more than 256 MiB.
     """

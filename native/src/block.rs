@@ -1,6 +1,5 @@
 //! ClickHouse's format `Native`, in which a block has the values of one column after those of another.
 
-use std::borrow::Cow;
 use std::hash::Hash;
 
 use foldhash::fast::RandomState;
@@ -54,57 +53,75 @@ pub struct Block {
     pub table: &'static str,
     pub rows: usize,
     columns: usize,
+    /// One for each call that appends values.
+    streams: Vec<Stream>,
+    position: usize,
+}
+
+#[derive(Default)]
+struct Stream {
     data: Vec<u8>,
+    last_offset: u64,
+    dictionary: Dictionary,
 }
 
 impl Block {
     pub fn new(table: &'static str, rows: usize) -> Self {
-        Self { table, rows, columns: 0, data: Vec::new() }
+        Self { table, rows, columns: 0, streams: Vec::new(), position: 0 }
     }
 
-    /// Reserves memory for the expected size in bytes, so that a large block is not copied while it grows.
-    pub fn reserve(&mut self, size: usize) {
-        self.data.reserve(size);
+    /// Starts again at the first column. The same calls as before must follow, with the values of the new rows.
+    pub fn add_rows(&mut self, rows: usize) {
+        self.rows += rows;
+        self.position = 0;
     }
 
-    /// Returns the two parts of the encoded block.
-    pub fn finish(self) -> [Vec<u8>; 2] {
+    /// Returns the parts of the encoded block.
+    pub fn finish(self) -> Vec<Vec<u8>> {
         let mut header = Vec::new();
         write_varint(&mut header, self.columns);
         write_varint(&mut header, self.rows);
-        [header, self.data]
+        let streams = self.streams.into_iter().flat_map(|stream| [stream.data, stream.dictionary.encode()]);
+        [header].into_iter().chain(streams).collect()
     }
 
     pub fn column(&mut self, name: &str, data_type: &str) -> &mut Self {
-        self.columns += 1;
-        self.strings([name, data_type]).fixed(data_type.matches("LowCardinality").map(|_| DICTIONARY_VERSION))
+        let header = &mut self.next_stream().data;
+        if header.is_empty() {
+            write_string(header, name.as_bytes());
+            write_string(header, data_type.as_bytes());
+            data_type.matches("LowCardinality").for_each(|_| DICTIONARY_VERSION.write(header));
+            self.columns += 1;
+        }
+        self
     }
 
     pub fn fixed(&mut self, values: impl IntoIterator<Item = impl Fixed>) -> &mut Self {
-        values.into_iter().for_each(|value| value.write(&mut self.data));
+        let data = &mut self.next_stream().data;
+        values.into_iter().for_each(|value| value.write(data));
         self
     }
 
     pub fn strings(&mut self, values: impl IntoIterator<Item = impl AsRef<[u8]>>) -> &mut Self {
-        values.into_iter().for_each(|value| {
-            write_varint(&mut self.data, value.as_ref().len());
-            self.data.extend_from_slice(value.as_ref());
-        });
+        let data = &mut self.next_stream().data;
+        values.into_iter().for_each(|value| write_string(data, value.as_ref()));
         self
     }
 
     pub fn offsets(&mut self, lengths: impl IntoIterator<Item = usize>) -> &mut Self {
-        self.fixed(lengths.into_iter().scan(0, |end, length| {
-            *end += length as u64;
-            Some(*end)
-        }))
+        let stream = self.next_stream();
+        for length in lengths {
+            stream.last_offset += length as u64;
+            stream.last_offset.write(&mut stream.data);
+        }
+        self
     }
 
-    /// Appends values of the type `LowCardinality(String)`: a dictionary, and an index into it for each value.
-    pub fn dictionary<'a>(&mut self, values: impl IntoIterator<Item = &'a [u8]>) -> &mut Self {
-        let mut dictionary = Dictionary::default();
-        values.into_iter().for_each(|value| dictionary.push(value));
-        dictionary.write(self)
+    /// Appends values of the type `LowCardinality(String)`.
+    pub fn dictionary(&mut self, values: impl IntoIterator<Item = impl AsRef<[u8]>>) -> &mut Self {
+        let dictionary = &mut self.next_stream().dictionary;
+        values.into_iter().for_each(|value| dictionary.push(value.as_ref()));
+        self
     }
 
     /// Appends values of the type `ATTRIBUTES`.
@@ -117,68 +134,87 @@ impl Block {
 
     /// Appends the letters for the types of attributes, as values of the type `LowCardinality(String)`.
     pub fn attribute_types<'a>(&mut self, rows: impl Iterator<Item = &'a Attributes<'a>>) -> &mut Self {
-        let mut dictionary = Dictionary::default();
+        let dictionary = &mut self.next_stream().dictionary;
         let mut letters = Vec::new();
         for row in rows {
             letters.clear();
             letters.extend(row.stored().iter().map(|attribute| attribute.value.type_letter()));
-            dictionary.push_copy(&letters);
+            dictionary.push(&letters);
         }
-        dictionary.write(self)
+        self
+    }
+
+    fn next_stream(&mut self) -> &mut Stream {
+        if self.position == self.streams.len() {
+            self.streams.push(Stream::default());
+        }
+        self.position += 1;
+        &mut self.streams[self.position - 1]
     }
 }
 
+/// Values of the type `LowCardinality(String)`: the distinct ones, and an index into these for each value.
 #[derive(Default)]
-struct Dictionary<'a> {
-    keys: IndexSet<Cow<'a, [u8]>, RandomState>,
+struct Dictionary {
+    keys: IndexSet<Box<[u8]>, RandomState>,
     indexes: Vec<u32>,
-    /// The indexes of recent values by their address, so that a long text that many rows share is hashed once.
-    long_values: foldhash::HashMap<(*const u8, usize), u32>,
+    /// For each key, the key that followed it the last time. This mostly predicts the next value without hashing it.
+    successors: Vec<u32>,
 }
 
-impl<'a> Dictionary<'a> {
-    const LONG_BYTES: usize = 256;
-
+impl Dictionary {
     #[inline]
-    fn push(&mut self, value: &'a [u8]) {
-        let index = if value.len() < Self::LONG_BYTES {
-            self.find(value).unwrap_or_else(|| self.keys.insert_full(value.into()).0 as u32)
-        } else {
-            let address = (value.as_ptr(), value.len());
-            *self.long_values.entry(address).or_insert_with(|| self.keys.insert_full(value.into()).0 as u32)
+    fn push(&mut self, value: &[u8]) {
+        let previous = self.indexes.last().map_or(0, |&index| index as usize);
+        let index = match self.successors.get(previous) {
+            Some(&index) if is_equal(&self.keys[index as usize], value) => index,
+            _ => self.find_or_insert(previous, value),
         };
         self.indexes.push(index);
     }
 
-    fn push_copy(&mut self, value: &[u8]) {
-        let index = self.find(value).unwrap_or_else(|| self.keys.insert_full(value.to_vec().into()).0 as u32);
-        self.indexes.push(index);
+    fn find_or_insert(&mut self, previous: usize, value: &[u8]) -> u32 {
+        let index = self.keys.get_index_of(value).unwrap_or_else(|| self.keys.insert_full(value.into()).0) as u32;
+        self.successors.resize(self.keys.len(), 0);
+        self.successors[previous] = index;
+        index
     }
 
-    #[inline]
-    fn find(&self, value: &[u8]) -> Option<u32> {
-        // Most values equal the previous one. Keys of attributes mostly follow each other as they did the first time.
-        let previous = *self.indexes.last()?;
-        let is_at = |index: &u32| self.keys.get_index(*index as usize).is_some_and(|key| **key == *value);
-        [previous, previous + 1].into_iter().find(is_at).or_else(|| Some(self.keys.get_index_of(value)? as u32))
-    }
-
-    fn write(self, block: &mut Block) -> &mut Block {
+    fn encode(self) -> Vec<u8> {
+        let mut data = Vec::new();
         if self.indexes.is_empty() {
-            return block;
+            return data;
         }
         let width = u64::from(self.keys.len() > 1 << 8) + u64::from(self.keys.len() > 1 << 16);
-        block.fixed([NEW_DICTIONARY | width, self.keys.len() as u64]).strings(&self.keys);
-        block.fixed([self.indexes.len() as u64]);
+        (NEW_DICTIONARY | width).write(&mut data);
+        (self.keys.len() as u64).write(&mut data);
+        self.keys.iter().for_each(|key| write_string(&mut data, key));
+        (self.indexes.len() as u64).write(&mut data);
         let indexes = self.indexes.into_iter();
         match width {
-            0 => block.fixed(indexes.map(|index| index as u8)),
-            1 => block.fixed(indexes.map(|index| index as u16)),
-            _ => block.fixed(indexes),
+            0 => data.extend(indexes.map(|index| index as u8)),
+            1 => data.extend(indexes.flat_map(|index| (index as u16).to_le_bytes())),
+            _ => data.extend(indexes.flat_map(u32::to_le_bytes)),
         }
+        data
     }
 }
 
+/// Avoids `memcmp` for empty slices, whose invalid address takes some processors hundreds of cycles.
+#[inline]
+fn is_equal(left: &[u8], right: &[u8]) -> bool {
+    left.len() == right.len() && (left.is_empty() || left == right)
+}
+
+#[inline]
+fn write_string(output: &mut Vec<u8>, value: &[u8]) {
+    write_varint(output, value.len());
+    if !value.is_empty() {
+        output.extend_from_slice(value);
+    }
+}
+
+#[inline]
 fn write_varint(output: &mut Vec<u8>, mut value: usize) {
     while value >= 0x80 {
         output.push(value as u8 | 0x80);
@@ -196,4 +232,11 @@ pub fn group_by<K: Hash + Ord, T>(items: impl IntoIterator<Item = T>, key: impl 
     let mut groups = Vec::from_iter(groups);
     groups.sort_unstable_by(|left, right| left.0.cmp(&right.0));
     groups
+}
+
+/// Returns the keys and the rows of a table, in the order of the keys.
+pub fn sorted<K: Ord, T>(rows: &foldhash::HashMap<K, T>) -> (Vec<&K>, Vec<&T>) {
+    let mut rows = Vec::from_iter(rows);
+    rows.sort_unstable_by_key(|row| row.0);
+    rows.into_iter().unzip()
 }

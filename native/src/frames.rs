@@ -42,3 +42,8 @@ pub fn is_plausible(time: u64, received_at: i64) -> bool {
     let offset = i128::from(time) - i128::from(received_at);
     (i128::from(-30 * DAY)..=i128::from(HOUR)).contains(&offset)
 }
+
+/// Converts unix nanoseconds to the start of their minute in unix seconds.
+pub fn start_of_minute(time: i64) -> u32 {
+    (time / MINUTE * (MINUTE / SECOND)) as u32
+}

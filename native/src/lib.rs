@@ -12,10 +12,11 @@ mod traces;
 mod validation;
 mod wire;
 
+use std::io::Write;
 use std::num::NonZeroU32;
 use std::panic::{UnwindSafe, catch_unwind};
 
-use pyo3::exceptions::{PyMemoryError, PyValueError};
+use pyo3::exceptions::{PyMemoryError, PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
@@ -75,7 +76,7 @@ fn run<T: Send>(
         Ok(Ok(value)) => Ok(value),
         Ok(Err(Error::Malformed(reason))) => Err(PyValueError::new_err(reason)),
         Ok(Err(Error::TooLarge)) => Err(PyMemoryError::new_err("its rows would be far larger than its requests")),
-        Err(_) => Err(pyo3::exceptions::PyRuntimeError::new_err("internal error of spanhouse-native")),
+        Err(_) => Err(PyRuntimeError::new_err("internal error of spanhouse-native")),
     }
 }
 
@@ -83,11 +84,9 @@ fn run<T: Send>(
 fn encode_blocks(py: Python<'_>, blocks: Vec<Block>) -> PyResult<Vec<(&'static str, Bound<'_, PyBytes>)>> {
     let encode = |block: Block| {
         let table = block.table;
-        let [header, columns] = block.finish();
-        let bytes = PyBytes::new_with(py, header.len() + columns.len(), |bytes| {
-            bytes[..header.len()].copy_from_slice(&header);
-            bytes[header.len()..].copy_from_slice(&columns);
-            Ok(())
+        let parts = block.finish();
+        let bytes = PyBytes::new_with(py, parts.iter().map(Vec::len).sum(), |mut bytes| {
+            Ok(parts.iter().try_for_each(|part| bytes.write_all(part))?)
         })?;
         Ok((table, bytes))
     };

@@ -11,7 +11,7 @@ use foldhash::quality::RandomState;
 
 use super::messaging::{Message, Operation, QueueNames};
 use super::peers::{PeerType, called_peer, named_peer};
-use super::span::{Kind, Span, SpanId};
+use super::span::{Header, Kind, Span, SpanId};
 use crate::attributes::stored;
 
 /// Bits of the column `sides`.
@@ -35,26 +35,33 @@ pub struct Call<'a> {
     pub peer: Cow<'a, [u8]>,
 }
 
-/// Finds the role of each span of a segment.
-pub fn assign_calls(spans: &mut [Span]) {
-    let parents = Parents::new(spans);
-    let mut queues = QueueNames::default();
-    for span in spans {
-        span.call = match span.content.kind {
-            Kind::Client | Kind::Producer => outgoing_call(span, &parents, &mut queues),
-            Kind::Consumer => received_message(span, &mut queues),
+/// Finds the roles of the spans in a segment.
+pub struct Calls {
+    parents: Parents,
+    queues: QueueNames,
+}
+
+impl Calls {
+    pub fn new(headers: &[Header]) -> Self {
+        Self { parents: Parents::new(headers), queues: QueueNames::default() }
+    }
+
+    pub fn classify<'a>(&mut self, span: &Span<'a>) -> Call<'a> {
+        match span.header.kind {
+            Kind::Client | Kind::Producer => outgoing_call(span, &self.parents, &mut self.queues),
+            Kind::Consumer => received_message(span, &mut self.queues),
             Kind::Server => incoming_call(span),
             Kind::Internal | Kind::Unspecified => {
-                let may_be_called = !span.is_root() && !parents.has_parent_in_service(span);
+                let may_be_called = !span.is_root() && !self.parents.has_parent_in_service(span);
                 Call { sides: side_if(sides::CALLEE, may_be_called), ..Call::default() }
             }
-        };
+        }
     }
 }
 
 fn outgoing_call<'a>(span: &Span<'a>, parents: &Parents, queues: &mut QueueNames) -> Call<'a> {
     let attributes = &span.content.attributes;
-    let message = Message::of(attributes, span.content.kind, queues);
+    let message = Message::of(attributes, span.header.kind, queues);
     let operation = message.operation;
     let is_callee = match operation {
         Operation::Receive | Operation::Process => !message.is_empty_batch,
@@ -97,6 +104,7 @@ fn side_if(side: u8, condition: bool) -> u8 {
 }
 
 /// Hashes of the spans in a segment. A span whose parent is not among them may be called by another service.
+#[derive(Default)]
 struct Parents {
     hasher: RandomState,
     by_service: HashSet<u64>,
@@ -105,31 +113,30 @@ struct Parents {
 }
 
 impl Parents {
-    fn new(spans: &[Span]) -> Self {
-        let mut parents =
-            Self { hasher: RandomState::default(), by_service: <_>::default(), by_resource: <_>::default() };
-        parents.by_service = spans.iter().map(|span| parents.service_key(span, span.span_id)).collect();
-        parents.by_resource.reserve(spans.len());
-        for span in spans.iter().filter(|span| !matches!(span.content.kind, Kind::Client | Kind::Producer)) {
+    fn new(headers: &[Header]) -> Self {
+        let mut parents = Self::default();
+        parents.by_service = headers.iter().map(|span| parents.service_key(span, span.span_id)).collect();
+        parents.by_resource.reserve(headers.len());
+        for span in headers.iter().filter(|span| !matches!(span.kind, Kind::Client | Kind::Producer)) {
             parents.by_resource.insert(parents.resource_key(span, span.span_id));
         }
         parents
     }
 
     fn has_parent_in_service(&self, span: &Span) -> bool {
-        self.by_service.contains(&self.service_key(span, span.parent_id))
+        self.by_service.contains(&self.service_key(&span.header, span.parent_id))
     }
 
     /// Returns whether the parent is a span of the same resource that makes no call itself.
     fn has_local_parent(&self, span: &Span) -> bool {
-        self.by_resource.contains(&self.resource_key(span, span.parent_id))
+        self.by_resource.contains(&self.resource_key(&span.header, span.parent_id))
     }
 
-    fn service_key(&self, span: &Span, id: SpanId) -> u64 {
+    fn service_key(&self, span: &Header, id: SpanId) -> u64 {
         self.hasher.hash_one((span.tenant(), span.service(), span.trace_id, id))
     }
 
-    fn resource_key(&self, span: &Span, id: SpanId) -> u64 {
+    fn resource_key(&self, span: &Header, id: SpanId) -> u64 {
         self.hasher.hash_one((span.scope.resource.id, span.trace_id, id))
     }
 }

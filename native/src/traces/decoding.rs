@@ -1,45 +1,46 @@
 //! Decoding of the scopes and spans in OTLP requests.
 
-use super::calls::Call;
-use super::sampling::adjusted_count;
-use super::span::{Content, Event, Kind, Link, NO_PARENT, RejectedSpan, Scope, Span, Status, marks, parse_ids};
-use crate::attributes::{Attributes, MAX_ITEMS};
+use super::span::{Content, Event, Header, Kind, Link, RejectedSpan, Scope, Status, parse_ids};
+use crate::attributes::Attributes;
 use crate::error::Result;
 use crate::frames::is_plausible;
 use crate::resources::Resource;
 use crate::wire::{Reader, Wire};
 
-/// The fields of a span that are checked or corrected before they are stored.
-#[derive(Default)]
-struct Header<'a> {
-    trace_id: &'a [u8],
-    span_id: &'a [u8],
-    parent_id: &'a [u8],
-    start: u64,
-    end: u64,
-}
+/// Memory for so many attributes is reserved at once. Most spans have fewer.
+const USUAL_ATTRIBUTES: usize = 16;
 
 pub fn read_scopes<'a>(resources: &'a [Resource<'a>]) -> Result<Vec<Scope<'a>>> {
     resources.iter().flat_map(|resource| resource.scopes.iter().map(move |scope| read_scope(resource, scope))).collect()
 }
 
-/// Returns the valid spans of all scopes, and the rejected ones.
-pub fn read_spans<'a>(scopes: &'a [Scope<'a>]) -> Result<(Vec<Span<'a>>, Vec<RejectedSpan<'a>>)> {
-    let mut spans = Vec::with_capacity(scopes.iter().map(|scope| scope.spans.len()).sum());
-    let mut rejected_spans = Vec::new();
-    // Consecutive spans are similar, so the previous one tells how much memory attributes need.
-    let mut expected_attributes = 0;
-    for scope in scopes {
-        for message in &scope.spans {
-            let (header, content) = read_span(message, expected_attributes)?;
-            expected_attributes = content.attributes.all.len();
-            match create_span(scope, &header, content) {
-                Ok(span) => spans.push(span),
-                Err(rejected_span) => rejected_spans.push(rejected_span),
+/// Returns the headers of the valid spans in all scopes, and the rejected spans.
+pub fn read_headers<'a>(scopes: &'a [Scope<'a>]) -> Result<(Vec<Header<'a>>, Vec<RejectedSpan<'a>>)> {
+    let (mut headers, mut rejected_spans) = (Vec::new(), Vec::new());
+    for (scope, message) in scopes.iter().flat_map(|scope| scope.spans.iter().map(move |&span| (scope, span))) {
+        let (mut trace_id, mut span_id, mut name, mut kind, mut start) = (&[][..], &[][..], &[][..], 0, 0);
+        let mut reader = Reader::new(message);
+        while let Some(field) = reader.field()? {
+            match field {
+                (1, Wire::Bytes(id)) => trace_id = id,
+                (2, Wire::Bytes(id)) => span_id = id,
+                (5, Wire::Bytes(text)) => name = text,
+                (6, Wire::Varint(number)) => kind = number,
+                (7, Wire::Fixed64(time)) => start = time,
+                _ => {}
             }
         }
+        let resource = scope.resource;
+        let received_at = resource.frame.received_at;
+        let ts = if is_plausible(start, received_at) { start as i64 } else { received_at };
+        match parse_ids(trace_id, span_id) {
+            Ok((trace_id, span_id)) => {
+                headers.push(Header { scope, message, trace_id, span_id, ts, kind: parse_kind(kind) })
+            }
+            Err(reason) => rejected_spans.push(RejectedSpan { resource, reason, trace_id, span_id, name }),
+        }
     }
-    Ok((spans, rejected_spans))
+    Ok((headers, rejected_spans))
 }
 
 fn read_scope<'a>(resource: &'a Resource<'a>, message: &'a [u8]) -> Result<Scope<'a>> {
@@ -70,20 +71,17 @@ fn read_instrumentation_scope<'a>(message: &'a [u8], scope: &mut Scope<'a>) -> R
     Ok(())
 }
 
-fn read_span(message: &[u8], expected_attributes: usize) -> Result<(Header<'_>, Content<'_>)> {
-    let (mut header, mut content) = (Header::default(), Content::default());
-    content.attributes.all.reserve_exact(expected_attributes);
+pub fn read_content(message: &[u8]) -> Result<Content<'_>> {
+    let mut content = Content::default();
+    content.attributes.all.reserve_exact(USUAL_ATTRIBUTES);
     let mut reader = Reader::new(message);
     while let Some(field) = reader.field()? {
         match field {
-            (1, Wire::Bytes(id)) => header.trace_id = id,
-            (2, Wire::Bytes(id)) => header.span_id = id,
             (3, Wire::Bytes(state)) => content.trace_state = state,
-            (4, Wire::Bytes(id)) => header.parent_id = id,
+            (4, Wire::Bytes(id)) => content.parent_id = id,
             (5, Wire::Bytes(name)) => content.name = name,
-            (6, Wire::Varint(kind)) => content.kind = parse_kind(kind),
-            (7, Wire::Fixed64(time)) => header.start = time,
-            (8, Wire::Fixed64(time)) => header.end = time,
+            (7, Wire::Fixed64(time)) => content.start = time,
+            (8, Wire::Fixed64(time)) => content.end = time,
             (9, Wire::Bytes(attribute)) => content.attributes.push(attribute)?,
             (10, Wire::Varint(count)) => content.attributes.reported_dropped = count as u32,
             (11, Wire::Bytes(event)) => content.events.push(read_event(event)?),
@@ -95,7 +93,7 @@ fn read_span(message: &[u8], expected_attributes: usize) -> Result<(Header<'_>, 
             _ => {}
         }
     }
-    Ok((header, content))
+    Ok(content)
 }
 
 fn parse_kind(number: u64) -> Kind {
@@ -157,48 +155,4 @@ fn read_link(message: &[u8]) -> Result<Link<'_>> {
         }
     }
     Ok(link)
-}
-
-fn create_span<'a>(
-    scope: &'a Scope<'a>,
-    header: &Header<'a>,
-    content: Content<'a>,
-) -> std::result::Result<Span<'a>, RejectedSpan<'a>> {
-    let Header { trace_id, span_id, parent_id, start, end } = *header;
-    let resource = scope.resource;
-    let (trace_id, span_id) = parse_ids(trace_id, span_id).map_err(|reason| RejectedSpan {
-        resource,
-        reason,
-        trace_id,
-        span_id,
-        name: content.name,
-    })?;
-    let has_plausible_start = is_plausible(start, resource.frame.received_at);
-    let ts = if has_plausible_start { start as i64 } else { resource.frame.received_at };
-    let marks = [
-        (marks::IMPLAUSIBLE_START, !has_plausible_start),
-        (marks::END_BEFORE_START, end < start),
-        (marks::INVALID_PARENT, !matches!(parent_id.len(), 0 | 8)),
-        (marks::TRUNCATED, is_truncated(&content)),
-    ];
-    Ok(Span {
-        scope,
-        trace_id,
-        span_id,
-        parent_id: parent_id.try_into().unwrap_or(NO_PARENT),
-        ts,
-        clock_offset: (start as i64).wrapping_sub(ts),
-        duration: end.saturating_sub(start),
-        marks: marks.iter().map(|&(mark, is_set)| mark * u8::from(is_set)).sum(),
-        adjusted_count: adjusted_count(content.trace_state),
-        content,
-        call: Call::default(),
-    })
-}
-
-fn is_truncated(content: &Content) -> bool {
-    content.attributes.is_truncated()
-        || content.events.len().max(content.links.len()) > MAX_ITEMS
-        || content.events.iter().any(|event| event.attributes.is_truncated())
-        || content.links.iter().any(|link| link.attributes.is_truncated())
 }

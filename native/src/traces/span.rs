@@ -1,12 +1,14 @@
 //! A span with the values that are stored for it. storage's 0001_traces.sql describes them.
 
 use super::calls::Call;
-use crate::attributes::Attributes;
+use super::sampling::adjusted_count;
+use crate::attributes::{Attributes, MAX_ITEMS};
+use crate::frames::is_plausible;
 use crate::resources::Resource;
 
 pub type TraceId = [u8; 16];
 pub type SpanId = [u8; 8];
-pub const NO_PARENT: SpanId = [0; 8];
+const NO_PARENT: SpanId = [0; 8];
 
 pub const KIND_TYPE: &str =
     "Enum8('unspecified' = 0, 'internal' = 1, 'server' = 2, 'client' = 3, 'producer' = 4, 'consumer' = 5)";
@@ -66,11 +68,36 @@ pub struct Link<'a> {
     pub flags: u32,
 }
 
-/// The fields of a span that are stored as they were sent.
+/// The fields that determine the position of a span in its block, and whether its children are called by it.
+#[derive(Clone, Copy)]
+pub struct Header<'a> {
+    pub scope: &'a Scope<'a>,
+    /// The serialized span.
+    pub message: &'a [u8],
+    pub trace_id: TraceId,
+    pub span_id: SpanId,
+    /// The start in unix nanoseconds, or the arrival if the start is implausible.
+    pub ts: i64,
+    pub kind: Kind,
+}
+
+impl<'a> Header<'a> {
+    pub fn tenant(&self) -> &'a [u8] {
+        self.scope.resource.frame.tenant
+    }
+
+    pub fn service(&self) -> &'a [u8] {
+        self.scope.resource.service
+    }
+}
+
+/// The other fields of a span, as they were sent.
 #[derive(Default)]
 pub struct Content<'a> {
+    pub parent_id: &'a [u8],
+    pub start: u64,
+    pub end: u64,
     pub name: &'a [u8],
-    pub kind: Kind,
     pub status: Status,
     pub status_message: &'a [u8],
     pub trace_state: &'a [u8],
@@ -82,28 +109,49 @@ pub struct Content<'a> {
     pub dropped_links: u32,
 }
 
+impl Content<'_> {
+    fn is_truncated(&self) -> bool {
+        self.attributes.is_truncated()
+            || self.events.len().max(self.links.len()) > MAX_ITEMS
+            || self.events.iter().any(|event| event.attributes.is_truncated())
+            || self.links.iter().any(|link| link.attributes.is_truncated())
+    }
+}
+
 pub struct Span<'a> {
-    pub scope: &'a Scope<'a>,
-    pub trace_id: TraceId,
-    pub span_id: SpanId,
+    pub header: Header<'a>,
+    pub content: Content<'a>,
     pub parent_id: SpanId,
-    /// The start in unix nanoseconds, or the arrival if the start is implausible.
-    pub ts: i64,
-    pub clock_offset: i64,
-    pub duration: u64,
     pub marks: u8,
     pub adjusted_count: f64,
-    pub content: Content<'a>,
     pub call: Call<'a>,
 }
 
 impl<'a> Span<'a> {
-    pub fn tenant(&self) -> &'a [u8] {
-        self.scope.resource.frame.tenant
+    /// Returns a span that has no role in calls yet.
+    pub fn new(header: Header<'a>, content: Content<'a>) -> Self {
+        let marks = [
+            (marks::IMPLAUSIBLE_START, !is_plausible(content.start, header.scope.resource.frame.received_at)),
+            (marks::END_BEFORE_START, content.end < content.start),
+            (marks::INVALID_PARENT, !matches!(content.parent_id.len(), 0 | 8)),
+            (marks::TRUNCATED, content.is_truncated()),
+        ];
+        Self {
+            header,
+            parent_id: content.parent_id.try_into().unwrap_or(NO_PARENT),
+            marks: marks.iter().map(|&(mark, is_set)| mark * u8::from(is_set)).sum(),
+            adjusted_count: adjusted_count(content.trace_state),
+            call: Call::default(),
+            content,
+        }
     }
 
-    pub fn service(&self) -> &'a [u8] {
-        self.scope.resource.service
+    pub fn duration(&self) -> u64 {
+        self.content.end.saturating_sub(self.content.start)
+    }
+
+    pub fn clock_offset(&self) -> i64 {
+        (self.content.start as i64).wrapping_sub(self.header.ts)
     }
 
     pub fn is_root(&self) -> bool {

@@ -2,7 +2,7 @@
 
 use super::messaging::OPERATION_TYPE;
 use super::peers::PEER_TYPE;
-use super::span::{KIND_TYPE, RejectedSpan, STATUS_TYPE, Span};
+use super::span::{Header, KIND_TYPE, RejectedSpan, STATUS_TYPE, Span};
 use crate::attributes::{dropped, stored};
 use crate::block::{ATTRIBUTES, Block, NANOSECONDS, TEXT};
 
@@ -13,24 +13,24 @@ const LINKS: &str = "Array(Tuple(trace_id String, span_id String, trace_state St
     dropped_attributes UInt32, flags UInt32))";
 const MAX_REJECTED_ID_BYTES: usize = 64;
 
-/// `arrived` identifies the segment. `size` is the expected size of the block in bytes.
-pub fn spans_block(spans: &[Span], arrived: i64, size: usize) -> Block {
+/// Adds rows to a block of `spans_v2`. `arrived` identifies the segment.
+pub fn add_spans(block: &mut Block, spans: &[Span], arrived: i64) {
     let rows = || spans.iter();
+    let headers = || rows().map(|span| &span.header);
     let contents = || rows().map(|span| &span.content);
-    let scopes = || rows().map(|span| span.scope);
+    let scopes = || headers().map(|header| header.scope);
 
-    let mut block = Block::new("spans_v2", spans.len());
-    block.reserve(size);
-    block.column("tenant", TEXT).dictionary(rows().map(Span::tenant));
+    block.add_rows(spans.len());
+    block.column("tenant", TEXT).dictionary(headers().map(Header::tenant));
     block.column("arrived", NANOSECONDS).fixed(rows().map(|_| arrived));
-    block.column("ts", NANOSECONDS).fixed(rows().map(|span| span.ts));
-    block.column("trace_id", "FixedString(16)").fixed(rows().map(|span| span.trace_id));
-    block.column("span_id", "FixedString(8)").fixed(rows().map(|span| span.span_id));
+    block.column("ts", NANOSECONDS).fixed(headers().map(|header| header.ts));
+    block.column("trace_id", "FixedString(16)").fixed(headers().map(|header| header.trace_id));
+    block.column("span_id", "FixedString(8)").fixed(headers().map(|header| header.span_id));
     block.column("parent_span_id", "FixedString(8)").fixed(rows().map(|span| span.parent_id));
-    block.column("service", TEXT).dictionary(rows().map(Span::service));
+    block.column("service", TEXT).dictionary(headers().map(Header::service));
     block.column("name", TEXT).dictionary(contents().map(|content| content.name));
-    block.column("kind", KIND_TYPE).fixed(contents().map(|content| content.kind as u8));
-    block.column("duration", "UInt64").fixed(rows().map(|span| span.duration));
+    block.column("kind", KIND_TYPE).fixed(headers().map(|header| header.kind as u8));
+    block.column("duration", "UInt64").fixed(rows().map(Span::duration));
     block.column("status", STATUS_TYPE).fixed(contents().map(|content| content.status as u8));
     block.column("status_message", "String").strings(contents().map(|content| content.status_message));
     block.column("resource_id", "UInt64").fixed(scopes().map(|scope| scope.resource.id));
@@ -41,23 +41,22 @@ pub fn spans_block(spans: &[Span], arrived: i64, size: usize) -> Block {
     block.column("scope_schema_url", TEXT).dictionary(scopes().map(|scope| scope.schema_url));
     block.column("attributes", ATTRIBUTES).attributes(contents().map(|content| &content.attributes));
     block.column("attribute_types", TEXT).attribute_types(contents().map(|content| &content.attributes));
-    add_events(&mut block, spans);
-    add_links(&mut block, spans);
+    add_events(block, spans);
+    add_links(block, spans);
     block.column("trace_state", TEXT).dictionary(contents().map(|content| content.trace_state));
     block.column("adjusted_count", "Float64").fixed(rows().map(|span| span.adjusted_count));
     block.column("flags", "UInt32").fixed(contents().map(|content| content.flags));
     block.column("dropped_attributes", "UInt32").fixed(contents().map(|content| content.attributes.dropped()));
     block.column("dropped_events", "UInt32").fixed(contents().map(|span| dropped(&span.events, span.dropped_events)));
     block.column("dropped_links", "UInt32").fixed(contents().map(|span| dropped(&span.links, span.dropped_links)));
-    block.column("clock_offset", "Int64").fixed(rows().map(|span| span.clock_offset));
+    block.column("clock_offset", "Int64").fixed(rows().map(Span::clock_offset));
     block.column("marks", "UInt8").fixed(rows().map(|span| span.marks));
-    let statuses = Vec::from_iter(contents().map(|span| span.attributes.first_text(&["http.response.status_code"])));
-    block.column("http_status", TEXT).dictionary(statuses.iter().map(|status| status.as_deref().unwrap_or_default()));
+    let statuses = contents().map(|content| content.attributes.first_text(&["http.response.status_code"]));
+    block.column("http_status", TEXT).dictionary(statuses.map(Option::unwrap_or_default));
     block.column("sides", "UInt8").fixed(rows().map(|span| span.call.sides));
     block.column("operation", OPERATION_TYPE).fixed(rows().map(|span| span.call.operation as u8));
     block.column("peer_type", PEER_TYPE).fixed(rows().map(|span| span.call.peer_type as u8));
-    block.column("peer", TEXT).dictionary(rows().map(|span| &*span.call.peer));
-    block
+    block.column("peer", TEXT).dictionary(rows().map(|span| &span.call.peer));
 }
 
 fn add_events(block: &mut Block, spans: &[Span]) {
@@ -96,7 +95,7 @@ pub fn rejects_block(spans: &[RejectedSpan]) -> Block {
     block.column("tenant", TEXT).dictionary(rows().map(|span| span.resource.frame.tenant));
     block.column("received_at", NANOSECONDS).fixed(rows().map(|span| span.resource.frame.received_at));
     block.column("service", TEXT).dictionary(rows().map(|span| span.resource.service));
-    block.column("reason", TEXT).dictionary(rows().map(|span| span.reason.as_bytes()));
+    block.column("reason", TEXT).dictionary(rows().map(|span| span.reason));
     block.column("trace_id", "String").strings(rows().map(|span| hexadecimal(span.trace_id)));
     block.column("span_id", "String").strings(rows().map(|span| hexadecimal(span.span_id)));
     block.column("name", "String").strings(rows().map(|span| span.name));

@@ -1,0 +1,119 @@
+//! Conversion of a log segment with traces to blocks.
+//!
+//! The first pass only reads what is needed to sort the spans. The second pass decodes a few spans at a time, and adds
+//! them to all tables while they are in the processor's cache.
+
+use std::collections::BTreeSet;
+use std::hint::black_box;
+
+use super::arrivals::Arrivals;
+use super::attribute_keys::AttributeKeys;
+use super::calls::Calls;
+use super::decoding::{read_content, read_headers, read_scopes};
+use super::red::Red;
+use super::span::{Header, RejectedSpan, Scope, Span};
+use super::span_tables::{add_spans, rejects_block};
+use super::trace_index::TraceIndex;
+use crate::block::Block;
+use crate::error::{Error, Result};
+use crate::frames::{Frame, SECOND, read_frames};
+use crate::hash::shard_of;
+use crate::resources::{Resource, read_resources, resources_block};
+
+/// The limit for values that a request has once, but that are processed for each of its spans.
+const MAX_REPEATED_BYTES: usize = 256 << 20;
+/// The interval in the sorting key of `spans_v2`.
+const SORTING_INTERVAL: i64 = 10 * SECOND;
+const SPANS_AT_A_TIME: usize = 128;
+const CACHE_LINE: usize = 64;
+
+/// Returns the blocks for each shard, in the order in which they must be inserted.
+pub fn convert(segment: &[u8], shards: u32) -> Result<Vec<Vec<Block>>> {
+    let frames = read_frames(segment)?;
+    let resources = read_resources(&frames)?;
+    let scopes = read_scopes(&resources)?;
+    if scopes.iter().map(repeated_bytes).fold(0, usize::saturating_add) > MAX_REPEATED_BYTES {
+        return Err(Error::TooLarge);
+    }
+    let (headers, mut rejected_spans) = read_headers(&scopes)?;
+    let arrived = frames.first().map_or(0, |frame| frame.received_at);
+    let blocks = split_by_shard(headers, shards).into_iter().map(|mut headers| {
+        sort(&mut headers, &frames);
+        // Rejected spans may have no trace id, so they belong to the first shard.
+        create_blocks(&headers, &std::mem::take(&mut rejected_spans), &resources, arrived)
+    });
+    blocks.collect()
+}
+
+/// Spans come first, so a segment without stored spans has no stored rows at all. `arrivals` and `resources` come last,
+/// because they tell rollups and queries that the other rows are there.
+fn create_blocks(
+    headers: &[Header],
+    rejected: &[RejectedSpan],
+    resources: &[Resource],
+    arrived: i64,
+) -> Result<Vec<Block>> {
+    let mut calls = Calls::new(headers);
+    let mut block = Block::new("spans_v2", 0);
+    let (mut index, mut red, mut keys, mut arrivals): (TraceIndex, Red, AttributeKeys, Arrivals) = Default::default();
+    let mut spans = Vec::with_capacity(SPANS_AT_A_TIME);
+    for headers in headers.chunks(SPANS_AT_A_TIME) {
+        spans.clear();
+        load_into_cache(headers);
+        for &header in headers {
+            let mut span = Span::new(header, read_content(header.message)?);
+            span.call = calls.classify(&span);
+            index.add(&span);
+            red.add(&span);
+            keys.add(&span);
+            arrivals.add(&span);
+            spans.push(span);
+        }
+        add_spans(&mut block, &spans, arrived);
+    }
+    Ok(vec![
+        block,
+        index.into_block(),
+        red.into_block(),
+        keys.into_block(),
+        rejects_block(rejected),
+        arrivals.into_block(arrived),
+        resources_block(resources),
+    ])
+}
+
+/// Reads a byte of each cache line. The processor overlaps these loads, but not those of decoding, which each depend
+/// on the previous one.
+fn load_into_cache(headers: &[Header]) {
+    for header in headers {
+        black_box(header.message.iter().step_by(CACHE_LINE).take(16).fold(0, |sum, byte| sum ^ byte));
+    }
+}
+
+fn split_by_shard(headers: Vec<Header>, shards: u32) -> Vec<Vec<Header>> {
+    if shards == 1 {
+        return vec![headers];
+    }
+    let mut parts = vec![Vec::new(); shards as usize];
+    headers.into_iter().for_each(|header| parts[shard_of(&header.trace_id, shards) as usize].push(header));
+    parts
+}
+
+/// Sorts spans like `spans_v2`, so that ClickHouse does not have to. Starts compress better in ascending order.
+fn sort(headers: &mut [Header], frames: &[Frame]) {
+    let tenants = Vec::from_iter(BTreeSet::from_iter(frames.iter().map(|frame| frame.tenant)));
+    headers.sort_by_cached_key(|header| {
+        let tenant = tenants.partition_point(|&tenant| tenant < header.tenant()) as u32;
+        (tenant, (header.ts / SORTING_INTERVAL) as i32, u128::from_be_bytes(header.trace_id), header.ts)
+    });
+}
+
+/// Estimates the bytes of a scope and its resource that are copied or compared for its spans.
+fn repeated_bytes(scope: &Scope) -> usize {
+    const ATTRIBUTE_OVERHEAD: usize = 16;
+    let Resource { service, frame, .. } = scope.resource;
+    let texts = [frame.tenant, service, scope.name, scope.version, scope.schema_url].map(<[u8]>::len);
+    let attributes =
+        scope.attributes.stored().iter().map(|item| item.key.len() + item.value.text().len() + ATTRIBUTE_OVERHEAD);
+    attributes.chain(texts).sum::<usize>().saturating_mul(scope.spans.len())
+}

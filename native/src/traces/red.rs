@@ -1,0 +1,116 @@
+//! The table `red_1m`: rate, errors and duration by operation and minute. Views add its rows to hours and days.
+
+use foldhash::HashMap;
+
+use super::span::{KIND_TYPE, Kind, Span, marks};
+use crate::block::{Block, MILLISECONDS, SECONDS, TEXT, sorted};
+use crate::frames::{DAY, HOUR, MILLISECOND, start_of_minute};
+
+const BUCKETS_PER_OCTAVE: f64 = 32.0;
+
+#[derive(Default)]
+pub struct Red<'a>(HashMap<Key<'a>, Row>);
+
+/// The sorting key of the table.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Key<'a> {
+    tenant: &'a [u8],
+    hour: i64,
+    service: &'a [u8],
+    operation: &'a [u8],
+    kind: Kind,
+    is_entry: bool,
+    minute: u32,
+}
+
+#[derive(Default)]
+struct Row {
+    spans: u64,
+    truncated: u64,
+    requests: f64,
+    errors: f64,
+    duration_sum: f64,
+    duration_min: u64,
+    duration_max: u64,
+    /// Buckets of an exponential histogram with their weights (docs/adr/0004). At first, each span has an entry.
+    buckets: Vec<(i16, f64)>,
+    first_seen: i64,
+    last_seen: i64,
+}
+
+/// Returns the duration of a span, but at most 30 days, so that one wrong clock does not outweigh all other spans.
+pub fn limited_duration(span: &Span) -> u64 {
+    span.duration().min(30 * DAY as u64)
+}
+
+impl<'a> Red<'a> {
+    pub fn add(&mut self, span: &Span<'a>) {
+        let (header, duration, weight) = (&span.header, limited_duration(span), span.adjusted_count);
+        let key = Key {
+            tenant: header.tenant(),
+            hour: header.ts / HOUR,
+            service: header.service(),
+            operation: span.content.name,
+            kind: header.kind,
+            is_entry: matches!(header.kind, Kind::Server | Kind::Consumer) || span.is_root(),
+            minute: start_of_minute(header.ts),
+        };
+        let row = self.0.entry(key).or_insert(Row { duration_min: duration, first_seen: header.ts, ..Row::default() });
+        row.spans += 1;
+        row.truncated += u64::from(span.has_mark(marks::TRUNCATED));
+        row.requests += weight;
+        row.errors += if span.is_error() { weight } else { 0.0 };
+        row.duration_sum += duration as f64 * weight;
+        row.duration_min = row.duration_min.min(duration);
+        row.duration_max = row.duration_max.max(duration);
+        row.buckets.push((bucket(duration), weight));
+        row.first_seen = row.first_seen.min(header.ts);
+        row.last_seen = row.last_seen.max(header.ts);
+    }
+
+    pub fn into_block(mut self) -> Block {
+        self.0.values_mut().for_each(|row| merge_buckets(&mut row.buckets));
+        let (keys, rows) = sorted(&self.0);
+        let (keys, rows) = (|| keys.iter(), || rows.iter());
+        let buckets = || rows().flat_map(|row| &row.buckets);
+
+        let mut block = Block::new("red_1m", self.0.len());
+        block.column("tenant", TEXT).dictionary(keys().map(|key| key.tenant));
+        block.column("minute", SECONDS).fixed(keys().map(|key| key.minute));
+        block.column("service", TEXT).dictionary(keys().map(|key| key.service));
+        block.column("operation", TEXT).dictionary(keys().map(|key| key.operation));
+        block.column("kind", KIND_TYPE).fixed(keys().map(|key| key.kind as u8));
+        block.column("entry", "Bool").fixed(keys().map(|key| key.is_entry));
+        block.column("spans", "UInt64").fixed(rows().map(|row| row.spans));
+        block.column("truncated", "UInt64").fixed(rows().map(|row| row.truncated));
+        block.column("requests", "Float64").fixed(rows().map(|row| row.requests));
+        block.column("errors", "Float64").fixed(rows().map(|row| row.errors));
+        block.column("duration_sum", "Float64").fixed(rows().map(|row| row.duration_sum));
+        block.column("duration_min", "UInt64").fixed(rows().map(|row| row.duration_min));
+        block.column("duration_max", "UInt64").fixed(rows().map(|row| row.duration_max));
+        block
+            .column("buckets", "Map(Int16, Float64)")
+            .offsets(rows().map(|row| row.buckets.len()))
+            .fixed(buckets().map(|bucket| bucket.0))
+            .fixed(buckets().map(|bucket| bucket.1));
+        block.column("first_seen", MILLISECONDS).fixed(rows().map(|row| row.first_seen / MILLISECOND));
+        block.column("last_seen", MILLISECONDS).fixed(rows().map(|row| row.last_seen / MILLISECOND));
+        block
+    }
+}
+
+fn bucket(duration: u64) -> i16 {
+    if duration == 0 { i16::MIN } else { ((duration as f64).log2() * BUCKETS_PER_OCTAVE).ceil() as i16 - 1 }
+}
+
+/// Sorts buckets, and adds up the weights of equal ones.
+fn merge_buckets(buckets: &mut Vec<(i16, f64)>) {
+    buckets.sort_unstable_by_key(|bucket| bucket.0);
+    buckets.dedup_by(|next, previous| {
+        let is_equal = next.0 == previous.0;
+        if is_equal {
+            previous.1 += next.1;
+        }
+        is_equal
+    });
+}

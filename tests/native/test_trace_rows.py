@@ -1,0 +1,196 @@
+"""Native blocks and materialized views store the same rows for unusual spans."""
+
+import itertools
+import math
+import random
+import struct
+import time
+
+import pytest
+from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, KeyValue
+from opentelemetry.proto.trace.v1.trace_pb2 import Span
+
+from tests.collector.fuzz.bodies import PROTOBUF_SEEDS
+from tests.native.trace_tables import assert_both_ways_store_the_same
+from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, key_values, request, span
+
+HOUR = 3600 * SECOND
+DAY = 24 * HOUR
+LIMIT = 65_536
+HOSTS = [
+    *("", "db", "db:5432", "db:", "db:x", ":80", "localhost", "127.0.0.1:1", "/run/db:1", "a@b", "é:1", "a:b:c"),
+    *("::1", "[::1]", "[::1]:80", "[::1]x", "[a]:", "[", "[]", "::", "0:0:0:0:0:0:0:1", "2001:DB8:0:0:1:0:0:1"),
+    *("::ffff:1.2.3.4", "[::FFFF:102:304]:1", "::1.2.3.4", "::102:304", "::1:0", "1:0:2:3:4:5:6:7", "fe80::1%eth0"),
+    *("1::ffff:2", "x::ffff:y", "1::", "1:2:3:4:5:6:7::", "64:ff9b::1.2.3.4"),
+]
+QUEUES = [
+    *(
+        "",
+        "orders",
+        "amq.gen-1",
+        "x/amq.rabbitmq.reply-to",
+        "xamq.gen-",
+        "ID:1",
+        "q:#P2P/QTMP/1",
+        "_INBOX.a",
+        "a_INBOX.",
+    ),
+    *(
+        "AMQ.0123456789ABCDEF",
+        "a.spring.gen-1",
+        f"a.anonymous.{'x' * 22}",
+        f"a.anonymous.{'é' * 22}",
+        "a" * 32,
+        "A" * 32,
+    ),
+    "x-01234567-89ab-cdef-0123-456789abcdef",
+]
+OPERATIONS = ["", "receive", "Poll", "ACK", "DeleteMessage", "process", "deliver", "create", "publish", "a/b", "/b"]
+URLS = ["", "x", "//a", "1a://b", "a b://c", "http://", "http://u:p@h:1/@", "http://a@b@c", "h+t://[::1]:1", "a://[x/]"]
+CALL_ATTRIBUTES = {
+    **dict.fromkeys(("server.address", "net.peer.name", "http.host", "network.peer.address", "net.peer.ip"), HOSTS),
+    **dict.fromkeys(("url.full", "http.url"), (*URLS, *(f"https://{host}/?a#b" for host in HOSTS))),
+    **dict.fromkeys(("service.peer.name", "peer.service", "rpc.service"), ("", "stock", "a@b", 7)),
+    **dict.fromkeys(("db.system.name", "db.system", "db.namespace", "db.name", "messaging.system"), ("", "x", "y@z")),
+    **{f"messaging.destination{suffix}": QUEUES for suffix in ("", ".name", ".template")},
+    **{f"messaging.{key}": OPERATIONS for key in ("operation", "operation.type", "operation.name")},
+    **{
+        f"messaging.{key}": (True, False, "true")
+        for key in ("destination.temporary", "destination.anonymous", "temp_destination")
+    },
+    **dict.fromkeys(("messaging.batch.message_count", "http.request.resend_count"), ("", 0, "0", 0.0, 2)),
+    "rpc.method": OPERATIONS,
+    "http.response.status_code": (200, "404"),
+}
+
+
+@pytest.fixture
+def compare(embedded, tmp_path):
+    """Return a function that compares both ways for requests, or for lists of spans."""
+
+    def compare(*requests, received_at=None):
+        messages = [request({"web": item}) if isinstance(item, list) else item for item in requests]
+        bodies = [message.SerializeToString() for message in messages]
+        return assert_both_ways_store_the_same(embedded, tmp_path, bodies, received_at)
+
+    return compare
+
+
+def test_all_fields_and_types_of_values(compare):
+    rows = compare(*map(ExportTraceServiceRequest.FromString, PROTOBUF_SEEDS))
+    assert (rows["all_spans"], rows["resources"], rows["attribute_keys"]) == (6, 3, 22)
+
+
+def test_numbers_become_the_same_texts(compare):
+    generator = random.Random(1)
+    powers = [10.0**exponent for exponent in range(-30, 30)]
+    numbers = [
+        *(
+            0.0,
+            -0.0,
+            math.inf,
+            -math.inf,
+            math.nan,
+            -math.nan,
+            5e-324,
+            2.0**53,
+            2.0**63,
+            2.0**64,
+            0,
+            -(2**63),
+            2**63 - 1,
+        ),
+        *(math.nextafter(power, limit) for power in powers for limit in (0, power, math.inf)),
+        *(generator.uniform(-10, 10) * generator.choice(powers) for _ in range(1000)),
+        *(struct.unpack("d", generator.randbytes(8))[0] for _ in range(1000)),
+    ]
+    assert compare([span(attributes={"n": number}) for number in numbers])["all_spans"] == len(numbers)
+
+
+def test_times_ids_and_codes_are_corrected_alike(compare):
+    now = time.time_ns()
+    starts = [0, 1, now - 30 * DAY - 1, now - 30 * DAY, now - DAY, now + HOUR, now + HOUR + 1, 2**63, 2**64 - 1]
+    spans = [span(trace_id=b"t" * 16) for _ in range(len(starts) * 4)]
+    for item, (start, end) in zip(spans, itertools.product(starts, [0, now, now + 2**20, 2**64 - 1]), strict=True):
+        item.start_time_unix_nano, item.end_time_unix_nano = start, end
+    spans += [span(duration=duration) for power in range(50) for duration in (2**power - 1, 2**power, 2**power + 1)]
+    for code in (-1, 0, 1, 2, 3, 5, 6, 258):
+        spans.append(span(kind=code))
+        spans[-1].status.code = code
+    ids = [b"", b"i", bytes(8), bytes(16), b"i" * 8, b"i" * 16, b"i" * 100]
+    spans += [span(trace_id=trace_id, span_id=span_id) for trace_id, span_id in itertools.product(ids, ids)]
+    spans += [span(parent=parent) for parent in ids]
+    assert compare(spans, received_at=now)["rejects"] == len(ids) ** 2 - 1
+
+
+def test_trace_states_give_the_same_adjusted_counts(compare):
+    states = [
+        *("ot=th:0", "ot=th:8", "ot=th:c;rv:1", "a=b, \tot=rv:1;th:e ,c=d", "ot=th:ffffffffffffff", "ot=th:8;th:c"),
+        *(
+            "ot=th:",
+            "ot=th:F",
+            "ot=th:123456789012345",
+            "xot=th:8",
+            "ot=xth:8",
+            "ot=th:8 ;a",
+            "ot=a,ot=th:4",
+            "ot= th:8",
+        ),
+        *("ot=th:8;th:x", "ot=th:+8", "a=ot=th:8", "ot=th:8\n", "ot=th:0a3d70a3d70a3d"),
+    ]
+    spans = [span(state, error=True) for state in states]
+    for item, state in zip(spans, states, strict=True):
+        item.trace_state = state
+    assert compare(spans)["red_1m"] == len(states)
+
+
+def test_long_values_and_lists_are_cut_alike(compare):
+    texts = ["x" * (LIMIT - extra) + end for extra in range(5) for end in ("é", "€", "😀", "\ufffd", "\ufffdé", "")]
+    values = [
+        *(AnyValue(string_value=text) for text in texts),
+        *(AnyValue(bytes_value=b"x" * size) for size in (LIMIT, LIMIT + 1)),
+        *(AnyValue(array_value=ArrayValue(values=[AnyValue(bytes_value=bytes(size))])) for size in (LIMIT - 8, LIMIT)),
+    ]
+    many = key_values({f"key{number}": number for number in range(1030)} | {"service.name": "late"})
+    spans = [span() for _ in range(len(values) + 5)]
+    for item, value in zip(spans, values, strict=False):
+        item.attributes.append(KeyValue(key="long", value=value))
+    spans[-1].attributes.extend(many)
+    spans[-1].dropped_attributes_count = 2**32 - 1
+    spans[-2].events.extend([Span.Event(name=str(number)) for number in range(1030)])
+    spans[-3].links.extend([Span.Link()] * 1030)
+    spans[-4].events.add(attributes=many)
+    spans[-5].links.add(attributes=[KeyValue(key="long", value=values[0])])
+    other = request({"": [span()]})
+    other.resource_spans[0].scope_spans[0].scope.attributes.extend(many)
+    other.resource_spans.add(scope_spans=other.resource_spans[0].scope_spans).resource.attributes.extend(many)
+    assert compare(spans, other)["all_spans"] == len(spans) + 2
+
+
+def test_columns_with_many_distinct_texts(compare):
+    keys = [f"key{number}" for number in range(70_000)]
+    spans = [
+        span(str(first), attributes=dict.fromkeys(keys[first : first + 200], "")) for first in range(0, 70_000, 200)
+    ]
+    assert compare(spans)["red_1m"] == 350
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_spans_have_the_same_roles_in_calls(compare, seed):
+    generator = random.Random(seed)
+    services = {"a": [], "b": []}
+    trace = []
+    for number in range(4000):
+        keys = generator.sample(sorted(CALL_ATTRIBUTES), generator.choice([1, 2, 4, 8]))
+        item = span(
+            kind=generator.choice([0, INTERNAL, SERVER, CLIENT, CLIENT, CLIENT, PRODUCER, CONSUMER]),
+            parent=generator.choice([b"", b"missing!", *trace]),
+            attributes={key: generator.choice(CALL_ATTRIBUTES[key]) for key in keys},
+            error=generator.random() < 0.1,
+        )
+        for target in generator.choices([Span(), *trace], k=generator.choice([0, 0, 1, 3])):
+            item.links.add(trace_id=target.trace_id, span_id=target.span_id)
+        services[generator.choice("ab")].append(item)
+        trace = [*trace, item] if number % 6 else []
+    assert compare(request(services))["call_spans"] > 4000
