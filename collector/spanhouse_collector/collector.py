@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
-from spanhouse_storage import DataDirectory, Store
+from spanhouse_storage import DataDirectory, Store, native
 from spanhouse_storage.tenant import OWN_TENANT
 from starlette.applications import Starlette
 
@@ -104,6 +104,8 @@ class Collector:
 
     async def start(self) -> None:
         """Recover data of an earlier process, and start all components. Raises OSError, such as for a used address."""
+        if problem := native.find_problem():
+            logger.warning("%s", problem)
         try:
             for pipeline in self._pipelines:
                 await pipeline.open()
@@ -169,6 +171,7 @@ class Collector:
                 "trouble": next((pipeline.error for pipeline in self._pipelines if pipeline.error), None),
             },
             "quarantined": _total(self._metrics.quarantined_requests),
+            "native": {"available": native.is_available(), "problem": native.find_problem()},
         }
 
     # Deprecated names.
@@ -183,6 +186,7 @@ class Collector:
         """Register functions that supply the current values of gauges whenever metrics are scraped."""
         limiter, metrics = self._receiver.limiter, self._metrics
         metrics.concurrent_requests.set_function(lambda: limiter.requests)
+        metrics.native_available.set(native.is_available())
         metrics.max_requests.set(self._config.max_requests)
         metrics.pending_bytes.set_function(lambda: limiter.reserved_bytes)
         metrics.max_pending_bytes.set(self._config.pending_bytes)

@@ -104,7 +104,7 @@ def test_public_addresses_without_keys_or_encryption_cause_warnings(tmp_path, ke
     public = ("--otlp-grpc=0.0.0.0:0", "--otlp-http=0.0.0.0:0")
     for number, flags in enumerate([(), (f"--keys-file={keys_file}",)]):
         with running_server("up", tmp_path / f"data{number}", *public, *flags) as server:
-            warnings = [line.partition(" WARNING ")[2] for line in server.log.splitlines() if " WARNING " in line]
+            warnings = server.warnings
         assert [warning.split()[0] for warning in warnings] == ["otlp_http", "otlp_grpc"]
         assert all("not encrypted" in warning for warning in warnings)
         assert ["API keys" in warning for warning in warnings] == [not flags] * 2

@@ -192,8 +192,8 @@ def test_newer_schema_is_rejected(tmp_path):
 
 def test_public_address_causes_a_warning(tmp_path):
     with running_server("up", tmp_path / "data", "--http=0.0.0.0:0", "--no-self-tracing") as server:
-        (warning,) = [line for line in server.log.splitlines() if " WARNING " in line]
-        assert f"WARNING http listens on {server.addresses['http']}, which other machines can reach" in warning
+        (warning,) = server.warnings
+        assert f"http listens on {server.addresses['http']}, which other machines can reach" in warning
 
 
 def test_json_log_has_an_object_on_each_line(tmp_path):

@@ -64,7 +64,7 @@ def test_both_protocols_work_on_unix_sockets(tmp_path, socket_dir):
         assert server.addresses["otlp_http"] == f"unix:{paths[1]}"
         eventually(lambda: services(server) == {"grpc-client", "http-client"})
         eventually(lambda: services(server, "_spanhouse") == {"spanhouse"})
-        assert " WARNING " not in server.log
+        assert server.warnings == []
         assert server.stop() == 0
     assert [path.exists() for path in paths] == [False, False]
 

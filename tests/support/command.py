@@ -49,6 +49,12 @@ class RunningServer:
         return self.log_file.read_text()
 
     @property
+    def warnings(self) -> list[str]:
+        """The warnings in the log, except that about spanhouse-native, which depends on the installation."""
+        messages = [line.partition(" WARNING ")[2] for line in self.log.splitlines() if " WARNING " in line]
+        return [message for message in messages if not message.startswith("spanhouse-native ")]
+
+    @property
     def url(self) -> str:
         """URL of the query API and the web UI."""
         return f"http://{self.addresses['http']}"

@@ -181,6 +181,8 @@ export interface Status {
     last_refusal: { at: string; transport: string; message: string } | null;
     log: { segments: number; bytes: number; trouble: string | null };
     quarantined: number;
+    /** `problem` says why the module spanhouse-native cannot be used, and how to install it. */
+    native: { available: boolean; problem: string | null };
   };
   store: {
     engine: string;

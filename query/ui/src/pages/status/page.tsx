@@ -36,6 +36,7 @@ export function StatusPage() {
                 </Fact>
                 {ingest.log.trouble && <Fact name="Problem">{ingest.log.trouble}</Fact>}
                 <Fact name="Quarantined">{formatCount(ingest.quarantined)}</Fact>
+                <Fact name="Native module">{ingest.native.problem ?? "in use"}</Fact>
               </dl>
             ) : (
               <p class="notice">This process only serves queries. Collectors run separately.</p>
