@@ -176,7 +176,7 @@ def test_columns_with_many_distinct_texts(compare):
     assert compare(spans)["red_1m"] == 350
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2))])
 def test_spans_have_the_same_roles_in_calls(compare, seed):
     generator = random.Random(seed)
     services = {"a": [], "b": []}

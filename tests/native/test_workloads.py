@@ -9,7 +9,7 @@ from tests.native.trace_tables import assert_both_ways_store_the_same
 SPANS = 1000
 
 
-@pytest.mark.parametrize("packaging", ["SDK", "gateway"])
+@pytest.mark.parametrize("packaging", ["SDK", pytest.param("gateway", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_both_ways_store_the_same_rows(embedded, tmp_path, workload, packaging):
     requests = Scenario(workload, packaging).requests(cycle=SPANS, spans=SPANS)

@@ -35,16 +35,21 @@ def assert_both_ways_store_the_same(store, directory, bodies, received_at=None):
         frames = [encode_frame(tenant, received_at + n * 10**6, body, rejected=1) for n, body in enumerate(bodies)]
         path.write_bytes(b"".join(frames))
         store.insert_segment(path, tenant, use_views=use_views)
-    tables = {}
-    for table in _COLUMNS:
-        native_rows, view_rows = (read_rows(store, table, tenant) for tenant in tenants.values())
-        if native_rows != view_rows:
-            only_native, only_views = (list(rows)[:2] for rows in (native_rows - view_rows, view_rows - native_rows))
-            pytest.fail(f"{table} differs:\nnative: {str(only_native)[:3000]}\nviews:  {str(only_views)[:3000]}")
-        tables[table.split()[0]] = native_rows.total()
     assert not store.rows("SELECT 1 FROM spans WHERE tenant = {tenant:String}", {"tenant": tenants[False]})
     assert not store.rows("SELECT 1 FROM spans_v2 WHERE tenant = {tenant:String}", {"tenant": tenants[True]})
-    return tables
+    return assert_same_rows(store, *tenants.values())
+
+
+def assert_same_rows(store, tenant, other_tenant):
+    """Compare the rows of two tenants in all tables, and return their number in each table."""
+    counts = {}
+    for table in _COLUMNS:
+        rows, other_rows = read_rows(store, table, tenant), read_rows(store, table, other_tenant)
+        if rows != other_rows:
+            first, second = (str(list(difference)[:2])[:3000] for difference in (rows - other_rows, other_rows - rows))
+            pytest.fail(f"{table} differs:\nonly in the first: {first}\nonly in the second: {second}")
+        counts[table.split()[0]] = rows.total()
+    return counts
 
 
 def read_rows(store, table, tenant):

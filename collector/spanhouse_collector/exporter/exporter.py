@@ -9,16 +9,19 @@ import random
 import time
 
 from anyio import CapacityLimiter, to_thread
-from spanhouse_storage import Store, StoreError
+from spanhouse_storage import Store, StoreError, native
 
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, DeduplicationWindow
+from spanhouse_collector.exporter.fallback import count_stored_spans, insert_other_tables
 from spanhouse_collector.exporter.isolation import FaultIsolation
 from spanhouse_collector.exporter.series_limits import RefusedPoints
+from spanhouse_collector.frame import read_segment
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
 from spanhouse_collector.internal_telemetry.slow_spans import trace_if_slow
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.signals import OtlpSignal
 from spanhouse_collector.write_ahead_log import Segment, WriteAheadLog
+from spanhouse_collector.write_ahead_log.replacement import rename_for_views
 from spanhouse_collector.write_ahead_log.segment import find_read_error
 
 logger = logging.getLogger(__name__)
@@ -91,8 +94,12 @@ class Exporter:
                 return []
             attributes: dict[str, str | int] = {"spanhouse.segment": segment.token, "spanhouse.bytes": segment.size}
             with trace_if_slow("load segment", attributes, is_failing=self.error is not None):
-                signal = self._signal.storage_signal
-                self._store.insert_segment(segment.path, segment.token, signal, use_views=segment.uses_views)
+                if segment.uses_views or self._signal.is_idempotent or native.is_available():
+                    signal = self._signal.storage_signal
+                    self._store.insert_segment(segment.path, segment.token, signal, use_views=segment.uses_views)
+                elif (replacements := self._insert_without_native(segment)) is not None:
+                    self._window.discard(segment)
+                    return replacements
         except (StoreError, OSError) as error:
             self._window.sync()
             if read_error := find_read_error(segment.path):
@@ -104,6 +111,18 @@ class Exporter:
         self._isolation.record_success(segment)
         self._record_success(segment, time.perf_counter() - start, age)
         return []
+
+    def _insert_without_native(self, segment: Segment) -> list[Segment] | None:
+        """Store traces that were logged for spanhouse-native, or return the segments to insert instead."""
+        data, frames, _ = read_segment(segment.path)
+        stored_spans = count_stored_spans(self._store, frames) if frames else 0
+        if not stored_spans:
+            return [rename_for_views(segment)]
+        if stored_spans < sum(frame.items for frame in frames):  # ClickHouse stores each day of a block separately
+            self._isolation.quarantine_partial(segment, frames, "partly stored by spanhouse-native, which is missing")
+            return []
+        insert_other_tables(self._store, segment.token, data, frames)
+        return None
 
     def _record_success(self, segment: Segment, seconds: float, age: float) -> None:
         self._metrics.load_seconds.observe(seconds)

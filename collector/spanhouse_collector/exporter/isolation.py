@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from spanhouse_storage import DataRefused, RequestTooLarge, Store, StoreError
@@ -11,7 +12,7 @@ from spanhouse_storage.errors import code_of
 
 from spanhouse_collector.exporter.canonical import canonicalize_frame
 from spanhouse_collector.exporter.partial_inserts import are_spans_stored
-from spanhouse_collector.frame import read_segment
+from spanhouse_collector.frame import Frame, read_segment
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind
 from spanhouse_collector.signals import OtlpSignal
 from spanhouse_collector.write_ahead_log import Segment
@@ -97,9 +98,13 @@ class FaultIsolation:
         if not are_spans_stored(self._signal, self._store, data, frames):
             return False
         reason = "partly stored before so many other segments that ClickHouse may store it again"
+        self.quarantine_partial(segment, frames, reason)
+        return True
+
+    def quarantine_partial(self, segment: Segment, frames: Sequence[Frame], reason: str) -> None:
+        """Move a partly stored log segment to quarantine, because another insert could store spans twice."""
         logger.error("segment %s: %s, moving it to quarantine", segment.path.name, reason)
         self._move_to_quarantine(segment, Counter(frame.tenant for frame in frames), QuarantineKind.PARTIAL, reason)
-        return True
 
     def _replace_too_large(self, segment: Segment, error: RequestTooLarge) -> list[Segment]:
         is_data_at_fault = self._consecutive_refusals < _MAX_CONSECUTIVE_REFUSALS

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 from spanhouse_collector.durable_files import sync_directory, write_durably
 from spanhouse_collector.frame import Frame
-from spanhouse_collector.write_ahead_log.segment import Segment
+from spanhouse_collector.write_ahead_log.segment import VIEWS_MARK, Segment
 
 _HALVES = ("a", "b")
 _REWRITTEN = "r"
@@ -36,6 +37,17 @@ def rewrite_segment(segment: Segment, frames: Sequence[bytes | memoryview]) -> S
         write_durably(path, frames)
     size = sum(map(len, frames))
     return Segment(path, size, segment.items, is_rewritten=True, was_quarantined=segment.was_quarantined)
+
+
+def rename_for_views(segment: Segment) -> Segment:
+    """Record in the name of a segment that materialized views store it from now on. Raises OSError."""
+    path = segment.path.rename(_replacement_path(segment, VIEWS_MARK))
+    try:
+        sync_directory(path.parent)
+    except OSError:
+        path.rename(segment.path)
+        raise
+    return replace(segment, path=path)
 
 
 def original_path(path: Path) -> Path:

@@ -1,0 +1,64 @@
+"""Export of traces that were logged for spanhouse-native, by a process that lacks this module.
+
+An earlier process may have inserted some blocks of such a segment. The views would store these rows again, because
+their inserts have other deduplication tokens. Spans are the first block, so they show whether this happened.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+
+from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+from spanhouse_storage import Store
+from spanhouse_storage.engine import LOAD_SETTINGS
+from spanhouse_storage.sql import settings_clause
+
+from spanhouse_collector.frame import Frame, encode_frame
+
+# The tables that have one view, which reads `spans`. Its query creates the same rows as the native module.
+_SUMMARY_TABLES = ("trace_index", "red_1m", "attribute_keys")
+_VIEW_QUERY = "SELECT as_select FROM system.tables WHERE database = currentDatabase() AND name = {view:String}"
+_VIEW_SOURCE = re.compile(r"\bFROM (?:`(?:[^`\\]|\\.)*`|\w+)\.spans\b")
+_SEGMENT_SPANS = "FROM (SELECT * FROM spans_v2 WHERE arrived = fromUnixTimestamp64Nano({arrived:Int64}, 'UTC'))"
+_ARRIVALS = f"""
+INSERT INTO arrivals (tenant, minute, arrived, spans, call_spans)
+SELECT tenant, toStartOfMinute(ts) AS minute, arrived, count(), countIf(sides != 0)
+{_SEGMENT_SPANS}
+GROUP BY tenant, minute, arrived
+"""
+
+
+def count_stored_spans(store: Store, frames: Sequence[Frame]) -> int:
+    """Return how many spans of a log segment were inserted as a native block. Raises StoreError."""
+    (row,) = store.rows(f"SELECT count() AS spans {_SEGMENT_SPANS}", {"arrived": frames[0].received_at})
+    return int(row["spans"])
+
+
+def insert_other_tables(store: Store, token: str, data: memoryview, frames: Sequence[Frame]) -> None:
+    """Insert the missing rows of a log segment whose spans are stored, except `rejects`. Raises StoreError or OSError.
+
+    The inserts have the same tables and token as the native blocks, so ClickHouse skips those that it has.
+    """
+    settings = settings_clause({**LOAD_SETTINGS, "insert_deduplication_token": token})
+    statements = [f"INSERT INTO {table} {_summary_query(store, table)}" for table in _SUMMARY_TABLES]
+    for sql in (*statements, _ARRIVALS):
+        store.command(f"{sql}\n{settings}", {"arrived": frames[0].received_at})
+    with NamedTemporaryFile() as file:  # resources may be stored twice
+        file.writelines(_without_spans(data, frame) for frame in frames)
+        file.flush()
+        store.insert_segment(Path(file.name), token, use_views=True)
+
+
+def _summary_query(store: Store, table: str) -> str:
+    (row,) = store.rows(_VIEW_QUERY, {"view": f"{table}_mv"})
+    return _VIEW_SOURCE.sub(_SEGMENT_SPANS, row["as_select"])
+
+
+def _without_spans(data: memoryview, frame: Frame) -> bytes:
+    request = ExportTraceServiceRequest.FromString(bytes(data[frame.body : frame.end]))
+    for resource_spans in request.resource_spans:
+        del resource_spans.scope_spans[:]
+    return encode_frame(frame.tenant, frame.received_at, request.SerializeToString())

@@ -1,0 +1,39 @@
+"""A segment can be divided by trace id, as ClickHouse divides rows among shards."""
+
+import time
+
+import pytest
+from spanhouse_collector.frame import encode_frame
+
+from benchmarks.load.requests import Scenario
+from tests.native.trace_tables import assert_same_rows
+
+spanhouse_native = pytest.importorskip("spanhouse_native")
+
+SHARDS = 5
+
+
+@pytest.mark.anyio
+async def test_shards_have_whole_traces_and_together_all_rows(embedded, tmp_path):
+    requests, now = Scenario("shop", "gateway").requests(cycle=500, spans=500), time.time_ns()
+    whole, sharded = (
+        b"".join(encode_frame(tenant, now, item.body) for item in requests) for tenant in ("whole", "sharded")
+    )
+    (tmp_path / "whole").write_bytes(whole)
+    embedded.insert_segment(tmp_path / "whole", "whole")
+    sql = f"SELECT DISTINCT jumpConsistentHash(cityHash64(trace_id), {SHARDS}) AS n FROM spans_v2 WHERE tenant = 'sharded'"
+    for number, blocks in enumerate(spanhouse_native.convert_traces(sharded, SHARDS)):
+        for table, block in blocks:
+            await embedded.queries.insert(table, (), block)
+        assert sorted(row["n"] for row in embedded.rows(sql)) == list(range(number + 1))
+    assert assert_same_rows(embedded, "whole", "sharded")["all_spans"] >= 500
+
+
+def test_there_must_be_a_shard():
+    with pytest.raises(ValueError, match="zero"):
+        spanhouse_native.convert_traces(b"", 0)
+
+
+@pytest.fixture
+def anyio_backend():
+    return "asyncio"
