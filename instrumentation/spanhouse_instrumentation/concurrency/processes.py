@@ -25,7 +25,7 @@ class Job:
         self._function = function
         self._carrier = _inject_current_context()
 
-    def __call__(self, *args: Any, **kwargs: Any) -> Any:
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         return call_in(extract(self._carrier, Context()), self._function, *args, **kwargs)
 
 

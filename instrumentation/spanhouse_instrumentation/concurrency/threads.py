@@ -51,7 +51,7 @@ def separate_thread_jobs() -> None:
     _separate_timers()
 
 
-def call_in(context: Context, function: Callable[..., T], *args: Any, **kwargs: Any) -> T:
+def call_in(context: Context, function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
     """Call a function in this trace context, and then return to the current one."""
     token = attach(context)
     try:
