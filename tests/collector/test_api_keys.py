@@ -79,7 +79,7 @@ def test_key_can_be_added_after_a_line_without_newline(path):
     [
         ("a shop", r"keys:1: expected `NAME TENANT sha256:HEX`"),
         (f"# keys\n\na shop {HASH}0", r"keys:3: the hash must be sha256: and 64 hexadecimal digits"),
-        (f"a sh/op {HASH}", r"keys:1: invalid tenant 'sh/op'"),
+        (f"a sh/op {HASH}", r"keys:1: invalid tenant 'sh/op': use 1 to 64"),
         (f"a/b shop {HASH}", r"keys:1: invalid key name 'a/b'"),
         (f"a shop {HASH}\na other {HASH}", r"keys:2: duplicate key name 'a'"),
         (None, r"cannot read .*keys: No such file"),
@@ -90,6 +90,11 @@ def test_error_for_invalid_file_names_the_line(path, content, message):
         path.write_text(content)
     with pytest.raises(ApiKeyError, match=message):
         ApiKeyFile(path)
+
+
+def test_error_for_invalid_tenant_of_new_key_names_no_header(path):
+    with pytest.raises(ApiKeyError, match="invalid tenant 'sh/op': use 1 to 64"):
+        add_key(path, "a", "sh/op")
 
 
 def test_key_names_are_unique(path):

@@ -92,7 +92,7 @@ def add_key(path: Path, name: str, for_tenant: str) -> str:
     """Create an API key, append its hash to the file, which may be new, and return the key. Raises ApiKeyError."""
     key = _PREFIX + secrets.token_urlsafe(_RANDOM_BYTES)
     try:
-        entry = ApiKey(_validate_name(name), tenant.tenant_of(for_tenant), _hash(key))
+        entry = ApiKey(_validate_name(name), _validate_tenant(for_tenant), _hash(key))
     except ValueError as error:
         raise ApiKeyError(str(error)) from error
     is_new = not path.exists()
@@ -154,7 +154,7 @@ def _parse_line(line: str) -> ApiKey:
     digest = _HASH.fullmatch(fields[2])
     if digest is None:
         raise ValueError("the hash must be sha256: and 64 hexadecimal digits")
-    return ApiKey(_validate_name(fields[0]), tenant.tenant_of(fields[1]), bytes.fromhex(digest[1]))
+    return ApiKey(_validate_name(fields[0]), _validate_tenant(fields[1]), bytes.fromhex(digest[1]))
 
 
 def _validate_name(name: str) -> str:
@@ -163,6 +163,15 @@ def _validate_name(name: str) -> str:
             f"invalid key name {name!r:.80}: use 1 to 64 letters, digits and . _ @ -, beginning with a letter or digit"
         )
     return name
+
+
+def _validate_tenant(name: str) -> str:
+    try:
+        return tenant.tenant_of(name)
+    except ValueError:  # its message is about the HTTP header
+        raise ValueError(
+            f"invalid tenant {name!r:.80}: use 1 to 64 letters, digits and . _ -, beginning with a letter or digit"
+        ) from None
 
 
 def _hash(key: str) -> bytes:
