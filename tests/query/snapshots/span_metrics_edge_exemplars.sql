@@ -10,7 +10,5 @@ FROM
     FROM service_edges_1m AS e
     WHERE true AND true AND e.stored > 0
     GROUP BY client, client_type, server, server_type, connection, intDiv(unit_start, {interval:Int64})
-    ORDER BY client, client_type, server, server_type, connection
-    LIMIT 10000
 )
 ARRAY JOIN traces AS trace, arrayEnumerate(traces) AS kind

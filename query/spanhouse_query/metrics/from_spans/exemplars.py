@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+import numpy as np
 from spanhouse_calls.edges import EDGE
 from spanhouse_calls.rollup_tables import EdgeTier
 
@@ -70,8 +71,6 @@ FROM
     FROM {table.edges} AS e
     WHERE {within} AND {self.where} AND e.stored > 0
     GROUP BY {edge}, intDiv(unit_start, {{interval:Int64}})
-    ORDER BY {edge}
-    LIMIT {_MAX_ROWS}
 )
 ARRAY JOIN traces AS trace, arrayEnumerate(traces) AS kind
 """
@@ -111,10 +110,16 @@ async def _read_calls(
     map_edges = await read_edges(context, minutes, query, can_use=lambda *_: False, use_cache=False)
     edges = show_databases(map_edges.table[map_edges.table.has_client], await context.reader.fetch_node_names())
     series, labels = label_calls(edges)
+    # SQL cannot apply all matchers, so the limit comes after them. It leaves out the series that are sorted last.
+    is_selected = await select_labels(context.reader, labels, alternatives)
+    rank = np.argsort(sorted(range(len(labels)), key=lambda number: identity(labels[number])))
+    order = np.lexsort((edges.start, rank[series]))
+    order = order[is_selected[series[order]]][: _MAX_ROWS * len(_COLUMNS)]
     exemplars = []
     for name in ("failed",) if metric.measure == "errors" else tuple(_COLUMNS):
         traces = edges.exemplars[name]
-        rows = zip(series.tolist(), edges.start.tolist(), traces.rank.tolist(), traces.trace_id.tolist(), strict=True)
+        columns = series, edges.start, traces.rank, traces.trace_id
+        rows = zip(*(column[order].tolist() for column in columns), strict=True)
         for number, minute, duration, trace_id in rows:
             if any(trace_id):
                 value = 1.0 if metric.part == "value" else duration / SECOND

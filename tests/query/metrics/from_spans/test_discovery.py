@@ -1,4 +1,5 @@
 import pytest
+from spanhouse_query.metrics.from_spans import exemplars
 
 from tests.query.edge_rollup import roll_up
 from tests.query.metrics.from_spans.asking import API, MINUTE, START, at, query_instant, query_number
@@ -83,6 +84,23 @@ def test_exemplars_of_calls_are_traces_of_each_minute(service, tenant):
     assert set(edge["exemplars"]) <= {exemplar["labels"]["trace_id"] for exemplar in series["exemplars"]}
     (errors,) = get_data(service, tenant, "/query_exemplars", query="traces_service_graph_request_failed_total")
     assert len(errors["exemplars"]) == 3
+
+
+def test_limit_of_exemplars_counts_only_matching_series(service, tenant, monkeypatch):
+    traffic = Traffic()
+    for minute in range(3):
+        traffic.queries(Instance("api"), "redis", START + minute * MINUTE)
+    service.feed(traffic.exports(), tenant=tenant)
+    roll_up(service)
+    query = f'{TOTAL}{{connection_type!="database"}}'
+    (expected,) = get_data(service, tenant, "/query_exemplars", query=query)
+
+    monkeypatch.setattr(exemplars, "_MAX_ROWS", 3)
+    assert get_data(service, tenant, "/query_exemplars", query=query) == [expected]
+
+    monkeypatch.setattr(exemplars, "_MAX_ROWS", 1)
+    (series,) = get_data(service, tenant, "/query_exemplars", query=query)
+    assert 0 < len(series["exemplars"]) <= 3
 
 
 def test_exemplars_of_spans_are_the_slowest_of_each_minute(service, tenant):
