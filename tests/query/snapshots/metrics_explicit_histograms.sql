@@ -1,11 +1,12 @@
 WITH
     series IN {deltas:Array(UInt64)} AS is_delta,
-    is_delta OR if(
+    at != previous_at AND (is_delta OR if(
         previous_at = 0,
         start < at AND start > {after:Int64},
         (start < at AND start != previous_start AND start >= previous_at) OR {monotonic:Bool} AND amount < previous_amount
-    ) AS is_whole,
-    at > {from:Int64} AND at != previous_at AND (previous_at > 0 OR is_whole) AS is_known,
+    )) AS is_whole,
+    at = previous_at AND amount = previous_amount AS is_duplicate,
+    at > {from:Int64} AND NOT is_duplicate AND (previous_at > 0 OR is_whole) AS is_known,
     next_at > {from:Int64} AND NOT is_delta AND NOT ((next_start < next_at AND next_start != start AND next_start >= at) OR next_amount < amount) AS next_differs,
     intDiv(at - {from:Int64} - 1, {step:Int64}) AS own_window,
     intDiv(next_at - {from:Int64} - 1, {step:Int64}) AS next_window,

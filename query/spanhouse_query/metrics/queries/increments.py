@@ -8,6 +8,8 @@ gaps, the increment is
 - the difference to the previous point, for other cumulative points;
 - the value of a first point whose start time lies in the time range that was read;
 - unknown for other first points.
+
+Of several points with the same time the greatest counts, as in rollups: it adds its difference to the others.
 """
 
 from __future__ import annotations
@@ -47,12 +49,13 @@ _AMOUNTS = {
 # Whether a point adds its whole amount, and whether it is known what it adds.
 _RULES = f"""
     series IN {{deltas:Array(UInt64)}} AS is_delta,
-    is_delta OR if(
+    at != previous_at AND (is_delta OR if(
         previous_at = 0,
         start < at AND start > {{after:Int64}},
         {is_reset_sql(_POINT, _PREVIOUS, is_monotonic="{monotonic:Bool}")}
-    ) AS is_whole,
-    at > {{from:Int64}} AND at != previous_at AND (previous_at > 0 OR is_whole) AS is_known"""
+    )) AS is_whole,
+    at = previous_at AND amount = previous_amount AS is_duplicate,
+    at > {{from:Int64}} AND NOT is_duplicate AND (previous_at > 0 OR is_whole) AS is_known"""
 _GROUP = "transform(series, {ids:Array(UInt64)}, {groups:Array(UInt32)}, 0)::UInt32"
 _WINDOW = "intDiv({at} - {{from:Int64}} - 1, {{step:Int64}})"
 
@@ -119,7 +122,7 @@ FROM
     *,
     {_neighbours("previous", "lagInFrame", neighbours)}
     FROM ({_points_sql(points, amounts)})
-    WINDOW neighbours AS (PARTITION BY series ORDER BY at ROWS BETWEEN 1 PRECEDING AND CURRENT ROW)
+    WINDOW neighbours AS (PARTITION BY series ORDER BY at, amount ROWS BETWEEN 1 PRECEDING AND CURRENT ROW)
 )
 WHERE is_known
 GROUP BY _group, _window

@@ -123,6 +123,12 @@ def test_increase_of_delta_sum_is_sum_of_points(service, tenant):
     assert query_increases(service, tenant, points, temporality=DELTA) == [7, 0, 2.5, None, None, None]
 
 
+@pytest.mark.parametrize("pair", [(5, 7), (7, 5)])
+def test_greatest_of_points_with_same_time_counts(service, tenant, pair):
+    points = [point(0.5, 3, started=-1), *(point(1.5, value, started=-1) for value in pair), point(2.5, 10, started=-1)]
+    assert query_increases(service, tenant, points) == [3, 4, 3, None, None, None]
+
+
 def test_non_monotonic_sum_can_fall_without_reset(service, tenant):
     points = [point(0.5, 3, started=-1), point(1.5, -2, started=-1), point(2.5, 4, started=2)]
     assert query_increases(service, tenant, points, monotonic=False) == [3, -5, 4, None, None, None]
