@@ -15,7 +15,8 @@ from spanhouse_query.metrics.queries.histograms import Distribution, Estimate
 from spanhouse_query.metrics.queries.increments import IncrementReader, Increments
 from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric
 from spanhouse_query.metrics.queries.plan import INCREASES, Plan, quantile_of
-from spanhouse_query.metrics.series import Grouping, Labels, Matrix, Selection, Steps, WindowQuery, drop_name
+from spanhouse_query.metrics.queries.series_selection import group_labels
+from spanhouse_query.metrics.series import Grouping, Labels, Matrix, Selection, Steps, WindowQuery
 from spanhouse_query.metrics.series.aggregation import aggregate, aggregate_rows, group_series
 from spanhouse_query.metrics.series.arrays import Floats, Integers
 from spanhouse_query.metrics.trends import moving_average
@@ -55,7 +56,7 @@ class QueryResult:
 class MetricQuery:
     """A query for the series of one metric.
 
-    selection: the stored series. Their labels are those of their group, with an ID instead of the metric name.
+    selection: the stored series. Their labels are those of their group, and an ID.
     group_by: names of all labels that groups can have.
     staleness: how long the last value of a series is valid, in milliseconds.
     limit: maximum number of groups, those with the greatest values first.
@@ -190,7 +191,7 @@ class MetricQuery:
     @property
     def _groups(self) -> tuple[list[Labels], Integers]:
         """The labels of all groups, and the number of the group to which each series belongs."""
-        return group_series([s.labels for s in self.selection.series], drop_name)
+        return group_series([s.labels for s in self.selection.series], group_labels)
 
     def _reader(self, steps: Steps) -> IncrementReader:
         return IncrementReader(self.reader, self.metric, steps, self.staleness)
@@ -223,13 +224,13 @@ def _aggregate(matrix: Matrix, plan: Plan) -> Matrix:
     """Aggregate the series of each group. If one of the values is NaN, the result is NaN."""
     quantile = plan.quantile
     if quantile is None:
-        result = aggregate(matrix, Grouping(plan.aggregation, drop_name))  # type: ignore[arg-type]
+        result = aggregate(matrix, Grouping(plan.aggregation, group_labels))  # type: ignore[arg-type]
     else:
-        result = aggregate_rows(matrix, drop_name, lambda rows: _quantile(matrix.take(rows), quantile))
+        result = aggregate_rows(matrix, group_labels, lambda rows: _quantile(matrix.take(rows), quantile))
     if plan.aggregation == "count":
         return result
     nan = replace(matrix, values=np.where(np.isnan(matrix.values), np.nan, 0.0))
-    return replace(result, values=result.values + aggregate(nan, Grouping("sum", drop_name)).values)
+    return replace(result, values=result.values + aggregate(nan, Grouping("sum", group_labels)).values)
 
 
 def _quantile(matrix: Matrix, q: float) -> Floats:
@@ -249,5 +250,5 @@ def _newest_values(values: Matrix, timestamps: Matrix) -> Matrix:
     values, timestamps = both.select_steps(slice(steps)), both.select_steps(slice(steps, None))
     ts = np.where(timestamps.present, timestamps.values, -np.inf)
     return aggregate_rows(
-        values, drop_name, lambda rows: values.values[rows[ts[rows].argmax(axis=0)], np.arange(steps)]
+        values, group_labels, lambda rows: values.values[rows[ts[rows].argmax(axis=0)], np.arange(steps)]
     )

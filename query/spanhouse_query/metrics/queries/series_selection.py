@@ -10,10 +10,11 @@ from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.metrics.clickhouse.selection import MAX_CLOCK_SKEW
 from spanhouse_query.metrics.queries.grouping import Grouping
 from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric
-from spanhouse_query.metrics.series import METRIC_NAME, Metric, Selection, Series
+from spanhouse_query.metrics.series import Labels, Metric, Selection, Series
 from spanhouse_query.store_access.reader import Reader
 
 _MAX_SERIES = 200_000
+_ID_LABEL = "__spanhouse_series_id__"
 
 
 async def select_series(
@@ -21,7 +22,7 @@ async def select_series(
 ) -> Selection:
     """Return the stored series of a metric that satisfy a filter and have data points after a timestamp.
 
-    The labels of a series are the attributes of its group, and its ID instead of the metric name. q: the filter, or
+    The labels of a series are the attributes of its group, and its ID (see `group_labels`). q: the filter, or
     None for all series. since: the timestamp in unix milliseconds. Raises Problem for an invalid filter (400) and for
     too many series (422).
     """
@@ -49,9 +50,14 @@ async def select_series(
     series = []
     for row in rows:
         labels = {name: value for name, value in zip(grouping.names, row["keys"], strict=True) if value is not None}
-        labels[METRIC_NAME] = str(row["series"])
+        labels[_ID_LABEL] = str(row["series"])
         series.append(Series(labels, cumulative if row["cumulative"] else delta, "value", (row["series"],)))
     return Selection(series)
+
+
+def group_labels(labels: Labels) -> Labels:
+    """Return the labels of the group to which a series from `select_series` belongs."""
+    return {name: value for name, value in labels.items() if name != _ID_LABEL}
 
 
 async def series_condition(reader: Reader, q: str | None) -> tuple[str, dict[str, Any]]:

@@ -226,3 +226,13 @@ def test_batches_of_series_add_up(service, tenant):
     assert query("h", aggregation="p50") == {(): 0.5}
     by_host = query("c", aggregation="increase", group_by="host")
     assert by_host == {(str(host),): 3 * (host + 1) for host in range(40)}
+
+
+@pytest.mark.parametrize("aggregation", ["increase", "max", "p50", "last"])
+def test_attribute_can_have_the_name_that_promql_reserves(service, tenant, aggregation):
+    points = [
+        number(value, {"__name__": name}, at=START + 2 * MINUTE, started=START) for name, value in (("a", 1), ("b", 5))
+    ]
+    feed(service, tenant, {"web": [counter("c", *points)]})
+    parameters = {**RANGE, "aggregation": aggregation, "group_by": "__name__"}
+    assert numbers(service.get("/api/v1/metrics/query", parameters, tenant=tenant)) == {("a",): 1, ("b",): 5}
