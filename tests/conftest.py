@@ -1,4 +1,4 @@
-"""For all tests: a store on each engine, and no clock for the examples of properties."""
+"""Fixtures for stores on the embedded engine and on a server, and settings for all tests."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ from tests.clickhouse_front.process import running_front
 from tests.support.clickhouse import ClickHouse
 from tests.support.stores import EmbeddedStores
 
-# An example waits for a core like everything else; what hangs is ended by pytest-timeout.
+# Deadlines of Hypothesis fail on busy machines. pytest-timeout stops tests that hang.
 settings.register_profile("spanhouse", deadline=None)
 settings.load_profile("spanhouse")
 
-# Each embedded engine that was open leaves some files open, and each module opens one.
-_, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
-resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+# Each module opens an embedded engine, which leaks some file descriptors.
+_, max_open_files = resource.getrlimit(resource.RLIMIT_NOFILE)
+resource.setrlimit(resource.RLIMIT_NOFILE, (max_open_files, max_open_files))
 
-LONGEST = {Path(__file__).with_name(name) for name in ("system", "web_page")}
+SLOWEST_DIRECTORIES = {Path(__file__).with_name(name) for name in ("system", "web_page")}
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run the longest tests first, so that both processes end at about the same time."""
-    items.sort(key=lambda item: LONGEST.isdisjoint(item.path.parents))
+    items.sort(key=lambda item: SLOWEST_DIRECTORIES.isdisjoint(item.path.parents))
 
 
 @pytest.fixture(scope="session")

@@ -1,5 +1,5 @@
-"""A small HTTP front that speaks ClickHouse's HTTP interface over the embedded engine, in a process of its own.
+"""A ClickHouse server for tests: ClickHouse's HTTP interface in front of the embedded engine, in its own process.
 
-It lets tests drive the server path (driver, network, error codes) where no ClickHouse server is at hand.
-Start it with `tests.clickhouse_front.process.running_front`, or `python -m tests.clickhouse_front --path DIR`.
+Tests use it to cover the driver, the network and error codes without a real server. Start it with
+`tests.clickhouse_front.process.running_front` or `python -m tests.clickhouse_front --path DIR`.
 """

@@ -1,4 +1,4 @@
-"""How the tests connect to a front, and what they ask of it more than once."""
+"""Clients for the tests of this package."""
 
 from typing import Any
 from urllib.parse import urlsplit
@@ -6,8 +6,8 @@ from urllib.parse import urlsplit
 import clickhouse_connect
 from clickhouse_connect.driver.client import Client
 
-# Runs for minutes, in memory that does not grow.
-ENDLESS = "SELECT count() FROM numbers(1000000000000) WHERE sipHash64(number) = 1"
+# Runs for minutes in constant memory.
+ENDLESS_QUERY = "SELECT count() FROM numbers(1000000000000) WHERE sipHash64(number) = 1"
 
 
 def connect(url: str, **options: Any) -> Client:
@@ -17,7 +17,7 @@ def connect(url: str, **options: Any) -> Client:
     return clickhouse_connect.get_client(interface="http", host=address.hostname, port=address.port, **options)
 
 
-def running(client: Client, marker: str) -> int:
-    """Count the running queries whose text has `marker` in it."""
+def count_running(client: Client, marker: str) -> int:
+    """Count the running queries whose text contains `marker`."""
     texts = client.query("SELECT query FROM system.processes").result_rows
     return sum(marker in text for (text,) in texts)

@@ -1,4 +1,4 @@
-"""HTTP compression both ways: `Content-Encoding` of request bodies, `Accept-Encoding` of answers."""
+"""HTTP compression of request bodies (`Content-Encoding`) and responses (`Accept-Encoding`)."""
 
 import gzip
 import io
@@ -25,7 +25,7 @@ class Encoder(Protocol):
 
 
 class Identity:
-    """The encoder that leaves bytes alone."""
+    """An encoder without compression."""
 
     def compress(self, data: bytes) -> bytes:
         return data
@@ -35,7 +35,7 @@ class Identity:
 
 
 class Lz4Frame:
-    """One LZ4 frame, its header written with the first bytes."""
+    """An encoder for one LZ4 frame. Its header is written with the first data."""
 
     def __init__(self) -> None:
         self._frame = lz4.frame.LZ4FrameCompressor()
@@ -49,13 +49,13 @@ class Lz4Frame:
         return cast("bytes", self._header + self._frame.flush())
 
 
-def negotiate(accepted: str) -> str | None:
-    """Choose the content coding for an `Accept-Encoding` header as the server does; None is identity."""
-    return next((name for name in _PREFERENCE if name in accepted), None)
+def negotiate(accept_encoding: str) -> str | None:
+    """Choose the encoding for an `Accept-Encoding` header like a server. Return None for no compression."""
+    return next((name for name in _PREFERENCE if name in accept_encoding), None)
 
 
 def encoder(name: str | None) -> Encoder:
-    """Return a fresh encoder for a name `negotiate` returned."""
+    """Create an encoder for a result of `negotiate`."""
     if name == "zstd":
         return zstd.ZstdCompressor()
     if name == "lz4":
@@ -65,16 +65,16 @@ def encoder(name: str | None) -> Encoder:
     return Identity()
 
 
-def decoded(body: IO[bytes], encoding: str) -> IO[bytes]:
-    """Return the body at its start, decompressed; raises QueryError for an unknown coding or damaged bytes."""
+def decompress(body: IO[bytes], encoding: str) -> IO[bytes]:
+    """Return the decompressed body, rewound. Raises QueryError for unknown encodings and corrupt data."""
     body.seek(0)
     if encoding in ("", "identity"):
         return body
-    plain = tempfile.SpooledTemporaryFile(SPOOL_BYTES)  # noqa: SIM115 - handed to the caller
+    plain = tempfile.SpooledTemporaryFile(SPOOL_BYTES)  # noqa: SIM115 - returned to the caller
     try:
         shutil.copyfileobj(_reader(body, encoding), plain)
     except (EOFError, OSError, RuntimeError, zlib.error, zstd.ZstdError) as error:
-        raise QueryError.named(
+        raise QueryError.create(
             CANNOT_DECOMPRESS, "CANNOT_DECOMPRESS", f"Cannot decompress {encoding}: {error}"
         ) from error
     plain.seek(0)
@@ -90,4 +90,4 @@ def _reader(body: IO[bytes], encoding: str) -> IO[bytes]:
         return cast("IO[bytes]", lz4.frame.LZ4FrameFile(body))
     if encoding == "deflate":
         return io.BytesIO(zlib.decompress(body.read()))
-    raise QueryError.named(NOT_IMPLEMENTED, "NOT_IMPLEMENTED", f"Unknown compression method {encoding}")
+    raise QueryError.create(NOT_IMPLEMENTED, "NOT_IMPLEMENTED", f"Unknown compression method {encoding}")

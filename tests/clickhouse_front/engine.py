@@ -1,4 +1,4 @@
-"""The embedded engine as the front holds it: open on one folder, a connection for each query."""
+"""The embedded engine behind the HTTP interface, with one connection for each query."""
 
 import threading
 import time
@@ -13,54 +13,54 @@ import chdb
 from tests.clickhouse_front.errors import SESSION_IS_LOCKED, QueryError
 
 DEFAULT_MEMORY = 1_000_000_000
-# The engine invents query ids of its own, so ours travels in a setting that only the (unused) query cache reads.
+# The engine generates its own query ids, so the client's id is stored in a setting of the unused query cache.
 QUERY_ID = "query_cache_tag"
 
 
-def quoted(text: str) -> str:
-    """Write `text` as an SQL string."""
+def quote_string(text: str) -> str:
+    """Return `text` as an SQL string literal."""
     return "'" + text.replace("\\", "\\\\").replace("'", "\\'") + "'"
 
 
 class Engine:
-    """The engine on one data directory; it lives while `_keeper` is open."""
+    """The engine on one data directory. It runs as long as `_main_connection` is open."""
 
     def __init__(self, path: Path, memory: int = DEFAULT_MEMORY) -> None:
         self.spool = path / "spool"
         self.spool.mkdir(parents=True, exist_ok=True)
         self._target = f"{path.resolve() / 'engine'}?{urlencode({'max_server_memory_usage': memory})}"
-        self._keeper = chdb.connect(self._target)
+        self._main_connection = chdb.connect(self._target)
         self._lock = threading.Lock()
-        self._running = 0
+        self._running_queries = 0
         self._sessions: set[str] = set()
         version, self.timezone = self._one_row("SELECT version(), timezone()")
         self.version = f"(version {version} (official build))"
 
     def _one_row(self, sql: str) -> list[str]:
-        row: bytes = self._keeper.query(sql, "TabSeparated").bytes()
+        row: bytes = self._main_connection.query(sql, "TabSeparated").bytes()
         return row.decode().rstrip("\n").split("\t")
 
     @contextmanager
     def connection(self) -> Iterator[Any]:
         """Open a connection for one query and count it as running."""
         with self._lock:
-            self._running += 1
+            self._running_queries += 1
         try:
             with closing(chdb.connect(self._target)) as connection:
                 yield connection
         finally:
             with self._lock:
-                self._running -= 1
+                self._running_queries -= 1
 
     @contextmanager
     def session(self, session_id: str) -> Iterator[None]:
-        """Hold a session for one query at a time, as the server does; its state is not kept."""
+        """Lock a session for one query, like a server. The state of the session is not stored."""
         if not session_id:
             yield
             return
         with self._lock:
             if session_id in self._sessions:
-                raise QueryError.named(SESSION_IS_LOCKED, "SESSION_IS_LOCKED", f"Session {session_id} is locked")
+                raise QueryError.create(SESSION_IS_LOCKED, "SESSION_IS_LOCKED", f"Session {session_id} is locked")
             self._sessions.add(session_id)
         try:
             yield
@@ -74,18 +74,18 @@ class Engine:
             connection.query(f"KILL QUERY WHERE {condition}", "TabSeparated")
 
     def kill_query(self, query_id: str) -> None:
-        """Kill the query a client gave this id."""
-        self.kill(f"Settings['{QUERY_ID}'] = {quoted(query_id)}")
+        """Kill the query with the id that its client chose."""
+        self.kill(f"Settings['{QUERY_ID}'] = {quote_string(query_id)}")
 
     def stop(self, seconds: float = 10) -> None:
-        """Kill what runs until nothing does; raises TimeoutError after `seconds`."""
+        """Kill queries until none is running. Raises TimeoutError after `seconds`."""
         deadline = time.monotonic() + seconds
-        while self._running:
+        while self._running_queries:
             if time.monotonic() > deadline:
-                raise TimeoutError(f"{self._running} queries still run after {seconds} s")
+                raise TimeoutError(f"{self._running_queries} queries still run after {seconds} s")
             self.kill(f"Settings['{QUERY_ID}'] != ''")
             time.sleep(0.02)
 
     def close(self) -> None:
         """Close the engine; every query must have ended."""
-        self._keeper.close()
+        self._main_connection.close()

@@ -1,4 +1,4 @@
-"""Errors as ClickHouse reports them over HTTP: a code, a text, and the status the server maps the code to."""
+"""Errors of ClickHouse's HTTP interface: code, message and HTTP status."""
 
 import re
 
@@ -8,7 +8,7 @@ NOT_IMPLEMENTED = 48
 SESSION_IS_LOCKED = 373
 UNKNOWN_EXCEPTION = 1002
 
-# The codes the server maps to a status of their own (its exceptionCodeToHTTPStatus); every other code is a 500.
+# From exceptionCodeToHTTPStatus of the server. All other codes have the status 500.
 _CODES_BY_STATUS = {
     400: {6, 8, 15, 25, 26, 27, 36, 37, 38, 41, 44, 53, 62, 72, 117, 123, 167, 168, 223, 321, 376, 427, 441, 675, 676},
     401: {194},
@@ -33,19 +33,19 @@ class QueryError(Exception):
 
     @classmethod
     def from_engine(cls, error: Exception) -> "QueryError":
-        """Take the code out of an engine error, and drop what the Python binding puts before it."""
+        """Convert an error of the engine, and remove the prefix that the Python binding adds."""
         text = str(error)
-        found = re.search(r"Code: (\d+)\.", text)
-        if found is None:
-            return cls.named(UNKNOWN_EXCEPTION, "UNKNOWN_EXCEPTION", text)
-        return cls(int(found[1]), text[found.start() :].strip())
+        match = re.search(r"Code: (\d+)\.", text)
+        if match is None:
+            return cls.create(UNKNOWN_EXCEPTION, "UNKNOWN_EXCEPTION", text)
+        return cls(int(match[1]), text[match.start() :].strip())
 
     @classmethod
-    def named(cls, code: int, name: str, text: str) -> "QueryError":
-        """Build an error of the front's own in the server's wording."""
+    def create(cls, code: int, name: str, text: str) -> "QueryError":
+        """Create an error in the server's format."""
         return cls(code, f"Code: {code}. DB::Exception: {text} ({name})")
 
     @property
     def status(self) -> int:
-        """HTTP status of the answer."""
+        """HTTP status of the response."""
         return _STATUS.get(self.code, 500)

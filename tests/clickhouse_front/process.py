@@ -1,4 +1,4 @@
-"""Start and stop the front as the process of its own that it is."""
+"""Starting and stopping of the server process."""
 
 import json
 import subprocess
@@ -23,13 +23,13 @@ def running_front(
     max_url: int | None = None,
     max_body: int | None = None,
 ) -> Iterator[str]:
-    """Run a front on the data folder `path` and yield its URL.
+    """Run a server on the data directory `path`, and yield its URL.
 
-    Port 0 means a free one; give the port of an earlier run to play a server that comes back after an outage.
-    With `user` and `password` no others are let in. `memory` limits the engine (bytes; 1 GB if not given).
-    `certificate` is a certificate and its key, PEM files: with them the front speaks TLS.
-    `max_url` and `max_body` are limits, in bytes, of a proxy before the server.
-    Leaving the context sends SIGTERM and raises AssertionError unless the process exits with status 0.
+    port: 0 for any free port. Use the port of an earlier run to simulate a restart after an outage.
+    user, password: the only valid credentials. memory: limit of the engine in bytes, by default 1 GB.
+    certificate: PEM files with a certificate and its key, which enable TLS.
+    max_url, max_body: limits of a simulated proxy, in bytes.
+    Leaving the context sends SIGTERM, and raises AssertionError unless the process exits with status 0.
     """
     options = {"--path": path, "--port": port, "--user": user, "--password": password, "--memory": memory}
     options |= {"--max-url": max_url, "--max-body": max_body}
@@ -45,22 +45,22 @@ def running_front(
             stderr=log,
         )
         try:
-            yield _ready_url(process, log)
+            yield _wait_for_url(process, log)
         finally:
-            status = _stopped(process)
-        assert status == 0, f"the front exited with status {status}: {_text(log)}"
+            status = _stop(process)
+        assert status == 0, f"the front exited with status {status}: {_read_log(log)}"
 
 
-def _ready_url(process: AnyProcess, log: IO[bytes]) -> str:
+def _wait_for_url(process: AnyProcess, log: IO[bytes]) -> str:
     assert process.stdout is not None
     line = process.stdout.readline()
     if not line:
-        raise RuntimeError(f"the front ended before it was ready: {_text(log)}")
+        raise RuntimeError(f"the front ended before it was ready: {_read_log(log)}")
     url: str = json.loads(line)["url"]
     return url
 
 
-def _stopped(process: AnyProcess) -> int:
+def _stop(process: AnyProcess) -> int:
     process.terminate()
     try:
         return process.wait()
@@ -70,6 +70,6 @@ def _stopped(process: AnyProcess) -> int:
         process.stdout.close()
 
 
-def _text(log: IO[bytes]) -> str:
+def _read_log(log: IO[bytes]) -> str:
     log.seek(0)
     return log.read().decode(errors="replace")

@@ -1,4 +1,4 @@
-"""What a proxy in front of a server adds: limits to the URL and to the body of a request."""
+"""A simulated reverse proxy, which limits the size of URLs and request bodies."""
 
 from dataclasses import dataclass
 
@@ -7,20 +7,23 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 
 @dataclass(frozen=True)
-class Limits:
-    """Refuses what is longer, in bytes, before the server sees it; None for no limit. A body has to say its length."""
+class ProxyLimits:
+    """Middleware that rejects large requests. url, body: limits in bytes, or None.
+
+    With a limit for bodies, chunked requests are rejected.
+    """
 
     app: ASGIApp
     url: int | None
     body: int | None
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        if scope["type"] == "http" and (status := self._refusal(scope)):
+        if scope["type"] == "http" and (status := self._error_status(scope)):
             await PlainTextResponse("refused by the proxy\n", status)(scope, receive, send)
         else:
             await self.app(scope, receive, send)
 
-    def _refusal(self, scope: Scope) -> int | None:
+    def _error_status(self, scope: Scope) -> int | None:
         headers = dict(scope["headers"])
         if self.url is not None and len(scope["raw_path"]) + 1 + len(scope["query_string"]) > self.url:
             return 414

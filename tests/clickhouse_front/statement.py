@@ -1,7 +1,7 @@
-"""What the front must know of a statement before the engine sees it.
+"""Minimal parsing of SQL statements before they are passed to the engine.
 
-An INSERT with data is split where its FORMAT clause ends, because the embedded engine takes data from files only.
-Of the others it matters whether they have a result, in which format, and whether the engine can stream it.
+An INSERT with data is split after its FORMAT clause, because the embedded engine reads data only from files. For
+other statements, find out whether they have a result, its format, and whether the engine can stream it.
 """
 
 import re
@@ -9,7 +9,7 @@ import shutil
 from dataclasses import dataclass
 from typing import IO
 
-MAX_QUERY_SIZE = 262_144  # bytes of statement the server parses; data may follow without limit
+MAX_QUERY_SIZE = 262_144  # bytes of a statement; the data after it has no limit
 # Formats without a header or footer, so that blocks encoded one by one make a valid whole.
 STREAM_SAFE_FORMATS = frozenset({"native", "tabseparated", "tsv", "csv", "rowbinary", "jsoneachrow"})
 
@@ -27,20 +27,20 @@ _READS = _SELECTS | {"SHOW", "DESCRIBE", "DESC", "EXISTS", "EXPLAIN", "CHECK"}
 
 @dataclass(frozen=True)
 class Statement:
-    """A statement that carries no data beside its text."""
+    """A statement without attached data."""
 
     sql: str
     default_format: str
 
     @property
     def keyword(self) -> str:
-        """The first word, upper case; empty when there is none."""
-        found = _KEYWORD.match(self.sql)
-        return found[1].upper() if found else ""
+        """The first word in upper case, or an empty string."""
+        match = _KEYWORD.match(self.sql)
+        return match[1].upper() if match else ""
 
     @property
     def read_only(self) -> bool:
-        """Whether it changes nothing, so that the server may stop it when its client goes away."""
+        """Whether the statement only reads, so that it may be killed when its client disconnects."""
         return self.keyword in _READS
 
     @property
@@ -48,12 +48,12 @@ class Statement:
         """Output format; None for statements without a result."""
         if not self.read_only and self.keyword != "KILL":
             return None
-        found = _FORMAT.search(self.sql)
-        return found[1] if found else self.default_format
+        match = _FORMAT.search(self.sql)
+        return match[1] if match else self.default_format
 
     @property
-    def streamed(self) -> bool:
-        """Whether the engine can hand out the result block by block."""
+    def is_streamable(self) -> bool:
+        """Whether the engine can return the result block by block."""
         return self.keyword in _SELECTS and (self.format or "").lower() in STREAM_SAFE_FORMATS
 
 
@@ -79,7 +79,7 @@ class DataInsert:
 
 
 def parse(query: str, body: IO[bytes], default_format: str) -> Statement | DataInsert:
-    """Read the statement from the `query` parameter and the body after it, as one text (the server joins them so)."""
+    """Parse the `query` parameter and the body as one text, like a server."""
     head = (query.encode() + b"\n" if query else b"") + body.read(MAX_QUERY_SIZE)
     insert = _INSERT.match(head)
     if insert is None:

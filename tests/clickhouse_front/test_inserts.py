@@ -1,4 +1,4 @@
-"""Inserts of the real driver over HTTP: frames, files, encodings, tokens."""
+"""Inserts with the real driver over HTTP: frames, files, compression and deduplication."""
 
 import gzip
 import io
@@ -27,7 +27,7 @@ FRAMES = {
 
 
 def varint(number: int) -> bytes:
-    """Protocol Buffers' variable-length integer."""
+    """Encode a variable-length integer of Protocol Buffers."""
     out = bytearray()
     while number > 127:
         out.append(number & 127 | 128)
@@ -40,7 +40,7 @@ def field(number: int, payload: bytes) -> bytes:
 
 
 def frame(tenant: str, weights: list[int], padding: int = 0) -> bytes:
-    """One delimited Frame with an item for each weight; `padding` bytes make its ids longer."""
+    """Encode a delimited Frame with an item for each weight. padding: additional bytes in each id."""
     items = [field(1, b"id" + b"x" * padding) + b"\x11" + weight.to_bytes(8, "little") for weight in weights]
     batch = b"".join(field(1, item) for item in items)
     body = field(1, tenant.encode()) + b"\x11" + (7).to_bytes(8, "little") + field(3, batch)
@@ -63,40 +63,40 @@ def pipeline(client: Client) -> Client:
     return client
 
 
-def stored(client: Client) -> list[tuple[str, int, int]]:
-    """Tenant, number of items and sum of weights, by tenant."""
+def read_totals(client: Client) -> list[tuple[str, int, int]]:
+    """Return each tenant with its number of items and their total weight."""
     result = client.query("SELECT tenant, count(), sum(weight) FROM items GROUP BY tenant ORDER BY tenant")
     return [(str(tenant), int(count), int(weight)) for tenant, count, weight in result.result_rows]
 
 
-def test_frames_are_decoded_by_the_engine_with_an_inline_schema(pipeline: Client) -> None:
+def test_engine_decodes_frames_with_inline_schema(pipeline: Client) -> None:
     segment = frame("a", [1, 2, 3]) + frame("b", [10]) + frame("a", [])
     pipeline.raw_insert("frames_in", insert_block=segment, fmt="Protobuf", settings=FRAMES)
-    assert stored(pipeline) == [("a", 3, 6), ("b", 1, 10)]
+    assert read_totals(pipeline) == [("a", 3, 6), ("b", 1, 10)]
 
 
-def test_a_token_counts_once_however_often_it_comes(pipeline: Client) -> None:
+def test_inserts_with_same_token_are_deduplicated(pipeline: Client) -> None:
     for token in ("t1", "t1", "t2", "t1"):
         settings = FRAMES | {"insert_deduplication_token": token}
         pipeline.raw_insert("frames_in", insert_block=frame("a", [1, 2]), fmt="Protobuf", settings=settings)
-    assert stored(pipeline) == [("a", 4, 6)]
+    assert read_totals(pipeline) == [("a", 4, 6)]
 
 
-def test_a_large_file_streams_in_from_disk(pipeline: Client, tmp_path: Path) -> None:
+def test_large_file_is_streamed_from_disk(pipeline: Client, tmp_path: Path) -> None:
     segment = tmp_path / "segment"
     segment.write_bytes(frame("a", [1] * 16, padding=65_536) * 16)
     assert segment.stat().st_size > 16 * 2**20
     with segment.open("rb") as file:
         pipeline.raw_insert("frames_in", insert_block=file, fmt="Protobuf", settings=FRAMES)
-    assert stored(pipeline) == [("a", 256, 256)]
+    assert read_totals(pipeline) == [("a", 256, 256)]
 
 
-def test_a_torn_segment_stores_nothing(pipeline: Client) -> None:
+def test_truncated_segment_stores_nothing(pipeline: Client) -> None:
     segment = frame("a", [1, 2]) + frame("b", [3])[:-1]
-    with pytest.raises(DatabaseError) as caught:
+    with pytest.raises(DatabaseError) as error_info:
         pipeline.raw_insert("frames_in", insert_block=segment, fmt="Protobuf", settings=FRAMES)
-    assert caught.value.code is not None
-    assert stored(pipeline) == []
+    assert error_info.value.code is not None
+    assert read_totals(pipeline) == []
 
 
 @pytest.mark.parametrize(
@@ -108,20 +108,20 @@ def test_a_torn_segment_stores_nothing(pipeline: Client) -> None:
         ("deflate", zlib.compress),
     ],
 )
-def test_bodies_may_be_compressed(pipeline: Client, encoding: str, encode: Callable[[bytes], bytes]) -> None:
+def test_bodies_can_be_compressed(pipeline: Client, encoding: str, encode: Callable[[bytes], bytes]) -> None:
     block = encode(frame("a", [1, 2]))
     pipeline.raw_insert("frames_in", insert_block=block, fmt="Protobuf", settings=FRAMES, compression=encoding)
-    assert stored(pipeline) == [("a", 2, 3)]
+    assert read_totals(pipeline) == [("a", 2, 3)]
 
 
-def test_a_damaged_compressed_body_is_refused(pipeline: Client) -> None:
-    with pytest.raises(DatabaseError) as caught:
+def test_corrupt_compressed_body_is_rejected(pipeline: Client) -> None:
+    with pytest.raises(DatabaseError) as error_info:
         pipeline.raw_insert("frames_in", insert_block=b"not gzip", fmt="Protobuf", settings=FRAMES, compression="gzip")
-    assert caught.value.code == 271
+    assert error_info.value.code == 271
 
 
 @pytest.mark.parametrize("wrap", [bytes, bytes.decode, io.BytesIO])
-def test_data_comes_with_the_statement_or_after_it(client: Client, wrap: Callable[[bytes], Any]) -> None:
+def test_data_can_be_in_statement_or_body(client: Client, wrap: Callable[[bytes], Any]) -> None:
     client.command("CREATE TABLE t (id UInt64, text String) ORDER BY id")
     client.raw_insert("t", column_names=["id", "text"], insert_block=wrap(b"1\ta\n2\tb\n"), fmt="TabSeparated")
     client.command("INSERT INTO t VALUES", data="(3, 'c')")

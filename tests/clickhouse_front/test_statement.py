@@ -1,4 +1,4 @@
-"""Where an insert's data starts, and what a statement's text says of its result."""
+"""Parsing of inserts, and detection of the result format."""
 
 import io
 
@@ -16,16 +16,16 @@ from tests.clickhouse_front.statement import DataInsert, Statement, parse
         ("-- why\n/* FORMAT X */ INSERT INTO t SETTINGS a = 1, b = 'x' FORMAT Protobuf", b"\x00", b"t", b"\x00"),
     ],
 )
-def test_an_insert_is_split_from_its_data(query: str, body: bytes, target: bytes, data: bytes) -> None:
+def test_insert_is_split_from_its_data(query: str, body: bytes, target: bytes, data: bytes) -> None:
     insert = parse(query, io.BytesIO(body), "TabSeparated")
     assert isinstance(insert, DataInsert)
-    written = io.BytesIO()
-    insert.write_data(written)
-    assert (insert.target, written.getvalue()) == (target.decode(), data)
+    file = io.BytesIO()
+    insert.write_data(file)
+    assert (insert.target, file.getvalue()) == (target.decode(), data)
 
 
 @pytest.mark.parametrize(
-    ("sql", "format_", "streamed", "read_only"),
+    ("sql", "format_", "is_streamable", "read_only"),
     [
         ("SELECT 1", "TabSeparated", True, True),
         ("-- c\n(SELECT 1) FORMAT Native", "Native", True, True),
@@ -37,7 +37,9 @@ def test_an_insert_is_split_from_its_data(query: str, body: bytes, target: bytes
         ("CREATE TABLE t (id UInt8) ORDER BY id", None, False, False),
     ],
 )
-def test_a_statement_tells_what_comes_back(sql: str, format_: str | None, streamed: bool, read_only: bool) -> None:
+def test_statement_determines_result_format(
+    sql: str, format_: str | None, is_streamable: bool, read_only: bool
+) -> None:
     statement = parse(sql, io.BytesIO(), "TabSeparated")
     assert isinstance(statement, Statement)
-    assert (statement.format, statement.streamed, statement.read_only) == (format_, streamed, read_only)
+    assert (statement.format, statement.is_streamable, statement.read_only) == (format_, is_streamable, read_only)

@@ -1,4 +1,4 @@
-"""A real browser on a running Spanhouse, which watches what the page must not do."""
+"""A browser page for tests of the web UI, which records console errors and requests to other hosts."""
 
 from __future__ import annotations
 
@@ -8,41 +8,41 @@ from dataclasses import dataclass, field
 from playwright.sync_api import ConsoleMessage, Page, Request, expect
 
 CHROMIUM = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
-# Chromium looks up its maker's hosts unless told not to.
+# Without these flags, Chromium contacts Google's servers.
 QUIET = ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run"]
 
-expect.set_options(timeout=30_000)  # the machine may have other things to do
+expect.set_options(timeout=30_000)  # for busy machines
 
 
-def settle(page: Page) -> None:
-    """Wait until nothing on the page is awaited any more; that its stream goes on is no reason to wait."""
+def wait_until_loaded(page: Page) -> None:
+    """Wait until the page has loaded all its data. The stream of live updates may stay open."""
     expect(page.get_by_role("main").locator("> :nth-child(2)")).to_be_visible()
     expect(page.locator(".loading, [aria-busy=true]")).to_have_count(0)
 
 
 @dataclass
-class Browsing:
-    """A page at `url`. complaints: errors in its console, and requests to other hosts."""
+class BrowserSession:
+    """A page of the Spanhouse at `url`. problems: console errors, and requests to other hosts."""
 
     page: Page
     url: str
-    complaints: list[str] = field(default_factory=list)
+    problems: list[str] = field(default_factory=list)
 
     def __post_init__(self) -> None:
         self.page.set_default_timeout(30_000)
-        self.page.on("console", self._hear)
-        self.page.on("pageerror", lambda error: self.complaints.append(str(error)))
-        self.page.on("request", self._watch)
+        self.page.on("console", self._record_console_error)
+        self.page.on("pageerror", lambda error: self.problems.append(str(error)))
+        self.page.on("request", self._record_foreign_request)
 
     def open(self, path: str = "/") -> Page:
         self.page.goto(f"{self.url}{path}")
         return self.page
 
-    def _hear(self, message: ConsoleMessage) -> None:
-        # An answer that is no success is the browser's to tell, whatever the page makes of it.
+    def _record_console_error(self, message: ConsoleMessage) -> None:
+        # The browser logs every HTTP error, even if the page handles it.
         if message.type == "error" and "Failed to load resource" not in message.text:
-            self.complaints.append(message.text)
+            self.problems.append(message.text)
 
-    def _watch(self, request: Request) -> None:
+    def _record_foreign_request(self, request: Request) -> None:
         if not request.url.startswith((self.url, "data:", "blob:")):
-            self.complaints.append(f"a request to {request.url}")
+            self.problems.append(f"a request to {request.url}")

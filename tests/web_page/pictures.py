@@ -1,6 +1,6 @@
-"""Takes the pictures of the web page for the documentation, from the demo shop: `make pictures`, four minutes.
+"""Screenshots of the web UI for the documentation: `make pictures`, which takes four minutes.
 
-The shop runs until there is something to see, on ports and a folder of its own.
+The data comes from the demo shop, which runs on free ports and in a temporary directory.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from pathlib import Path
 from playwright.sync_api import sync_playwright
 
 from tests.support.ports import free_port
-from tests.web_page.browsing import CHROMIUM, QUIET, settle
+from tests.web_page.browsing import CHROMIUM, QUIET, wait_until_loaded
 
-_FOLDER = Path(__file__).parents[2] / "docs/images"
+_DIRECTORY = Path(__file__).parents[2] / "docs/images"
 _SHOP_SECONDS = 200
 _SIZE = {"width": 1280, "height": 800}
 _PAGES = {
@@ -33,36 +33,36 @@ _PAGES = {
 
 
 def main() -> None:
-    """Start the shop, wait, and photograph each page in both themes."""
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+    """Start the shop, wait for data, and take a screenshot of each page in both themes."""
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         addresses = {name: f"127.0.0.1:{free_port()}" for name in ("otlp-grpc", "otlp-http", "http")}
         options = [f"--{name}={address}" for name, address in addresses.items()]
-        command = [sys.executable, "-m", "spanhouse_cli", "demo", "--up", f"--data-dir={folder}/data", *options]
+        command = [sys.executable, "-m", "spanhouse_cli", "demo", "--up", f"--data-dir={directory}/data", *options]
         shop = subprocess.Popen(command)
         try:
             time.sleep(_SHOP_SECONDS)
-            _photograph(f"http://{addresses['http']}")
+            _take_screenshots(f"http://{addresses['http']}")
         finally:
             shop.terminate()
             shop.wait()
 
 
-def _photograph(url: str) -> None:
-    pages = {**_PAGES, "trace": f"/traces/{_largest(url)}"}
+def _take_screenshots(url: str) -> None:
+    pages = {**_PAGES, "trace": f"/traces/{_find_largest_trace(url)}"}
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=QUIET)
         for theme in ("light", "dark"):
             page = browser.new_context(color_scheme=theme, viewport=_SIZE).new_page()  # type: ignore[arg-type]
             for name, address in pages.items():
                 page.goto(f"{url}{address}")
-                settle(page)
-                page.screenshot(path=_FOLDER / f"page-{name}-{theme}.png")
+                wait_until_loaded(page)
+                page.screenshot(path=_DIRECTORY / f"page-{name}-{theme}.png")
         browser.close()
 
 
-def _largest(url: str) -> str:
-    with urllib.request.urlopen(f"{url}/api/v1/traces?sort=spans&limit=1") as answer:
-        return str(json.load(answer)["traces"][0]["trace_id"])
+def _find_largest_trace(url: str) -> str:
+    with urllib.request.urlopen(f"{url}/api/v1/traces?sort=spans&limit=1") as response:
+        return str(json.load(response)["traces"][0]["trace_id"])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Every page satisfies WCAG 2.2 AA as far as axe can tell, in both themes."""
+"""Every page passes axe's checks for WCAG 2.2 AA, in both themes."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Browser, Page
 
 from tests.support.command import RunningServer
-from tests.web_page.browsing import settle
+from tests.web_page.browsing import wait_until_loaded
 
 RULES = {"runOnly": ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]}
 TRACE = "/traces/TRACE"
@@ -18,7 +18,7 @@ TRACE = "/traces/TRACE"
 
 @pytest.fixture(scope="module")
 def page(browser: Browser) -> Iterator[Page]:
-    """One for all pages. Axe is a script, which the page's own policy would refuse."""
+    """Open a page for all tests. The content security policy is bypassed, because it would block axe's script."""
     context = browser.new_context(reduced_motion="reduce", bypass_csp=True)
     yield context.new_page()
     context.close()
@@ -26,13 +26,13 @@ def page(browser: Browser) -> Iterator[Page]:
 
 def violations(page: Page) -> list[str]:
     """Return the findings of axe by theme."""
-    found = []
+    findings = []
     for theme in ("light", "dark"):
         page.emulate_media(color_scheme="dark" if theme == "dark" else "light")
-        for one in Axe().run(page, options={**RULES, "resultTypes": ["violations"]}).response["violations"]:
-            node = one["nodes"][0]
-            found.append(f"{theme}: {one['id']}: {node['html'][:200]} {node['failureSummary'][:300]}")
-    return found
+        for violation in Axe().run(page, options={**RULES, "resultTypes": ["violations"]}).response["violations"]:
+            node = violation["nodes"][0]
+            findings.append(f"{theme}: {violation['id']}: {node['html'][:200]} {node['failureSummary'][:300]}")
+    return findings
 
 
 @pytest.mark.parametrize(
@@ -57,19 +57,19 @@ def violations(page: Page) -> list[str]:
         "/status",
     ],
 )
-def test_a_page_has_no_violations(running: RunningServer, page: Page, address: str) -> None:
-    trace = json.loads(running.get("/api/v1/traces?limit=1")[1])["traces"][0]["trace_id"]
-    error = json.loads(running.get("/api/v1/errors")[1])["groups"][0]["id"]
-    page.goto(f"http://{running.addresses['http']}{address.replace('TRACE', trace).replace('ERROR', error)}")
-    settle(page)
+def test_page_has_no_violations(server: RunningServer, page: Page, address: str) -> None:
+    trace = json.loads(server.get("/api/v1/traces?limit=1")[1])["traces"][0]["trace_id"]
+    error = json.loads(server.get("/api/v1/errors")[1])["groups"][0]["id"]
+    page.goto(f"http://{server.addresses['http']}{address.replace('TRACE', trace).replace('ERROR', error)}")
+    wait_until_loaded(page)
 
     assert violations(page) == []
 
 
 @pytest.mark.parametrize("key", ["?", "Control+k"])
-def test_what_lies_over_a_page_has_no_violations(running: RunningServer, page: Page, key: str) -> None:
-    page.goto(f"http://{running.addresses['http']}/")
-    settle(page)
+def test_dialog_has_no_violations(server: RunningServer, page: Page, key: str) -> None:
+    page.goto(f"http://{server.addresses['http']}/")
+    wait_until_loaded(page)
     page.keyboard.press(key)
     page.get_by_role("dialog").wait_for()
 

@@ -1,14 +1,14 @@
-"""Exceptions by what is the same about them."""
+"""The page with groups of exceptions."""
 
 from __future__ import annotations
 
 from playwright.sync_api import expect
 
-from tests.web_page.browsing import Browsing
+from tests.web_page.browsing import BrowserSession
 
 
-def test_an_error_leads_to_a_trace_in_which_it_was_thrown(browsing: Browsing) -> None:
-    page = browsing.open("/errors")
+def test_error_links_to_its_trace(session: BrowserSession) -> None:
+    page = session.open("/errors")
     row = page.get_by_role("table", name="Errors").get_by_role("row").filter(has_text="TimeoutError")
     expect(row).to_contain_text("no answer within ? s")
     row.get_by_role("link").click()
@@ -22,8 +22,8 @@ def test_an_error_leads_to_a_trace_in_which_it_was_thrown(browsing: Browsing) ->
     expect(page.get_by_role("heading", name="TimeoutError")).to_be_visible()
 
 
-def test_errors_are_chosen_by_a_filter(browsing: Browsing) -> None:
-    page = browsing.open("/errors?q=service%20%3D%20%22web%22")
+def test_errors_can_be_filtered(session: BrowserSession) -> None:
+    page = session.open("/errors?q=service%20%3D%20%22web%22")
     expect(page.get_by_text("No exceptions match the filter")).to_be_visible()
 
     page.get_by_label("Filter").fill("service = cart")
@@ -36,8 +36,8 @@ def test_errors_are_chosen_by_a_filter(browsing: Browsing) -> None:
     expect(page.get_by_text("One exception")).to_be_visible()
 
 
-def test_a_chosen_error_is_closed_by_a_key(browsing: Browsing) -> None:
-    page = browsing.open("/errors")
+def test_escape_closes_selected_error(session: BrowserSession) -> None:
+    page = session.open("/errors")
     page.get_by_role("link", name="TimeoutError in cart").click()
     panel = page.get_by_role("complementary", name="Selected error")
     expect(panel).to_be_visible()
@@ -47,8 +47,8 @@ def test_a_chosen_error_is_closed_by_a_key(browsing: Browsing) -> None:
     expect(panel).to_be_hidden()
 
 
-def test_a_chosen_error_leaves_the_order_of_the_table(browsing: Browsing) -> None:
-    page = browsing.open("/errors")
+def test_selecting_error_keeps_sort_order(session: BrowserSession) -> None:
+    page = session.open("/errors")
     page.get_by_role("button", name="Count", exact=True).click()
     page.get_by_role("link", name="TimeoutError in cart").click()
 
@@ -56,12 +56,12 @@ def test_a_chosen_error_leaves_the_order_of_the_table(browsing: Browsing) -> Non
     expect(page.get_by_role("columnheader", name="Count")).to_have_attribute("aria-sort", "descending")
 
 
-def test_errors_are_drawn_over_their_own_time_while_those_of_another_are_awaited(browsing: Browsing) -> None:
-    page = browsing.open("/errors?from=now-1h&to=now")
+def test_sparklines_keep_their_range_while_another_range_loads(session: BrowserSession) -> None:
+    page = session.open("/errors?from=now-1h&to=now")
     line = page.get_by_role("table", name="Errors").locator("polyline")
-    drawn = str(line.get_attribute("points"))
+    points = str(line.get_attribute("points"))
     page.route("**/api/v1/errors?*", lambda route: None)  # never answered
     page.get_by_role("button", name="30d").click()
 
     expect(page.locator("[aria-busy=true]")).to_be_visible()
-    expect(line).to_have_attribute("points", drawn)
+    expect(line).to_have_attribute("points", points)

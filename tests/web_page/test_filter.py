@@ -1,4 +1,4 @@
-"""A filter is completed while it is written."""
+"""Autocompletion of filters."""
 
 from __future__ import annotations
 
@@ -6,15 +6,15 @@ import re
 
 from playwright.sync_api import Locator, Page, Route, expect
 
-from tests.web_page.browsing import Browsing, settle
+from tests.web_page.browsing import BrowserSession, wait_until_loaded
 
 
 def option(page: Page, name: str) -> Locator:
     return page.get_by_role("listbox", name="Suggestions").get_by_role("option", name=name, exact=True)
 
 
-def test_a_filter_is_written_with_the_mouse_alone(browsing: Browsing) -> None:
-    page = browsing.open("/traces")
+def test_filter_is_completed_by_mouse(session: BrowserSession) -> None:
+    page = session.open("/traces")
     page.get_by_label("Filter").click()
     for name in ("http.response.status_code span attribute", ">= at least", "504"):
         option(page, name).click()
@@ -25,8 +25,8 @@ def test_a_filter_is_written_with_the_mouse_alone(browsing: Browsing) -> None:
     expect(page.get_by_role("status").filter(has_text=re.compile(r"\b1 of 1\b"))).to_be_visible()
 
 
-def test_a_filter_is_completed_by_keys(browsing: Browsing) -> None:
-    page = browsing.open("/traces")
+def test_filter_is_completed_by_keyboard(session: BrowserSession) -> None:
+    page = session.open("/traces")
     field = page.get_by_label("Filter")
     field.press_sequentially("serv")
     expect(option(page, "service Name of the service")).to_be_visible()
@@ -45,10 +45,10 @@ def test_a_filter_is_completed_by_keys(browsing: Browsing) -> None:
     expect(page.get_by_role("listbox")).to_be_hidden()
 
 
-def test_the_options_stand_in_nobodys_way(browsing: Browsing) -> None:
-    page = browsing.open("/traces")
+def test_suggestions_do_not_block_keyboard_navigation(session: BrowserSession) -> None:
+    page = session.open("/traces")
     field = page.get_by_label("Filter")
-    settle(page)
+    wait_until_loaded(page)
     page.keyboard.press("/")
     expect(field).to_be_focused()
     expect(page.get_by_role("listbox")).to_be_hidden()
@@ -61,38 +61,38 @@ def test_the_options_stand_in_nobodys_way(browsing: Browsing) -> None:
     expect(page.get_by_role("button", name="Find")).to_be_focused()
 
 
-def test_an_operation_is_offered_of_the_service_that_the_filter_names(browsing: Browsing) -> None:
-    page = browsing.open("/map")
+def test_suggested_operations_belong_to_service_in_filter(session: BrowserSession) -> None:
+    page = session.open("/map")
     page.get_by_label("Filter").press_sequentially('service = "cart" and operation = ')
 
     expect(option(page, '"GET /cart"')).to_be_visible()
     expect(option(page, '"GET /"')).to_be_hidden()
 
 
-def test_further_traces_of_one_filter_are_not_shown_as_those_of_the_next(browsing: Browsing) -> None:
-    def answer(route: Route) -> None:
-        """Pages of two traces; of the second filter the first page alone."""
+def test_new_filter_discards_pages_of_previous_filter(session: BrowserSession) -> None:
+    def handle(route: Route) -> None:
+        """Return pages of two traces. For the second filter, only the first page succeeds."""
         if "cursor=" in route.request.url and "cart" in route.request.url:
             route.abort()
         else:
             route.continue_(url=route.request.url.replace("limit=50", "limit=2"))
 
-    browsing.page.route("**/api/v1/traces?*", answer)
-    page = browsing.open("/traces")
-    found = page.get_by_role("region", name="Found traces").get_by_text(re.compile(r"\d+ of \d+"))
+    session.page.route("**/api/v1/traces?*", handle)
+    page = session.open("/traces")
+    counter = page.get_by_role("region", name="Found traces").get_by_text(re.compile(r"\d+ of \d+"))
     page.get_by_role("button", name="Show 50 more").click()
-    expect(found).to_contain_text("4 of 10")
+    expect(counter).to_contain_text("4 of 10")
 
     page.get_by_label("Filter").fill('service = "cart" and status != error')
     page.keyboard.press("Enter")
-    expect(found).to_contain_text("2 of 9")
+    expect(counter).to_contain_text("2 of 9")
     page.get_by_role("button", name="Show 50 more").click()
 
     expect(page.get_by_role("alert")).to_contain_text("cannot be reached")
-    expect(found).to_contain_text("2 of 9")
+    expect(counter).to_contain_text("2 of 9")
 
 
-def test_misspelt_attribute_has_a_hint(browsing: Browsing) -> None:
-    page = browsing.open("/traces?q=http.response.statuscode%20exists")
+def test_misspelt_attribute_has_a_hint(session: BrowserSession) -> None:
+    page = session.open("/traces?q=http.response.statuscode%20exists")
 
     expect(page.get_by_text("similar names: http.response.status_code")).to_be_visible()

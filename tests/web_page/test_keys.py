@@ -1,4 +1,4 @@
-"""The page without a mouse."""
+"""Keyboard shortcuts."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ import re
 from playwright.sync_api import expect
 
 from tests.support.command import RunningServer
-from tests.web_page.browsing import Browsing
+from tests.web_page.browsing import BrowserSession
 
 
-def test_letters_lead_to_pages_and_rows(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_shortcuts_open_pages_and_focus_rows(session: BrowserSession) -> None:
+    page = session.open()
     expect(page.get_by_role("link", name="cart", exact=True)).to_be_visible()
     page.keyboard.press("j")
     expect(page.get_by_role("table", name="Services").get_by_role("link").first).to_be_focused()
@@ -24,8 +24,8 @@ def test_letters_lead_to_pages_and_rows(browsing: Browsing) -> None:
     expect(page.get_by_label("Filter")).to_be_focused()
 
 
-def test_rows_that_are_folded_away_are_passed_over(browsing: Browsing) -> None:
-    page = browsing.open("/traces")
+def test_row_navigation_skips_collapsed_tables(session: BrowserSession) -> None:
+    page = session.open("/traces")
     expect(page.get_by_text("As a table")).to_be_visible()
     traces = page.get_by_role("table", name="Traces").get_by_role("link")
     expect(traces.first).to_be_visible()
@@ -36,8 +36,8 @@ def test_rows_that_are_folded_away_are_passed_over(browsing: Browsing) -> None:
     expect(traces.nth(1)).to_be_focused()
 
 
-def test_the_palette_finds_a_service(browsing: Browsing) -> None:
-    page = browsing.open("/status")
+def test_palette_finds_service(session: BrowserSession) -> None:
+    page = session.open("/status")
     page.keyboard.press("Control+k")
     field = page.get_by_role("combobox", name="Go to")
     field.fill("car")
@@ -48,9 +48,9 @@ def test_the_palette_finds_a_service(browsing: Browsing) -> None:
     expect(field).to_be_hidden()
 
 
-def test_the_palette_finds_a_trace_by_the_first_digits_of_its_id(browsing: Browsing, running: RunningServer) -> None:
-    trace = json.loads(running.get("/api/v1/traces?limit=1")[1])["traces"][0]["trace_id"]
-    page = browsing.open("/status")
+def test_palette_finds_trace_by_id_prefix(session: BrowserSession, server: RunningServer) -> None:
+    trace = json.loads(server.get("/api/v1/traces?limit=1")[1])["traces"][0]["trace_id"]
+    page = session.open("/status")
     page.keyboard.press("Control+k")
     page.get_by_role("combobox", name="Go to").fill(trace[:8].upper())
     expect(page.get_by_role("option", name="Trace", exact=False).first).to_have_attribute("aria-selected", "true")
@@ -60,8 +60,8 @@ def test_the_palette_finds_a_trace_by_the_first_digits_of_its_id(browsing: Brows
     expect(page).to_have_url(re.compile(f"/traces/{trace}$"))
 
 
-def test_letters_can_be_switched_off(browsing: Browsing) -> None:
-    page = browsing.open("/status")
+def test_single_letter_shortcuts_can_be_disabled(session: BrowserSession) -> None:
+    page = session.open("/status")
     page.keyboard.press("?")
     page.get_by_label("Enable single-letter shortcuts").uncheck()
     page.keyboard.press("Escape")
@@ -72,8 +72,8 @@ def test_letters_can_be_switched_off(browsing: Browsing) -> None:
     expect(page.get_by_role("heading", name="Status")).to_be_visible()
 
 
-def test_the_rail_is_skipped_on_the_way_to_the_page(browsing: Browsing) -> None:
-    page = browsing.open("/status")
+def test_skip_link_focuses_main_content(session: BrowserSession) -> None:
+    page = session.open("/status")
     skip = page.get_by_role("link", name="Skip to content")
     skip.focus()
     page.keyboard.press("Enter")

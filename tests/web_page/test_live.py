@@ -1,4 +1,4 @@
-"""The page is told what changed, by one connection for all of its tabs."""
+"""Live updates, for which all tabs share one connection."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 
 from tests.support.command import RunningServer
 from tests.support.spans import SERVER, request, span
-from tests.web_page.browsing import Browsing
+from tests.web_page.browsing import BrowserSession
 from tests.web_page.conftest import PROTOBUF
 
 pytestmark = pytest.mark.slow
@@ -17,20 +17,20 @@ pytestmark = pytest.mark.slow
 TABS = 10
 
 
-def test_a_new_service_appears_by_itself(browsing: Browsing, running: RunningServer) -> None:
-    page = browsing.open()
+def test_new_service_appears_without_reload(session: BrowserSession, server: RunningServer) -> None:
+    page = session.open()
     expect(page.get_by_role("link", name="cart", exact=True)).to_be_visible()
     name = f"late-{secrets.token_hex(4)}"
 
-    running.post("/v1/traces", request({name: [span("GET /", kind=SERVER)]}).SerializeToString(), PROTOBUF)
+    server.post("/v1/traces", request({name: [span("GET /", kind=SERVER)]}).SerializeToString(), PROTOBUF)
 
     expect(page.get_by_role("link", name=name, exact=True)).to_be_visible()
 
 
-def test_ten_tabs_work_at_once(browsing: Browsing) -> None:
-    tabs = [browsing.page, *(browsing.page.context.new_page() for _ in range(TABS - 1))]
+def test_ten_tabs_work_at_once(session: BrowserSession) -> None:
+    tabs = [session.page, *(session.page.context.new_page() for _ in range(TABS - 1))]
     for tab in tabs:
-        tab.goto(f"{browsing.url}/status")
+        tab.goto(f"{session.url}/status")
     for tab in tabs:
         expect(tab.get_by_text("Connected")).to_be_visible()
         expect(tab.get_by_text("ready", exact=True)).to_be_visible()

@@ -1,4 +1,4 @@
-"""A table of more rows than anybody reads."""
+"""Virtual scrolling and search in a table with many services."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
 from tests.support.spans import SERVER, request, span
-from tests.web_page.browsing import Browsing, settle
+from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF
 
 pytestmark = pytest.mark.slow
@@ -19,20 +19,20 @@ SERVICES = 500
 
 
 @pytest.fixture(scope="module")
-def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
-    with running_server("up", tmp_path_factory.mktemp("many") / "data") as found:
-        sent = request({f"service-{number:03}": [span("GET /", kind=SERVER)] for number in range(SERVICES)})
-        assert found.post("/v1/traces", sent.SerializeToString(), PROTOBUF)[0] == 200
-        eventually(lambda: b'"service-499"' in found.get("/api/v1/services")[1])
-        yield found
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
+    with running_server("up", tmp_path_factory.mktemp("many") / "data") as server:
+        export = request({f"service-{number:03}": [span("GET /", kind=SERVER)] for number in range(SERVICES)})
+        assert server.post("/v1/traces", export.SerializeToString(), PROTOBUF)[0] == 200
+        eventually(lambda: b'"service-499"' in server.get("/api/v1/services")[1])
+        yield server
 
 
-def test_only_rows_in_view_are_drawn_and_all_can_be_reached(browsing: Browsing) -> None:
-    page = browsing.open("/?sort-services=Service")
+def test_only_visible_rows_are_rendered(session: BrowserSession) -> None:
+    page = session.open("/?sort-services=Service")
     table = page.get_by_role("table", name="Services")
     first, last = (page.get_by_role("link", name=name, exact=True) for name in ("service-000", "service-499"))
     expect(first).to_be_visible()
-    settle(page)  # what comes later above the table would move it
+    wait_until_loaded(page)  # content that loads later would move the table
     expect(table).to_have_attribute("aria-rowcount", str(SERVICES + 1))
     expect(last).to_have_count(0)
     assert table.get_by_role("row").count() < SERVICES / 4
@@ -45,16 +45,16 @@ def test_only_rows_in_view_are_drawn_and_all_can_be_reached(browsing: Browsing) 
     expect(first).to_be_in_viewport()
 
 
-def test_keys_move_through_rows_that_are_not_drawn_yet(browsing: Browsing) -> None:
-    page = browsing.open("/?sort-services=Service")
+def test_keyboard_reaches_rows_that_are_not_rendered(session: BrowserSession) -> None:
+    page = session.open("/?sort-services=Service")
     expect(page.get_by_role("link", name="service-000", exact=True)).to_be_visible()
     for number in range(120):
         page.keyboard.press("j")
         expect(page.get_by_role("link", name=f"service-{number:03}", exact=True)).to_be_focused()
 
 
-def test_a_service_is_found_by_a_part_of_its_name(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_service_is_found_by_substring(session: BrowserSession) -> None:
+    page = session.open()
     expect(page.get_by_text(f"{SERVICES} services")).to_be_visible()
     page.keyboard.press("/")
     page.keyboard.type("CE-49")

@@ -1,4 +1,4 @@
-"""What people do on the map, by mouse and by keyboard."""
+"""The service map, by mouse and by keyboard."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ import re
 from playwright.sync_api import expect
 
 from tests.support.command import RunningServer
-from tests.web_page.browsing import Browsing
+from tests.web_page.browsing import BrowserSession
 
 
-def test_an_edge_is_chosen_by_mouse_and_leads_to_a_trace(browsing: Browsing) -> None:
-    page = browsing.open("/map")
+def test_clicked_edge_links_to_trace(session: BrowserSession) -> None:
+    page = session.open("/map")
     page.get_by_role("button", name="web → cart: Calls 10").click()
 
     panel = page.get_by_role("complementary", name="Selection")
@@ -22,8 +22,8 @@ def test_an_edge_is_chosen_by_mouse_and_leads_to_a_trace(browsing: Browsing) -> 
     expect(panel.get_by_role("link", name="slowest")).to_have_attribute("href", re.compile(r"/traces/[0-9a-f]{32}"))
 
 
-def test_a_node_is_chosen_by_keyboard(browsing: Browsing) -> None:
-    page = browsing.open("/map")
+def test_node_is_selected_by_keyboard(session: BrowserSession) -> None:
+    page = session.open("/map")
     expect(page.get_by_role("button", name="service cart")).to_be_visible()
     page.get_by_role("group", name="Service map").focus()
     for _ in ("users", "web", "cart"):
@@ -38,8 +38,8 @@ def test_a_node_is_chosen_by_keyboard(browsing: Browsing) -> None:
     expect(panel).to_be_hidden()
 
 
-def test_another_part_of_the_map_is_in_sight_wherever_the_last_one_was_moved(browsing: Browsing) -> None:
-    page = browsing.open("/map?chosen=service:cart")
+def test_showing_neighbours_resets_panning(session: BrowserSession) -> None:
+    page = session.open("/map?chosen=service:cart")
     page.get_by_role("group", name="Service map").focus()
     for _ in range(30):  # further than the window is wide
         page.keyboard.press("Shift+ArrowRight")
@@ -52,8 +52,8 @@ def test_another_part_of_the_map_is_in_sight_wherever_the_last_one_was_moved(bro
     expect(panel.get_by_role("heading", name="web", exact=True)).to_be_visible()
 
 
-def test_the_address_keeps_what_is_on_the_map(browsing: Browsing) -> None:
-    page = browsing.open("/map?service=cart&metric=errors")
+def test_url_keeps_state_of_map(session: BrowserSession) -> None:
+    page = session.open("/map?service=cart&metric=errors")
     expect(page.get_by_label("Service", exact=True)).to_have_value("cart")
     expect(page.get_by_role("button", name="Errors", exact=True)).to_have_attribute("aria-pressed", "true")
 
@@ -63,8 +63,8 @@ def test_the_address_keeps_what_is_on_the_map(browsing: Browsing) -> None:
     expect(page.get_by_role("table", name="Calls").get_by_role("row", name="web cart")).to_contain_text("10 %")
 
 
-def test_a_broken_filter_is_told_beside_it(browsing: Browsing) -> None:
-    page = browsing.open("/map")
+def test_invalid_filter_shows_error(session: BrowserSession) -> None:
+    page = session.open("/map")
     page.get_by_label("Filter").fill("service = cart")
     page.keyboard.press("Enter")
 
@@ -72,19 +72,19 @@ def test_a_broken_filter_is_told_beside_it(browsing: Browsing) -> None:
     expect(page.get_by_label("Filter")).to_be_focused()
 
 
-def test_the_map_is_saved_as_a_picture(browsing: Browsing) -> None:
-    page = browsing.open("/map")
+def test_map_is_saved_as_image(session: BrowserSession) -> None:
+    page = session.open("/map")
     for kind, start in (("SVG", b"<svg"), ("PNG", b"\x89PNG")):
         with page.expect_download() as download:
             page.get_by_role("button", name=kind).click()
         assert download.value.path().read_bytes().startswith(start)
 
 
-def test_the_map_is_moved_through_time(browsing: Browsing) -> None:
-    page = browsing.open("/map")
-    moment = page.get_by_role("slider", name="Time")
-    expect(moment).to_have_attribute("aria-valuetext", "the whole range")
-    moment.press("Home")
+def test_slider_selects_time(session: BrowserSession) -> None:
+    page = session.open("/map")
+    slider = page.get_by_role("slider", name="Time")
+    expect(slider).to_have_attribute("aria-valuetext", "the whole range")
+    slider.press("Home")
 
     expect(page).to_have_url(re.compile(r"at=\d{19}"))
     expect(page.get_by_text("No calls in this time")).to_be_visible()
@@ -92,17 +92,17 @@ def test_the_map_is_moved_through_time(browsing: Browsing) -> None:
     expect(page.get_by_role("button", name="service cart")).to_be_visible()
 
 
-def test_instances_are_told_by_region(browsing: Browsing) -> None:
-    page = browsing.open("/map?as=regions")
+def test_instances_are_listed_by_region(session: BrowserSession) -> None:
+    page = session.open("/map?as=regions")
 
     expect(page.get_by_role("listitem").filter(has_text="Working connections")).to_have_count(1)
     expect(page.get_by_role("table", name="Instances").get_by_role("row").filter(has_text="cart")).to_be_visible()
 
 
-def test_the_moment_in_an_address_is_written_as_the_api_takes_it(browsing: Browsing, running: RunningServer) -> None:
-    second = int(json.loads(running.get("/api/v1/traces?limit=1")[1])["traces"][0]["start"]) // 10**9
+def test_time_in_url_accepts_formats_of_api(session: BrowserSession, server: RunningServer) -> None:
+    second = int(json.loads(server.get("/api/v1/traces?limit=1")[1])["traces"][0]["start"]) // 10**9
     for at in ("now", f"{second + 60}"):
-        page = browsing.open(f"/map?range=30d&at={at}")
+        page = session.open(f"/map?range=30d&at={at}")
 
         expect(page.get_by_role("button", name="service cart")).to_be_visible()
         expect(page.get_by_role("slider", name="Time")).not_to_have_attribute("aria-valuetext", re.compile("1970"))

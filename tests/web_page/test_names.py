@@ -1,4 +1,4 @@
-"""Names as programs send them: none is taken for another, breaks its surroundings or cannot be clicked."""
+"""Unusual names of services and operations stay distinct and clickable, and do not break the layout."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ from playwright.sync_api import Browser, expect
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, SERVER, request, span
-from tests.web_page.browsing import CHROMIUM, QUIET, Browsing, settle
+from tests.web_page.browsing import CHROMIUM, QUIET, BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF
 
-BUFFER, BLANK, HEBREW, ARROW = "mail\0\0", "  ", "תשלומים", "a --> b"
+WITH_NUL, BLANK, HEBREW, ARROW = "mail\0\0", "  ", "תשלומים", "a --> b"
 
 
 @pytest.fixture(scope="module")
-def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
-    with running_server("up", tmp_path_factory.mktemp("names") / "data") as found:
-        for name in (BUFFER, BLANK, HEBREW, ARROW):
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
+    with running_server("up", tmp_path_factory.mktemp("names") / "data") as server:
+        for name in (WITH_NUL, BLANK, HEBREW, ARROW):
             root = span(name, kind=SERVER)
             query = span("SELECT", kind=CLIENT, parent=root, attributes={"db.system.name": "postgresql"})
-            sent = request({name: [root, query]}).SerializeToString()
-            assert found.post("/v1/traces", sent, PROTOBUF)[0] == 200
-        eventually(lambda: found.get("/api/v1/services")[1].count(b'"service"') == 4)
-        yield found
+            body = request({name: [root, query]}).SerializeToString()
+            assert server.post("/v1/traces", body, PROTOBUF)[0] == 200
+        eventually(lambda: server.get("/api/v1/services")[1].count(b'"service"') == 4)
+        yield server
 
 
-def test_a_blank_name_leads_to_its_page(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_blank_name_links_to_its_page(session: BrowserSession) -> None:
+    page = session.open()
     page.get_by_role("link", name="(no name)", exact=True).click()
 
     expect(page.get_by_role("heading", name="(no name)", exact=True)).to_be_visible()
@@ -40,8 +40,8 @@ def test_a_blank_name_leads_to_its_page(browsing: Browsing) -> None:
     expect(page.get_by_role("treegrid")).to_be_visible()
 
 
-def test_text_from_right_to_left_leaves_what_is_beside_it_in_place(browsing: Browsing) -> None:
-    page = browsing.open("/traces")
+def test_right_to_left_text_is_isolated(session: BrowserSession) -> None:
+    page = session.open("/traces")
     page.get_by_role("link", name=f"{HEBREW} {HEBREW}").click()
 
     slowest = page.get_by_role("button", name=re.compile("^slowest: "))
@@ -49,34 +49,34 @@ def test_text_from_right_to_left_leaves_what_is_beside_it_in_place(browsing: Bro
     expect(page.locator(".trace-head h2 bdi")).to_have_count(2)
 
 
-def test_no_ligature_changes_a_name(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_names_have_no_ligatures(session: BrowserSession) -> None:
+    page = session.open()
     name = page.get_by_role("link", name=ARROW, exact=True)
 
     expect(name).to_have_css("font-variant-ligatures", "none")
 
 
-@pytest.mark.parametrize("ending", ["SVG", "PNG"])
-def test_the_map_is_saved_with_any_names(browsing: Browsing, ending: str) -> None:
-    page = browsing.open("/map")
-    settle(page)
+@pytest.mark.parametrize("image_format", ["SVG", "PNG"])
+def test_map_with_unusual_names_is_saved(session: BrowserSession, image_format: str) -> None:
+    page = session.open("/map")
+    wait_until_loaded(page)
     with page.expect_download() as download:
-        page.get_by_role("button", name=ending, exact=True).click()
+        page.get_by_role("button", name=image_format, exact=True).click()
 
-    saved = download.value.path().read_bytes()
-    if ending == "PNG":
-        assert saved.startswith(b"\x89PNG")
+    content = download.value.path().read_bytes()
+    if image_format == "PNG":
+        assert content.startswith(b"\x89PNG")
     else:
-        texts = "".join(ElementTree.fromstring(saved.decode()).itertext())
+        texts = "".join(ElementTree.fromstring(content.decode()).itertext())
         assert all(name in texts for name in ("mail␀␀", "(no name)", HEBREW, ARROW))
 
 
-def test_a_picture_that_cannot_be_made_is_told(running: RunningServer, browser: Browser) -> None:
+def test_failed_image_export_is_reported(server: RunningServer, browser: Browser) -> None:
     arguments = [*QUIET, "--disable-reading-from-canvas"]
-    hardened = browser.browser_type.launch(executable_path=CHROMIUM, args=arguments)
-    page = Browsing(hardened.new_page(), f"http://{running.addresses['http']}").open("/map")
-    settle(page)
+    restricted_browser = browser.browser_type.launch(executable_path=CHROMIUM, args=arguments)
+    page = BrowserSession(restricted_browser.new_page(), f"http://{server.addresses['http']}").open("/map")
+    wait_until_loaded(page)
     page.get_by_role("button", name="PNG", exact=True).click()
 
     expect(page.get_by_role("alert")).to_contain_text("Could not create the PNG file")
-    hardened.close()
+    restricted_browser.close()

@@ -1,4 +1,4 @@
-"""Phones, and a desktop browser at a zoom of 200 %: pages fit the screen, whatever the names in them."""
+"""Pages with long names fit on phones, and in desktop browsers at a zoom of 200 %."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from playwright.sync_api import Page, expect
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, SERVER, request, span
-from tests.web_page.browsing import Browsing, settle
-from tests.web_page.conftest import PROTOBUF, thrown
+from tests.web_page.browsing import BrowserSession, wait_until_loaded
+from tests.web_page.conftest import PROTOBUF, exception_event
 
 pytestmark = pytest.mark.slow
 
@@ -34,15 +34,15 @@ PATHS = [
 
 
 @pytest.fixture(scope="module")
-def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
-    with running_server("up", tmp_path_factory.mktemp("narrow") / "data") as found:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
+    with running_server("up", tmp_path_factory.mktemp("narrow") / "data") as server:
         root = span(OPERATION, kind=SERVER, error=True)
-        root.events.append(thrown("StockError" * 12, "no stock " * 50))
+        root.events.append(exception_event("StockError" * 12, "no stock " * 50))
         query = span("SELECT", kind=CLIENT, parent=root, attributes={"db.system.name": "postgresql"})
-        sent = request({SERVICE: [root, query]}).SerializeToString()
-        assert found.post("/v1/traces", sent, PROTOBUF)[0] == 200
-        eventually(lambda: SERVICE.encode() in found.get("/api/v1/services")[1])
-        yield found
+        body = request({SERVICE: [root, query]}).SerializeToString()
+        assert server.post("/v1/traces", body, PROTOBUF)[0] == 200
+        eventually(lambda: SERVICE.encode() in server.get("/api/v1/services")[1])
+        yield server
 
 
 def fits(page: Page, width: int) -> bool:
@@ -50,32 +50,32 @@ def fits(page: Page, width: int) -> bool:
 
 
 @pytest.mark.parametrize("width", WIDTHS)
-def test_no_page_is_wider_than_the_screen(browsing: Browsing, width: int) -> None:
-    browsing.page.set_viewport_size({"width": width, "height": 844})
+def test_pages_fit_screen(session: BrowserSession, width: int) -> None:
+    session.page.set_viewport_size({"width": width, "height": 844})
     for path in PATHS:
-        page = browsing.open(path)
-        settle(page)
+        page = session.open(path)
+        wait_until_loaded(page)
         assert fits(page, width), path
-        for place in page.locator("main figure, main table th, main [role=group] button").all():
-            box = place.bounding_box()
-            assert box is None or box["x"] + box["width"] <= width, (path, place.text_content())
+        for element in page.locator("main figure, main table th, main [role=group] button").all():
+            box = element.bounding_box()
+            assert box is None or box["x"] + box["width"] <= width, (path, element.text_content())
 
 
 @pytest.mark.parametrize("width", WIDTHS)
-def test_a_trace_fits_the_screen(browsing: Browsing, width: int) -> None:
-    browsing.page.set_viewport_size({"width": width, "height": 844})
-    page = browsing.open("/traces")
+def test_trace_fits_screen(session: BrowserSession, width: int) -> None:
+    session.page.set_viewport_size({"width": width, "height": 844})
+    page = session.open("/traces")
     page.get_by_role("table", name="Traces").get_by_role("link").click()
     expect(page.get_by_role("treegrid")).to_be_visible()
-    settle(page)
+    wait_until_loaded(page)
     assert fits(page, width)
 
 
 @pytest.mark.parametrize("width", [*WIDTHS, 1440])
-def test_long_names_leave_room_for_the_numbers(browsing: Browsing, width: int) -> None:
-    browsing.page.set_viewport_size({"width": width, "height": 844})
+def test_long_names_leave_space_for_numbers(session: BrowserSession, width: int) -> None:
+    session.page.set_viewport_size({"width": width, "height": 844})
     for path, name in (("/", SERVICE), (f"/services/{quote(SERVICE)}", OPERATION)):
-        page = browsing.open(path)
+        page = session.open(path)
         link = page.get_by_role("cell").get_by_role("link", name=name, exact=True)
         expect(link.get_by_title(name)).to_be_visible()
         cells = page.get_by_role("row").filter(has=link).get_by_role("cell").all()

@@ -1,4 +1,4 @@
-"""What people do on the web page, by mouse and by keyboard."""
+"""Navigation, layout and state in the URL."""
 
 from __future__ import annotations
 
@@ -8,31 +8,29 @@ import re
 from playwright.sync_api import expect
 
 from tests.support.command import RunningServer
-from tests.web_page.browsing import Browsing, settle
+from tests.web_page.browsing import BrowserSession, wait_until_loaded
 
 
-def test_what_a_page_needs_is_asked_for_once_and_before_the_code_that_shows_it(
-    browsing: Browsing, running: RunningServer
-) -> None:
-    trace = json.loads(running.get("/api/v1/traces?limit=1")[1])["traces"][0]
+def test_data_is_requested_once_and_before_page_code(session: BrowserSession, server: RunningServer) -> None:
+    trace = json.loads(server.get("/api/v1/traces?limit=1")[1])["traces"][0]
     end = int(trace["start"]) + 60 * 10**9
-    fixed = f"from={end - 3600 * 10**9}&to={end}"  # nothing new is asked for
-    seen: list[str] = []
-    browsing.page.on("request", lambda request: seen.append(request.url))
-    for address, needed in (
+    fixed_range = f"from={end - 3600 * 10**9}&to={end}"  # a fixed range is not refreshed
+    urls: list[str] = []
+    session.page.on("request", lambda request: urls.append(request.url))
+    for address, api_url in (
         ("/", "/api/v1/services?"),
         ("/map", "/api/v1/service-map?"),
         (f"/traces/{trace['trace_id']}", "view=columns"),
     ):
-        seen.clear()
-        settle(browsing.open(f"{address}?{fixed}"))
+        urls.clear()
+        wait_until_loaded(session.open(f"{address}?{fixed_range}"))
 
-        (asked,) = (at for at, url in enumerate(seen) if needed in url)
-        assert all(asked < at for at, url in enumerate(seen) if "/assets/page-" in url)
+        (api_index,) = (index for index, url in enumerate(urls) if api_url in url)
+        assert all(api_index < index for index, url in enumerate(urls) if "/assets/page-" in url)
 
 
-def test_services_lead_to_one_service_and_back(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_service_list_links_to_service(session: BrowserSession) -> None:
+    page = session.open()
     row = page.get_by_role("row").filter(has=page.get_by_role("link", name="cart", exact=True))
     expect(row).to_contain_text("10 %")
 
@@ -44,9 +42,9 @@ def test_services_lead_to_one_service_and_back(browsing: Browsing) -> None:
     expect(page.get_by_role("heading", name="Services")).to_be_visible()
 
 
-def test_rows_of_charts_do_not_touch(browsing: Browsing) -> None:
-    page = browsing.open("/services/cart")
-    settle(page)
+def test_charts_have_space_between_them(session: BrowserSession) -> None:
+    page = session.open("/services/cart")
+    wait_until_loaded(page)
     expect(page.get_by_role("region", name="Latency")).to_be_visible()
 
     upper, lower = (page.get_by_role("region", name=name).bounding_box() for name in ("Over time", "Latency"))
@@ -56,8 +54,8 @@ def test_rows_of_charts_do_not_touch(browsing: Browsing) -> None:
     assert lower["y"] - (upper["y"] + upper["height"]) >= 8
 
 
-def test_the_address_keeps_what_was_chosen(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_url_keeps_range_and_sort_order(session: BrowserSession) -> None:
+    page = session.open()
     page.get_by_role("button", name="6h").click()
     page.get_by_role("button", name="Requests", exact=True).click()
     expect(page).to_have_url(re.compile(r"range=6h.*sort-services=Requests"))
@@ -68,13 +66,11 @@ def test_the_address_keeps_what_was_chosen(browsing: Browsing) -> None:
     expect(page.get_by_role("columnheader", name="Requests")).to_have_attribute("aria-sort", "descending")
 
 
-def test_a_time_that_was_marked_in_a_chart_is_shown_without_the_mark(
-    browsing: Browsing, running: RunningServer
-) -> None:
-    start = int(json.loads(running.get("/api/v1/traces?limit=1")[1])["traces"][0]["start"])
+def test_zooming_into_chart_clears_selection(session: BrowserSession, server: RunningServer) -> None:
+    start = int(json.loads(server.get("/api/v1/traces?limit=1")[1])["traces"][0]["start"])
     hour = 3600 * 10**9
-    page = browsing.open(f"/?from={start - hour}&to={start + hour}")  # the same services are in the middle of it
-    settle(page)
+    page = session.open(f"/?from={start - hour}&to={start + hour}")  # the same services are in the middle of it
+    wait_until_loaded(page)
     address = page.url
     plot = page.locator(".chart .u-over").first.bounding_box()
     assert plot is not None
@@ -87,23 +83,23 @@ def test_a_time_that_was_marked_in_a_chart_is_shown_without_the_mark(
     expect(page.locator(".chart .u-select").first).to_have_css("width", "0px")
 
 
-def test_every_page_is_reached_by_keyboard(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_every_page_is_reachable_by_keyboard(session: BrowserSession) -> None:
+    page = session.open()
     for title in ("Map", "Traces", "Errors", "Metrics", "Status"):
         page.get_by_role("navigation").get_by_role("link", name=title).focus()
         page.keyboard.press("Enter")
         expect(page.get_by_role("heading", name=title, exact=True)).to_be_visible()
 
 
-def test_status_tells_what_came_in(browsing: Browsing) -> None:
-    page = browsing.open("/status")
+def test_status_shows_received_spans(session: BrowserSession) -> None:
+    page = session.open("/status")
 
     expect(page.get_by_text("ready")).to_be_visible()
     expect(page.locator("dd").filter(has_text=re.compile(r"\b3\d\b")).first).to_be_visible()
 
 
-def test_an_unknown_service_and_an_unknown_address_are_told(browsing: Browsing) -> None:
-    page = browsing.open("/services/crat")
+def test_unknown_service_and_path_are_reported(session: BrowserSession) -> None:
+    page = session.open("/services/crat")
     expect(page.get_by_text("No service of this name")).to_be_visible()
 
-    assert browsing.page.goto(f"{browsing.url}/nowhere").status == 404  # type: ignore[union-attr]
+    assert session.page.goto(f"{session.url}/nowhere").status == 404  # type: ignore[union-attr]

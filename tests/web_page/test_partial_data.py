@@ -1,4 +1,4 @@
-"""Services, traces and errors of which the chosen time shows a part."""
+"""Services, traces and errors that are only partly inside the selected time range."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from playwright.sync_api import expect
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
-from tests.web_page.browsing import Browsing, settle
-from tests.web_page.conftest import PROTOBUF, thrown
+from tests.web_page.browsing import BrowserSession, wait_until_loaded
+from tests.web_page.conftest import PROTOBUF, exception_event
 
 MINUTE = 60 * SECOND
 
 
-def post(running: RunningServer, spans: dict[str, list[Span]]) -> None:
-    assert running.post("/v1/traces", request(spans).SerializeToString(), PROTOBUF)[0] == 200
+def post(server: RunningServer, spans: dict[str, list[Span]]) -> None:
+    assert server.post("/v1/traces", request(spans).SerializeToString(), PROTOBUF)[0] == 200
 
 
 def call(start: int) -> tuple[list[Span], Span]:
@@ -32,69 +32,75 @@ def call(start: int) -> tuple[list[Span], Span]:
 
 
 def failure(minutes_ago: int) -> Span:
-    failed = span("POST /bills", kind=SERVER, start=time.time_ns() - minutes_ago * MINUTE, error=True)
-    failed.events.append(thrown("TaxError", "no tax rate"))
-    return failed
+    failed_span = span("POST /bills", kind=SERVER, start=time.time_ns() - minutes_ago * MINUTE, error=True)
+    failed_span.events.append(exception_event("TaxError", "no tax rate"))
+    return failed_span
 
 
 @pytest.fixture(scope="module")
-def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
-    """Shop runs for an hour, loyalty for five minutes; resizer has quick steps in slow requests."""
-    with running_server("up", tmp_path_factory.mktemp("partial") / "data") as found:
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
+    """Start a server where shop has an hour of data and loyalty five minutes. resizer has fast spans in slow traces."""
+    with running_server("up", tmp_path_factory.mktemp("partial") / "data") as server:
         now = time.time_ns()
-        post(found, {"shop": [span("GET /", kind=SERVER, start=now - number * MINUTE) for number in range(60)]})
+        post(server, {"shop": [span("GET /", kind=SERVER, start=now - number * MINUTE) for number in range(60)]})
         calls = [call(now - number * 5 * SECOND) for number in range(60)]
-        post(found, {"shop": [one for spans, _ in calls for one in spans], "loyalty": [served for _, served in calls]})
-        post(found, {"billing": [failure(40), failure(1)]})
+        post(
+            server,
+            {
+                "shop": [item for spans, _ in calls for item in spans],
+                "loyalty": [server_span for _, server_span in calls],
+            },
+        )
+        post(server, {"billing": [failure(40), failure(1)]})
         slow = [span("POST /images", kind=SERVER, duration=SECOND) for _ in range(5)]
-        steps = [span("scale", parent=one, duration=10 * MILLISECOND) for one in slow]
+        steps = [span("scale", parent=item, duration=10 * MILLISECOND) for item in slow]
         quick = [span("GET /images", kind=SERVER, duration=10 * MILLISECOND) for _ in range(3)]
-        post(found, {"resizer": [*slow, *steps, *quick]})
-        eventually(lambda: b'"resizer"' in found.get("/api/v1/services")[1])
-        yield found
+        post(server, {"resizer": [*slow, *steps, *quick]})
+        eventually(lambda: b'"resizer"' in server.get("/api/v1/services")[1])
+        yield server
 
 
-def test_rates_are_those_of_the_time_with_data(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_rates_cover_only_time_with_data(session: BrowserSession) -> None:
+    page = session.open()
     rows = page.get_by_role("table", name="Services").get_by_role("row")
     expect(rows.filter(has_text="loyalty")).to_contain_text(re.compile(r"since .*0\.[12]\d*/s"))
     expect(rows.filter(has_text="shop")).not_to_contain_text("since")
 
     for view, table in (("table", "Calls"), ("changes", "New")):
-        page = browsing.open(f"/map?as={view}")
+        page = session.open(f"/map?as={view}")
         edge = page.get_by_role("table", name=table).get_by_role("row").filter(has_text="loyalty")
         expect(edge).to_contain_text(re.compile(r"since .*0\.[12]\d*/s"))
 
 
-def test_an_error_began_at_the_same_time_in_every_range(browsing: Browsing) -> None:
-    began = []
+def test_first_seen_of_error_does_not_depend_on_range(session: BrowserSession) -> None:
+    first_seen = []
     for length in ("1h", "15m"):
-        page = browsing.open(f"/errors?range={length}")
+        page = session.open(f"/errors?range={length}")
         row = page.get_by_role("table", name="Errors").get_by_role("row").filter(has_text="TaxError")
         expect(row.get_by_role("cell").nth(3)).to_have_text(re.compile(r"\d\d:\d\d:\d\d$"))
-        began.append(row.get_by_role("cell").nth(3).inner_text())
-    assert began[0] == began[1]
+        first_seen.append(row.get_by_role("cell").nth(3).inner_text())
+    assert first_seen[0] == first_seen[1]
 
 
-def test_a_trace_is_completed_when_its_root_span_arrives(browsing: Browsing, running: RunningServer) -> None:
+def test_trace_updates_when_root_span_arrives(session: BrowserSession, server: RunningServer) -> None:
     root = span("GET /report", kind=SERVER, duration=2 * SECOND)
-    post(running, {"reports": [span("read", parent=root), span("write", parent=root)]})
-    eventually(lambda: running.get(f"/api/v1/traces/{root.trace_id.hex()}")[0] == 200)
-    page = browsing.open(f"/traces/{root.trace_id.hex()}")
+    post(server, {"reports": [span("read", parent=root), span("write", parent=root)]})
+    eventually(lambda: server.get(f"/api/v1/traces/{root.trace_id.hex()}")[0] == 200)
+    page = session.open(f"/traces/{root.trace_id.hex()}")
     expect(page.get_by_text("The root span is missing")).to_be_visible()
 
-    post(running, {"reports": [root]})
+    post(server, {"reports": [root]})
 
     expect(page.get_by_role("heading", name="reports GET /report")).to_be_visible()
     expect(page.get_by_text("The root span is missing")).to_be_hidden()
 
 
-def test_a_selection_of_requests_finds_no_others(browsing: Browsing) -> None:
-    page = browsing.open("/services/resizer")
-    settle(page)
-    drawn = page.locator(".cells")
-    expect(drawn.locator("canvas")).to_have_attribute("aria-label", re.compile("^8 requests"))
-    box = drawn.bounding_box()
+def test_heat_map_selection_finds_only_selected_requests(session: BrowserSession) -> None:
+    page = session.open("/services/resizer")
+    wait_until_loaded(page)
+    heat_map = page.locator(".cells")
+    expect(heat_map.locator("canvas")).to_have_attribute("aria-label", re.compile("^8 requests"))
+    box = heat_map.bounding_box()
     assert box is not None
     page.mouse.move(box["x"] + 2, box["y"] + box["height"] - 2)
     page.mouse.down()
@@ -106,12 +112,12 @@ def test_a_selection_of_requests_finds_no_others(browsing: Browsing) -> None:
     expect(table.get_by_role("link")).to_have_count(3)
 
 
-def test_numbers_lead_to_the_requests_that_they_count(browsing: Browsing, running: RunningServer) -> None:
+def test_request_count_links_to_its_traces(session: BrowserSession, server: RunningServer) -> None:
     trace = secrets.token_bytes(16)
     post(
-        running, {"job": [span("nightly", trace_id=trace), span("step", trace_id=trace, parent=secrets.token_bytes(8))]}
+        server, {"job": [span("nightly", trace_id=trace), span("step", trace_id=trace, parent=secrets.token_bytes(8))]}
     )
-    page = browsing.open()
+    page = session.open()
     row = page.get_by_role("table", name="Services").get_by_role("row").filter(has_text="job")
     expect(row.get_by_role("cell").nth(2)).to_have_text("1")
     row.get_by_role("link", name="1", exact=True).click()

@@ -1,4 +1,4 @@
-"""What people come to each page for, by mouse and by keyboard, while the demo shop is open."""
+"""The main task of each page, by mouse and by keyboard, with live data from the demo shop."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from playwright.sync_api import Browser, expect
 from tests.demo.shop_process import shop
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
-from tests.web_page.browsing import Browsing, settle
+from tests.web_page.browsing import BrowserSession, wait_until_loaded
 
 pytestmark = pytest.mark.slow
 
@@ -26,20 +26,20 @@ class Endpoint:
 
 
 @pytest.fixture(scope="module")
-def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
-    folder = tmp_path_factory.mktemp("shop")
-    with running_server("up", folder / "data") as found:
-        endpoint = Endpoint(*(f"http://{found.addresses[name]}" for name in ("otlp_grpc", "otlp_http")))
-        with shop(folder, endpoint, "--seed=11", "--rate=5"):
-            eventually(lambda: b'"groups":[{' in found.get("/api/v1/errors")[1].replace(b" ", b""))
-            eventually(lambda: METRIC.encode() in found.get("/api/v1/metrics")[1])
-            yield found
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
+    directory = tmp_path_factory.mktemp("shop")
+    with running_server("up", directory / "data") as server:
+        endpoint = Endpoint(*(f"http://{server.addresses[name]}" for name in ("otlp_grpc", "otlp_http")))
+        with shop(directory, endpoint, "--seed=11", "--rate=5"):
+            eventually(lambda: b'"groups":[{' in server.get("/api/v1/errors")[1].replace(b" ", b""))
+            eventually(lambda: METRIC.encode() in server.get("/api/v1/metrics")[1])
+            yield server
 
 
-def test_a_failure_is_followed_from_the_first_page_to_its_reason(browsing: Browsing) -> None:
-    page = browsing.open()
-    failing = page.get_by_role("row").filter(has=page.get_by_role("link", name="payment", exact=True))
-    failing.locator(".bad").click()
+def test_failure_is_traced_from_services_to_span(session: BrowserSession) -> None:
+    page = session.open()
+    row = page.get_by_role("row").filter(has=page.get_by_role("link", name="payment", exact=True))
+    row.locator(".bad").click()
     expect(page.get_by_label("Filter")).to_have_value(
         'service = "payment" and kind in (server, consumer, root) and status = error'
     )
@@ -53,8 +53,8 @@ def test_a_failure_is_followed_from_the_first_page_to_its_reason(browsing: Brows
     expect(page.get_by_role("heading", name="Services")).to_be_visible()
 
 
-def test_a_failure_is_followed_by_keyboard(browsing: Browsing) -> None:
-    page = browsing.open("/?sort-services=Service")  # rows that change places lose the focus
+def test_failure_is_traced_by_keyboard(session: BrowserSession) -> None:
+    page = session.open("/?sort-services=Service")  # rows lose the focus when their order changes
     expect(page.get_by_role("link", name="payment", exact=True)).to_be_visible()
     page.keyboard.press("j")
     service = page.locator("tbody a:focus").inner_text()
@@ -62,12 +62,12 @@ def test_a_failure_is_followed_by_keyboard(browsing: Browsing) -> None:
     expect(page.get_by_role("heading", name=service, exact=True)).to_be_visible()
 
     page.keyboard.type("gt")
-    settle(page)
+    wait_until_loaded(page)
     page.keyboard.press("/")
     page.keyboard.type('service = "payment" and status = error')
     page.keyboard.press("Enter")
     expect(page).to_have_url(re.compile("payment.*error"))
-    settle(page)
+    wait_until_loaded(page)
     page.keyboard.press("Tab")  # out of the field, where letters are text
     page.keyboard.press("j")
     expect(page.get_by_role("table", name="Traces").locator("a:focus")).to_be_visible()
@@ -78,8 +78,8 @@ def test_a_failure_is_followed_by_keyboard(browsing: Browsing) -> None:
     expect(page.get_by_role("complementary", name="Selected span")).to_contain_text("error")
 
 
-def test_the_slowest_call_between_two_services_is_found_on_the_map(browsing: Browsing) -> None:
-    page = browsing.open("/map")
+def test_map_links_to_slowest_call(session: BrowserSession) -> None:
+    page = session.open("/map")
     page.get_by_role("button", name=re.compile("^checkout → payment")).click()
     page.get_by_role("complementary", name="Selection").get_by_role("link", name="slowest").click()
 
@@ -87,9 +87,9 @@ def test_the_slowest_call_between_two_services_is_found_on_the_map(browsing: Bro
     expect(spans.get_by_role("row").filter(has_text="payment").first).to_be_visible()
 
 
-def test_the_map_is_walked_by_keyboard(browsing: Browsing) -> None:
-    page = browsing.open("/map")
-    settle(page)
+def test_map_is_navigated_by_keyboard(session: BrowserSession) -> None:
+    page = session.open("/map")
+    wait_until_loaded(page)
     page.get_by_role("group", name="Service map").focus()
     page.keyboard.press("ArrowRight")
     node = page.locator(".node:focus")
@@ -103,16 +103,16 @@ def test_the_map_is_walked_by_keyboard(browsing: Browsing) -> None:
     expect(panel).to_be_hidden()
 
 
-def test_an_exception_leads_to_a_trace_with_it(browsing: Browsing) -> None:
-    page = browsing.open("/errors")
+def test_exception_links_to_its_trace(session: BrowserSession) -> None:
+    page = session.open("/errors")
     page.get_by_role("table", name="Errors").get_by_role("link").first.click()
     page.get_by_role("complementary", name="Selected error").locator(".samples a").first.click()
 
     expect(page.get_by_role("treegrid", name="Spans")).to_be_visible()
 
 
-def test_an_exception_is_read_by_keyboard(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_exception_is_opened_by_keyboard(session: BrowserSession) -> None:
+    page = session.open()
     page.keyboard.type("gx")
     expect(page.get_by_role("table", name="Errors")).to_be_visible()
     page.keyboard.press("j")
@@ -124,16 +124,16 @@ def test_an_exception_is_read_by_keyboard(browsing: Browsing) -> None:
     expect(panel).to_be_hidden()
 
 
-def test_a_metric_is_seen_over_time_for_each_service(browsing: Browsing) -> None:
-    page = browsing.open("/metric")
+def test_metric_is_charted_by_service(session: BrowserSession) -> None:
+    page = session.open("/metric")
     page.get_by_role("link", name=METRIC).click()
     page.get_by_label("Aggregation").select_option("p95")
 
     expect(page.get_by_role("listitem").filter(has_text="storefront")).to_be_visible()
 
 
-def test_a_metric_is_found_by_keyboard(browsing: Browsing) -> None:
-    page = browsing.open()
+def test_metric_is_found_by_keyboard(session: BrowserSession) -> None:
+    page = session.open()
     page.keyboard.type("ge")
     expect(page.get_by_role("link", name=METRIC)).to_be_visible()
     page.keyboard.press("/")
@@ -147,38 +147,38 @@ def test_a_metric_is_found_by_keyboard(browsing: Browsing) -> None:
     expect(page.get_by_role("listitem").filter(has_text="storefront")).to_be_visible()
 
 
-def test_status_tells_that_spans_come_in(browsing: Browsing) -> None:
-    page = browsing.open("/?range=5m")
+def test_status_shows_growing_span_count(session: BrowserSession) -> None:
+    page = session.open("/?range=5m")
     page.get_by_role("link", name="Status").click()
-    stored = page.locator("dt", has_text="Spans stored").locator("+ dd")
-    seen = stored.inner_text()
-    expect(stored).not_to_have_text(seen)
+    span_count = page.locator("dt", has_text="Spans stored").locator("+ dd")
+    initial_value = span_count.inner_text()
+    expect(span_count).not_to_have_text(initial_value)
 
     page.keyboard.type("gsgu")
-    expect(stored).to_be_visible()
+    expect(span_count).to_be_visible()
 
 
-def test_a_link_shows_others_what_was_seen(browsing: Browsing, browser: Browser) -> None:
-    page = browsing.open("/map?range=15m")
+def test_shared_url_restores_view(session: BrowserSession, browser: Browser) -> None:
+    page = session.open("/map?range=15m")
     page.get_by_role("button", name="Errors", exact=True).click()
     page.get_by_role("button", name=re.compile("^checkout → payment")).click()
-    settle(page)
+    wait_until_loaded(page)
 
-    others = browser.new_context()
-    other = others.new_page()
-    other.goto(page.url)
+    other_context = browser.new_context()
+    other_page = other_context.new_page()
+    other_page.goto(page.url)
 
-    panel = other.get_by_role("complementary", name="Selection")
+    panel = other_page.get_by_role("complementary", name="Selection")
     expect(panel.get_by_role("heading", name="checkout → payment")).to_be_visible()
-    expect(other.get_by_role("button", name="Errors", exact=True)).to_have_attribute("aria-pressed", "true")
-    expect(other.get_by_role("button", name="15m")).to_have_attribute("aria-pressed", "true")
-    others.close()
+    expect(other_page.get_by_role("button", name="Errors", exact=True)).to_have_attribute("aria-pressed", "true")
+    expect(other_page.get_by_role("button", name="15m")).to_have_attribute("aria-pressed", "true")
+    other_context.close()
 
 
-def test_what_the_shop_does_appears_by_itself(browsing: Browsing) -> None:
-    page = browsing.open("/traces?range=5m")
+def test_new_traces_appear_without_reload(session: BrowserSession) -> None:
+    page = session.open("/traces?range=5m")
     first = page.get_by_role("table", name="Traces").get_by_role("link").first
     expect(first).to_be_visible()
-    seen = first.get_attribute("href")
+    initial_value = first.get_attribute("href")
 
-    expect(first).not_to_have_attribute("href", str(seen))
+    expect(first).not_to_have_attribute("href", str(initial_value))

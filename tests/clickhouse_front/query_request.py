@@ -1,4 +1,4 @@
-"""One HTTP request, read into the query it asks for."""
+"""Parsing of HTTP requests into queries with their parameters and settings."""
 
 import base64
 import binascii
@@ -15,7 +15,7 @@ from starlette.requests import Request
 from tests.clickhouse_front.compression import SPOOL_BYTES
 from tests.clickhouse_front.errors import NOT_IMPLEMENTED, QueryError
 
-# Parameters that steer the HTTP interface itself; every other one is a setting of the query.
+# Parameters of the HTTP interface itself. All others are settings of the query.
 _RESERVED = frozenset(
     {"query", "database", "default_format", "query_id", "session_id", "session_timeout", "session_check", "user"}
     | {"password", "quota_key", "compress", "decompress", "buffer_size", "wait_end_of_query", "role", "stacktrace"}
@@ -24,8 +24,8 @@ _RESERVED = frozenset(
 
 
 @dataclass(frozen=True)
-class Call:
-    """A query as a client asked for it; `body` is still encoded as `content_encoding` says."""
+class QueryRequest:
+    """A query from a client. `body` is still compressed according to `content_encoding`."""
 
     query: str
     body: IO[bytes]
@@ -43,34 +43,34 @@ class Call:
 
     @property
     def cancel_on_close(self) -> bool:
-        """Whether the client asked that a read-only query stop when it goes away."""
-        return _flag(self.settings.get("cancel_http_readonly_queries_on_client_close"))
+        """Whether a read-only query is killed when its client disconnects."""
+        return _is_true(self.settings.get("cancel_http_readonly_queries_on_client_close"))
 
 
-def _flag(value: str | None) -> bool:
+def _is_true(value: str | None) -> bool:
     return value is not None and value.lower() not in ("", "0", "false")
 
 
-async def read_call(request: Request) -> Call:
-    """Read parameters, headers and the whole body; raises QueryError for what the front cannot do."""
+async def read_query_request(request: Request) -> QueryRequest:
+    """Read parameters, headers and the whole body. Raises QueryError for unsupported features."""
     params = dict(request.query_params)
-    body = await _spooled(request)
+    body = await _spool_body(request)
     if request.headers.get("content-type", "").startswith("multipart/form-data"):
         params.update(_form_fields(request.headers["content-type"], body))
-        body = tempfile.SpooledTemporaryFile(SPOOL_BYTES)  # noqa: SIM115 - the call owns it
-    if _flag(params.get("compress")) or _flag(params.get("decompress")):
-        raise QueryError.named(NOT_IMPLEMENTED, "NOT_IMPLEMENTED", "Native compression is not supported here")
+        body = tempfile.SpooledTemporaryFile(SPOOL_BYTES)  # noqa: SIM115 - closed after the response
+    if _is_true(params.get("compress")) or _is_true(params.get("decompress")):
+        raise QueryError.create(NOT_IMPLEMENTED, "NOT_IMPLEMENTED", "Native compression is not supported here")
     settings = {
         name: value for name, value in params.items() if name not in _RESERVED and not name.startswith("param_")
     }
     if request.method == "GET":
         settings.setdefault("readonly", "2")
-    return Call(
+    return QueryRequest(
         query=params.get("query", ""),
         body=body,
         content_encoding=request.headers.get("content-encoding", ""),
         accept_encoding=request.headers.get("accept-encoding", "")
-        if _flag(params.get("enable_http_compression"))
+        if _is_true(params.get("enable_http_compression"))
         else "",
         parameters={name.removeprefix("param_"): value for name, value in params.items() if name.startswith("param_")},
         settings=settings,
@@ -78,14 +78,14 @@ async def read_call(request: Request) -> Call:
         query_id=params.get("query_id") or str(uuid.uuid4()),
         session_id=params.get("session_id", ""),
         default_format=params.get("default_format") or request.headers.get("x-clickhouse-format", "TabSeparated"),
-        wait_end_of_query=_flag(params.get("wait_end_of_query")),
+        wait_end_of_query=_is_true(params.get("wait_end_of_query")),
         block_info=int(params.get("client_protocol_version") or 0) > 0,
         credentials=_credentials(request, params),
     )
 
 
-async def _spooled(request: Request) -> IO[bytes]:
-    body = tempfile.SpooledTemporaryFile(SPOOL_BYTES)  # noqa: SIM115 - the call owns it
+async def _spool_body(request: Request) -> IO[bytes]:
+    body = tempfile.SpooledTemporaryFile(SPOOL_BYTES)  # noqa: SIM115 - closed after the response
     async for chunk in request.stream():
         body.write(chunk)
     return body
@@ -98,7 +98,7 @@ def _form_fields(content_type: str, body: IO[bytes]) -> dict[str, str]:
     for part in BytesParser(policy=email.policy.HTTP).parsebytes(head + body.read()).iter_parts():
         name = str(part.get_param("name", "", header="content-disposition"))
         if not re.fullmatch(r"query|param_\w+", name):
-            raise QueryError.named(NOT_IMPLEMENTED, "NOT_IMPLEMENTED", f"External data is not supported here: {name}")
+            raise QueryError.create(NOT_IMPLEMENTED, "NOT_IMPLEMENTED", f"External data is not supported here: {name}")
         payload = part.get_payload(decode=True)
         fields[name] = payload.decode() if isinstance(payload, bytes) else str(payload)
     return fields
