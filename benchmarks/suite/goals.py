@@ -42,7 +42,7 @@ def _check_throughput(peers: Result) -> Iterator[Goal]:
     contenders = list(reversed(peers["contenders"]))
     own = {row["packaging"]: row for row in contenders if row["name"] == "Spanhouse"}
     rotel = {row["packaging"]: row for row in contenders if row["name"].startswith("rotel")}
-    for packaging, minimum in (("gateway", 200_000), ("SDK", 150_000)):
+    for packaging, minimum, min_ratio in (("gateway", 200_000, 4.5), ("SDK", 150_000, 3)):
         if packaging not in own:
             continue
         speed = own[packaging]["spans_per_cpu_second"]
@@ -50,11 +50,12 @@ def _check_throughput(peers: Result) -> Iterator[Goal]:
         yield Goal(description, f"≥ {minimum:,}", f"{speed:,.0f}", speed >= minimum)
         if packaging in rotel:
             ratio = speed / rotel[packaging]["spans_per_cpu_second"]
-            yield Goal(f"ratio to rotel's defaults, {packaging} packaging", "≥ 2", f"{ratio:.2f}", ratio >= 2)
+            description = f"ratio to rotel's defaults, {packaging} packaging"
+            yield Goal(description, f"≥ {min_ratio}", f"{ratio:.2f}", ratio >= min_ratio)
     memory = max(row["peak_memory_mb"] for row in own.values())
     yield Goal("peak memory at full speed", "≤ 1,200 MB", f"{memory:,.0f} MB", memory <= 1200)
     size = own["gateway"]["bytes_per_span"]
-    yield Goal("bytes per span after merges", "≤ 50", f"{size:g}", size <= 50)
+    yield Goal("bytes per span after merges", "≤ 46", f"{size:g}", size <= 46)
 
 
 def _check_latency(latency: Result) -> Iterator[Goal]:

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
 from benchmarks.plot import Bar, Panel, draw_bars, draw_panels
 from benchmarks.reporting import markdown_table, replace_block
 from benchmarks.suite.goals import Result, check_goals
-from benchmarks.suite.stages import MERGING
 
 # Segments are stored as a whole, so the rate is averaged over some samples.
 _RATE_SAMPLES = 4
@@ -25,13 +24,13 @@ def write_tables(result: Result, result_file: Path, document: Path) -> None:
         "overload": _format_overload,
         "correctness": _format_correctness,
         "matrix": _format_matrix,
+        "stages": _format_stages,
     }
     for name, format_measurement in formatters.items():
         if name in result:
             replace_block(document, name, format_measurement(result[name]))
-    if "stages" in result and "matrix" in result:
-        parts = (_format_cpu_shares(result), _format_stages(result["stages"]), _format_profile(result["matrix"]))
-        replace_block(document, "profile", "\n".join(parts))
+    if "matrix" in result:
+        replace_block(document, "profile", _format_profile(result["matrix"]))
 
 
 def write_plots(result: Result, directory: Path) -> None:
@@ -169,24 +168,13 @@ def _format_matrix(matrix: Sequence[Result]) -> str:
     return markdown_table(("spans per CPU-second", *sizes, *protocols, "bytes stored per span", "peak MB"), rows)
 
 
-def _format_cpu_shares(result: Result) -> str:
-    """Compare the CPU time per span at full speed with that of the insert alone."""
-    inserts = {name: cost for name, cost in result["stages"].items() if name != MERGING}
-    largest = sorted(inserts, key=lambda name: inserts[name], reverse=True)[:4]
-    parts = ", ".join(f"{name} {inserts[name]:.2g}" for name in largest)
-    lines = [
-        f"- {row['packaging']} packaging: {1e6 / row['spans_per_cpu_second']:.1f} µs of CPU time per span, of which "
-        f"{sum(inserts.values()):.1f} for the insert ({parts}); the rest for receiving and merges."
-        for row in result.get("peers", {}).get("contenders", ())
-        if row["name"] == "Spanhouse"
-    ]
-    return "\n".join([*lines, ""])
-
-
-def _format_stages(stages: Mapping[str, float]) -> str:
-    rows = [(f"`{name}`" if name.endswith("_mv") else name, cost) for name, cost in stages.items()]
-    insert = sum(cost for name, cost in stages.items() if name != MERGING)
-    return markdown_table(("storing a segment", "µs of CPU per span"), [*rows, ("all but merging", round(insert, 2))])
+def _format_stages(stages: Result) -> str:
+    table = markdown_table(("step", "µs of CPU per span"), list(stages["steps"].items()))
+    return (
+        f"{table}\nWithout spanhouse-native, the insert through the views takes {stages['views']:g} µs. After "
+        f"{stages['parts']:,} inserts of {stages['part_spans']:,} spans, merges have rewritten a row of `spans_v2` "
+        f"{stages['rewrites']:g} times.\n"
+    )
 
 
 def _format_profile(matrix: Sequence[Result]) -> str:

@@ -29,6 +29,7 @@ class Scale:
     kills: int
     stage_spans: int
     stage_inserts: int
+    stage_parts: int  # for counting how often merges rewrite a row
 
 
 COMPLETE = Scale(
@@ -49,7 +50,8 @@ COMPLETE = Scale(
     matrix_spans=150_000,
     kills=15,
     stage_spans=50_000,
-    stage_inserts=4,
+    stage_inserts=5,
+    stage_parts=3600,
 )
 QUICK = Scale(
     cycle=2_000,
@@ -70,4 +72,5 @@ QUICK = Scale(
     kills=1,
     stage_spans=2_000,
     stage_inserts=1,
+    stage_parts=3,
 )

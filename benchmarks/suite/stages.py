@@ -1,84 +1,104 @@
-"""Measure the CPU time of each step of storing a segment.
+"""Measure the CPU time of each step of storing a segment, and how often merges rewrite a span.
 
-`python -m benchmarks.suite.stages SPANS INSERTS` prints the steps as JSON. It inserts the same segment again and again:
-first without any materialized view, so that the engine only parses the protobuf, then with one more view each time.
-Merges are paused and measured at the end. The remaining CPU time of ingest is spent on receiving, validation and the
-log.
+`python -m benchmarks.suite.stages SPANS INSERTS PARTS` prints the results as JSON. The remaining CPU time of ingest is
+spent on receiving and the log.
 """
 
 from __future__ import annotations
 
 import json
-import re
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import closing
 from functools import partial
-from importlib.resources import files
 from pathlib import Path
+from statistics import median
+from typing import Any
 
-import spanhouse_storage
-from spanhouse_storage import EmbeddedConfig, Store, StoreConfig, migrate, open_store
+from spanhouse_server.process_tuning import keep_freed_memory
+from spanhouse_storage import TRACES, EmbeddedConfig, Store, StoreConfig, migrate, native, open_store
 
-from benchmarks.load.requests import Scenario
+from benchmarks.load.requests import Request, Scenario
 from benchmarks.processes import data_directory
 from benchmarks.reporting import log_progress
 from benchmarks.store_contents import merge_parts
 from benchmarks.suite.scale import Scale
 from tests.support.spans import frame
 
-MERGING = "merging into one part"
-# Migrations whose views read spans.
-_SCHEMA = ("0001_traces.sql", "0002_service_edges.sql", "0007_attribute_keys.sql")
-_VIEW = re.compile(r"^CREATE MATERIALIZED VIEW IF NOT EXISTS (\w+)", re.MULTILINE)
+_SPANS_PER_PART = 1000
+_MERGED_ROWS = "SELECT sum(value) AS rows FROM system.events WHERE event = 'MergedRows'"
 
 
-def measure_stages(scale: Scale) -> dict[str, float]:
-    """Return microseconds of CPU time per span by step, measured in a process of its own."""
-    command = [sys.executable, "-m", "benchmarks.suite.stages", str(scale.stage_spans), str(scale.stage_inserts)]
-    steps: dict[str, float] = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
-    log_progress(f"storing a span takes {sum(steps.values()):.1f} microseconds of CPU time")
-    return steps
+def measure_stages(scale: Scale) -> dict[str, Any]:
+    """Return microseconds of CPU time per span by step and the rewrites, measured in a process of its own."""
+    arguments = map(str, (scale.stage_spans, scale.stage_inserts, scale.stage_parts))
+    command = [sys.executable, "-m", "benchmarks.suite.stages", *arguments]
+    result: dict[str, Any] = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
+    log_progress(f"storing a span takes {sum(result['steps'].values()):.1f} microseconds of CPU time")
+    return result
 
 
 def main() -> None:
-    spans, inserts = map(int, sys.argv[1:])
+    if problem := native.find_problem():
+        sys.exit(problem)
+    spans, inserts, parts = map(int, sys.argv[1:])
+    keep_freed_memory()
     with data_directory() as directory:
-        store = open_store(StoreConfig(engine=EmbeddedConfig(path=directory / "engine")), create_database=True)
-        try:
+        config = StoreConfig(engine=EmbeddedConfig(path=directory / "engine"))
+        with closing(open_store(config)) as store:
             migrate(store)
-            steps = _measure_steps(store, directory / "segment", spans, inserts)
-        finally:
-            store.close()
-    print(json.dumps(steps))
+            result = _measure_steps(store, directory / "segment", spans, inserts) | _count_rewrites(store, parts)
+    print(json.dumps(result))
 
 
-def _measure_steps(store: Store, segment: Path, spans: int, inserts: int) -> dict[str, float]:
-    requests = Scenario("mesh", "SDK").requests(cycle=spans, spans=spans)
+def _measure_steps(store: Store, path: Path, spans: int, inserts: int) -> dict[str, Any]:
+    """Measure each step with the same segment. Merges are paused, and measured at the end."""
+    requests = Scenario("mesh", "gateway").requests(cycle=spans, spans=spans)
     spans = sum(request.fingerprint.spans for request in requests)
-    segment.write_bytes(b"".join(frame(request.body) for request in requests))
-    schema = files(spanhouse_storage) / "schema"
-    # In the order of the schema, where each view follows the tables that it reads.
-    views = [view for name in _SCHEMA for view in _VIEW.findall((schema / name).read_text("utf-8"))]
-    store.command("SYSTEM STOP MERGES")
-    for view in views:
-        store.command(f"DETACH TABLE {view}")
-    steps, previous = {}, 0.0
-    for view in ("", *views):
-        if view:
-            store.command(f"ATTACH TABLE {view}")
+    segment = _create_segment(requests)
+    path.write_bytes(segment)
+
+    def measure(function: Callable[[str], object]) -> float:
         # The token differs each time, so that no insert is dropped as a duplicate.
-        cpu = min(_measure_cpu(partial(store.insert_segment, segment, f"{view}{n}")) for n in range(inserts + 1))
-        steps[view or "reading protobuf"] = round((cpu - previous) / spans, 3)
-        previous = cpu
+        return round(median(_measure_cpu(partial(function, str(number))) for number in range(inserts)) / spans, 2)
+
+    store.command("SYSTEM STOP MERGES")
+    steps = {
+        "validation": measure(lambda _: [native.check_traces(request.body, range(0)) for request in requests]),
+        "conversion to blocks": measure(lambda _: native.convert(TRACES, segment)),
+    }
+    for table, block in native.convert(TRACES, segment):
+        steps[f"insert into `{table}`"] = measure(partial(store.insert_block, table, block))
     store.command("SYSTEM START MERGES")
-    stored_spans = int(store.rows("SELECT count() AS n FROM all_spans")[0]["n"])
-    steps[MERGING] = round(_measure_cpu(partial(merge_parts, store)) / stored_spans, 3)
-    return steps
+    steps["one merge of all tables"] = round(_measure_cpu(partial(merge_parts, store)) / spans / inserts, 2)
+    store.command("SYSTEM STOP MERGES")
+    views = measure(lambda token: store.insert_segment(path, token, use_views=True))
+    return {"steps": steps, "views": views}
 
 
-def _measure_cpu(function: Callable[[], None]) -> float:
+def _count_rewrites(store: Store, parts: int) -> dict[str, Any]:
+    """Insert many equal parts into `spans_v2`, and return how often merges have written each row again."""
+    requests = Scenario("mesh", "gateway").requests(cycle=_SPANS_PER_PART, spans=_SPANS_PER_PART)
+    spans = sum(request.fingerprint.spans for request in requests)
+    table, block = native.convert(TRACES, _create_segment(requests))[0]
+    store.command(f"TRUNCATE TABLE {table}")
+    store.command(f"SYSTEM START MERGES {table}")
+    merged_rows = store.rows(_MERGED_ROWS)[0]["rows"]
+    for number in range(parts):
+        store.insert_block(table, block, f"part {number}")
+        while store.rows("SELECT 1 FROM system.merges"):  # as between the inserts of a running collector
+            time.sleep(0.02)
+    merged_rows = store.rows(_MERGED_ROWS)[0]["rows"] - merged_rows
+    return {"parts": parts, "part_spans": spans, "rewrites": round(merged_rows / (parts * spans), 2)}
+
+
+def _create_segment(requests: Sequence[Request]) -> bytes:
+    return b"".join(frame(request.body) for request in requests)
+
+
+def _measure_cpu(function: Callable[[], object]) -> float:
     """Return microseconds of CPU time of this process, including the engine's threads."""
     before = time.process_time()
     function()

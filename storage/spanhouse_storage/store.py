@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -43,17 +43,17 @@ class Store:
         Only one call for each signal may run at a time. Raises StoreUnavailable if a retry may succeed, otherwise
         DataRefused.
         """
-        try:
-            if signal not in self._loaders:
-                settings = {**LOAD_SETTINGS, "log_comment": self.inserter}
-                self._loaders[signal] = self._engine.client(settings)
-            if use_views or not native.can_convert(signal):
-                self._engine.insert(self._loaders[signal], signal, segment, token)
-            else:
-                for table, block in native.convert(signal, segment.read_bytes()):
-                    self._engine.insert_block(self._loaders[signal], table, block, token)
-        except ClickHouseError as error:
-            raise insert_error(error) from error
+        if use_views or not native.can_convert(signal):
+            with self._loader(signal) as client:
+                self._engine.insert(client, signal, segment, token)
+        else:
+            for table, block in native.convert(signal, segment.read_bytes()):
+                self.insert_block(table, block, token, signal)
+
+    def insert_block(self, table: str, block: bytes, token: str, signal: Signal = TRACES) -> None:
+        """Insert a block in the format `Native`, at most once for each table and token. See `insert_segment`."""
+        with self._loader(signal) as client:
+            self._engine.insert_block(client, table, block, token)
 
     def protobuf(self, message: str) -> Settings:
         """Return the settings with which `queries.raw` returns `message` of otlp.proto in the format `Protobuf`."""
@@ -81,6 +81,16 @@ class Store:
             with suppress(ClickHouseError):
                 client.close()
         self._engine.close()
+
+    @contextmanager
+    def _loader(self, signal: Signal) -> Iterator[Client]:
+        """Provide the client for the inserts of a signal, and convert its errors."""
+        try:
+            if signal not in self._loaders:
+                self._loaders[signal] = self._engine.client({**LOAD_SETTINGS, "log_comment": self.inserter})
+            yield self._loaders[signal]
+        except ClickHouseError as error:
+            raise insert_error(error) from error
 
 
 def open_store(config: StoreConfig, *, create_database: bool = False) -> Store:

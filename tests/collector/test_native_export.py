@@ -6,8 +6,7 @@ import time
 
 import pytest
 from spanhouse_collector.write_ahead_log.segment import create_token
-from spanhouse_storage import StoreUnavailable, native
-from spanhouse_storage.embedded import EmbeddedEngine
+from spanhouse_storage import Store, StoreUnavailable, native
 
 from tests.collector.traces import write_segment
 from tests.native.conftest import require_module  # noqa: F401
@@ -39,15 +38,15 @@ def create_frames(store, directory, *starts):
 
 def insert_until(store, monkeypatch, segment, last_table):
     """Insert the blocks of a segment, as a process does that is killed after one of them."""
-    insert_block = EmbeddedEngine.insert_block
+    insert_block = Store.insert_block
 
-    def insert_and_fail(engine, client, table, *arguments):
-        insert_block(engine, client, table, *arguments)
+    def insert_and_fail(store, table, *arguments):
+        insert_block(store, table, *arguments)
         if table == last_table:
             raise StoreUnavailable("killed")
 
     with monkeypatch.context() as patch:
-        patch.setattr(EmbeddedEngine, "insert_block", insert_and_fail)
+        patch.setattr(Store, "insert_block", insert_and_fail)
         with pytest.raises(StoreUnavailable, match="killed"):
             store.insert_segment(segment.path, segment.token)
 

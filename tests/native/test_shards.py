@@ -11,20 +11,20 @@ from tests.native.trace_tables import assert_same_rows
 spanhouse_native = pytest.importorskip("spanhouse_native")
 
 SHARDS = 5
+SHARD = f"jumpConsistentHash(cityHash64(trace_id), {SHARDS})"
 
 
-@pytest.mark.anyio
-async def test_shards_have_whole_traces_and_together_all_rows(embedded, tmp_path):
+def test_shards_have_whole_traces_and_together_all_rows(embedded, tmp_path):
     requests, now = Scenario("shop", "gateway").requests(cycle=500, spans=500), time.time_ns()
     whole, sharded = (
         b"".join(encode_frame(tenant, now, item.body) for item in requests) for tenant in ("whole", "sharded")
     )
     (tmp_path / "whole").write_bytes(whole)
     embedded.insert_segment(tmp_path / "whole", "whole")
-    sql = f"SELECT DISTINCT jumpConsistentHash(cityHash64(trace_id), {SHARDS}) AS n FROM spans_v2 WHERE tenant = 'sharded'"
+    sql = f"SELECT DISTINCT {SHARD} AS n FROM spans_v2 WHERE tenant = 'sharded'"
     for number, blocks in enumerate(spanhouse_native.convert_traces(sharded, SHARDS)):
         for table, block in blocks:
-            await embedded.queries.insert(table, (), block)
+            embedded.insert_block(table, block, f"shard {number}")
         assert sorted(row["n"] for row in embedded.rows(sql)) == list(range(number + 1))
     assert assert_same_rows(embedded, "whole", "sharded")["all_spans"] >= 500
 
@@ -32,8 +32,3 @@ async def test_shards_have_whole_traces_and_together_all_rows(embedded, tmp_path
 def test_there_must_be_a_shard():
     with pytest.raises(ValueError, match="zero"):
         spanhouse_native.convert_traces(b"", 0)
-
-
-@pytest.fixture
-def anyio_backend():
-    return "asyncio"

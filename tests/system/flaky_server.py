@@ -1,7 +1,8 @@
 """Run the `spanhouse` command with a store that fails at random.
 
-One insert in five fails before the data is stored, and one in five afterwards. The file in the environment variable
-FAILURES gets a character for each failure: BEFORE or AFTER.
+One insert in twenty fails before its rows are stored, and one in twenty afterwards; a segment has several inserts. One
+start in three lacks spanhouse-native. The file in the environment variable FAILURES gets a character for each failure:
+BEFORE or AFTER.
 """
 
 import os
@@ -9,10 +10,11 @@ import random
 from pathlib import Path
 
 from spanhouse_cli.main import main
-from spanhouse_storage import Store, StoreUnavailable
+from spanhouse_storage import Store, StoreUnavailable, native
 
 BEFORE, AFTER = b"-", b"."
-FAILURE_RATE = 0.2
+FAILURE_RATE = 0.05
+RATE_WITHOUT_NATIVE = 1 / 3
 
 
 def add_failures(insert, log):
@@ -31,5 +33,8 @@ def add_failures(insert, log):
 
 
 if __name__ == "__main__":
-    Store.insert_segment = add_failures(Store.insert_segment, Path(os.environ["FAILURES"]))
+    for method in ("insert_segment", "insert_block"):
+        setattr(Store, method, add_failures(getattr(Store, method), Path(os.environ["FAILURES"])))
+    if random.random() < RATE_WITHOUT_NATIVE:
+        native.find_problem = lambda: "spanhouse-native is not installed"
     main()

@@ -2,7 +2,7 @@
 
 Two tenants send at the same time, and inserts fail at random (flaky_server.py). After a restart, requests without a
 response are sent again, and some acknowledged requests too. At the end each acknowledged span must be stored once, and
-RED metrics must count it once. Otherwise the exit code is 1.
+RED metrics and the trace index must count it once. Otherwise the exit code is 1.
 
     python -m tests.system.soak_kill --rounds 200
 """
@@ -34,7 +34,7 @@ TENANTS = ("acme", "globex")
 SENDERS_PER_TENANT = 2
 SPANS_PER_REQUEST = 20
 REPEAT_RATE = 0.1
-ERRORS = ("lost", "duplicated", "unknown", "red_difference", "quarantined")
+ERRORS = ("lost", "duplicated", "unknown", "red_difference", "index_difference", "quarantined")
 
 
 class Batch(NamedTuple):
@@ -131,7 +131,7 @@ class Soak:
         """Return the numbers of requests, failures and errors."""
         with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=self._data / "engine")))) as store:
             errors = sum((find_errors(store, *item) for item in self.acknowledged.items()), Counter())
-        errors["quarantined"] = len(list((self._data / "quarantine").glob("*.frame*")))
+        errors["quarantined"] = len(list((self._data / "quarantine").rglob("*.frame*")))
         failures = self._failures.read_bytes()
         return {
             **self.counts,
@@ -149,12 +149,14 @@ def find_errors(store, tenant, acknowledged):
         "SELECT hex(span_id) AS id, count() AS n FROM all_spans WHERE tenant = {tenant:String} GROUP BY id", parameters
     )
     (red,) = store.rows("SELECT toUInt64(sum(requests)) AS n FROM red_1m WHERE tenant = {tenant:String}", parameters)
+    (index,) = store.rows("SELECT sum(spans) AS n FROM trace_index WHERE tenant = {tenant:String}", parameters)
     stored = {bytes.fromhex(row["id"]) for row in rows}
     return Counter(
         lost=len(acknowledged - stored),
         duplicated=sum(int(row["n"]) > 1 for row in rows),
         unknown=len(stored - acknowledged),
         red_difference=abs(int(red["n"]) - len(stored)),
+        index_difference=abs(int(index["n"]) - len(stored)),
     )
 
 
