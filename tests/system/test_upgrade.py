@@ -1,6 +1,7 @@
 """A server reads the data and the log of an earlier version completely."""
 
 import os
+import secrets
 import signal
 import subprocess
 import time
@@ -85,8 +86,7 @@ def test_data_and_log_of_earlier_version_are_readable(tmp_path, earlier_source):
             for client_span, server_span in zip(*calls.values(), strict=True):
                 spans = dict(get_spans(server, client_span.trace_id.hex()))
                 assert spans == {"shop": client_span, "stock": server_span}
-        edges = server.get_json("/api/v1/service-map")["edges"]
-        assert [(edge["client"], edge["server"], edge["calls"]) for edge in edges] == [("shop", "stock", 2 * CALLS)]
+        assert calls_on_map(server) == [("shop", "stock", 2 * CALLS)]
         for expression in (
             "sum_over_time(orders_total[10m])",
             "sum_over_time(queue[10m])",
@@ -95,3 +95,25 @@ def test_data_and_log_of_earlier_version_are_readable(tmp_path, earlier_source):
             "histogram_count(sum_over_time(size_bytes[10m]))",
         ):
             assert [value for _, value in query_promql(server, expression)] == [7], expression
+
+
+def test_services_of_earlier_version_keep_working_during_an_upgrade(tmp_path, earlier_source, clickhouse):
+    flags = clickhouse.flags(f"test_{secrets.token_hex(6)}", tmp_path)
+    earlier = {"cold": True, "PYTHONPATH": earlier_source}
+    calls = [create_calls() for _ in range(3)]
+    with running_server("up", tmp_path / "earlier data", *flags, **earlier) as earlier_server:
+        earlier_server.export(request(calls[0]))
+        wait_for_spans(earlier_server, 2 * CALLS)
+        with running_server("up", tmp_path / "data", *flags) as server:
+            earlier_server.export(request(calls[1]))
+            wait_for_spans(earlier_server, 4 * CALLS)
+            assert calls_on_map(earlier_server) == [("shop", "stock", 2 * CALLS)]
+            earlier_server.export(request({"shop": calls[2]["shop"]}))
+            server.export(request({"stock": calls[2]["stock"]}))
+            wait_for_spans(server, 6 * CALLS)
+            eventually(lambda: calls_on_map(server) == [("shop", "stock", 3 * CALLS)])
+        assert " ERROR " not in earlier_server.log
+
+
+def calls_on_map(server):
+    return [(edge["client"], edge["server"], edge["calls"]) for edge in server.get_json("/api/v1/service-map")["edges"]]

@@ -69,7 +69,8 @@ PARTITION BY toDate(minute)
 ORDER BY (tenant, minute, arrived)
 SETTINGS ttl_only_drop_parts = 1, non_replicated_deduplication_window = 10000, fsync_after_insert = 1, fsync_part_directory = 1, min_compressed_bytes_to_fsync_after_merge = 1, min_level_for_wide_part = 1, auto_statistics_types = '', default_compression_codec = 'ZSTD(1)';
 
--- The view of 0005_exporter_views.sql, for the spans of both tables.
+-- The view of 0005_exporter_views.sql, for the spans of both tables. Row policies that were created before `spans_v2` existed
+-- still restrict it, through `resources`.
 CREATE OR REPLACE VIEW otel_traces AS
 SELECT
     s.ts AS Timestamp,
@@ -92,4 +93,4 @@ SELECT
     s.tenant AS Tenant
 FROM all_spans AS s
 LEFT ANY JOIN (SELECT tenant, id, any(attributes) AS attributes FROM resources GROUP BY tenant, id) AS r ON s.tenant = r.tenant AND s.resource_id = r.id
-WHERE s.tenant != '_spanhouse';
+WHERE s.tenant != '_spanhouse' AND s.tenant IN (SELECT tenant FROM resources);
