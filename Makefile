@@ -98,6 +98,8 @@ run: $(STAMP) ## Start Spanhouse: OTLP on 4317 and 4318, API on 8080
 	@exec $(BIN)/spanhouse up
 
 .PHONY: test
+# uv installs no bytecode. Without it, each process that a test starts compiles its imports for some seconds.
+test: export PYTHONDONTWRITEBYTECODE :=
 test: $(TOOLS) ## Run the tests in two processes; TEST_EFFORT=full includes slow ones, COVERAGE=1 reports coverage
 	$(BIN)/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder $(if $(filter full,$(TEST_EFFORT)),,-m "not slow") \
 		$(if $(COVERAGE),--cov --cov-report=term) $(ARGS)

@@ -12,6 +12,8 @@ from playwright.sync_api import Browser, Page
 from tests.support.command import RunningServer
 from tests.web_page.browsing import wait_until_loaded
 
+pytestmark = pytest.mark.slow
+
 RULES = {"runOnly": ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]}
 TRACE = "/traces/TRACE"
 

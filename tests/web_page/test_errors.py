@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.web_page.browsing import BrowserSession
+
+pytestmark = pytest.mark.slow
 
 
 def test_error_links_to_its_trace(session: BrowserSession) -> None:

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from playwright.sync_api import Locator, Page, Route, expect
 
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
+
+pytestmark = pytest.mark.slow
 
 
 def option(page: Page, name: str) -> Locator:

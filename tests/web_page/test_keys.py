@@ -5,10 +5,13 @@ from __future__ import annotations
 import json
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.support.command import RunningServer
 from tests.web_page.browsing import BrowserSession
+
+pytestmark = pytest.mark.slow
 
 
 def test_shortcuts_open_pages_and_focus_rows(session: BrowserSession) -> None:

@@ -5,10 +5,13 @@ from __future__ import annotations
 import json
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.support.command import RunningServer
 from tests.web_page.browsing import BrowserSession
+
+pytestmark = pytest.mark.slow
 
 
 def test_clicked_edge_links_to_trace(session: BrowserSession) -> None:

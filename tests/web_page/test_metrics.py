@@ -14,6 +14,8 @@ from tests.support.polling import eventually
 from tests.web_page.browsing import BrowserSession
 from tests.web_page.conftest import PROTOBUF
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module", autouse=True)
 def store_metrics(server: RunningServer) -> None:

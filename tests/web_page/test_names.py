@@ -15,6 +15,8 @@ from tests.support.spans import CLIENT, SERVER, request, span
 from tests.web_page.browsing import CHROMIUM, QUIET, BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF
 
+pytestmark = pytest.mark.slow
+
 WITH_NUL, BLANK, HEBREW, ARROW = "mail\0\0", "  ", "תשלומים", "a --> b"
 
 

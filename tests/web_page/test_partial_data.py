@@ -17,6 +17,8 @@ from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, sp
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF, exception_event
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 
 

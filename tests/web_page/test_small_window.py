@@ -9,6 +9,8 @@ from playwright.sync_api import FloatRect, Locator, Page, expect
 
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def page(session: BrowserSession) -> Page:

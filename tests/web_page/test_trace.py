@@ -12,6 +12,8 @@ from playwright.sync_api import Locator, Page, expect
 from tests.support.command import RunningServer
 from tests.web_page.browsing import BrowserSession
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def failed_trace(server: RunningServer) -> str:
