@@ -27,3 +27,25 @@ def convert_traces(segment: bytes, shards: int = 1) -> list[list[tuple[str, byte
     A trace belongs to the shard `jumpConsistentHash(cityHash64(trace_id), shards)`. Raises MemoryError if the
     scopes and the names of services, which are stored for each span, take more than 256 MiB.
     """
+
+@final
+class MetricCounts:
+    points: int
+    invalid: int
+    messages: int
+    """Protobuf messages of all types except attribute values."""
+    values: int
+    """Attribute values, and the messages in them."""
+
+def check_metrics(body: bytes, valid_start: int, valid_end: int) -> MetricCounts:
+    """Validate an ExportMetricsServiceRequest. Points are invalid unless they are between the two unix nanoseconds."""
+
+def convert_metrics(
+    segment: bytes, full_metrics: list[tuple[str, str]], known_series: bytes, inserter: str
+) -> list[tuple[str, bytes]]:
+    """Return the tables and blocks of a log segment, in the order in which they must be inserted.
+
+    full_metrics: tenants and names of metrics that only accept `known_series`, which are little-endian ids of eight
+    bytes each. Their other points are counted for `inserter` in `metric_refused`. Raises MemoryError if texts that
+    are stored for each series or point, such as descriptions, take more than 256 MiB.
+    """

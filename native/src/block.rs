@@ -13,6 +13,9 @@ pub const SECONDS: &str = "DateTime('UTC')";
 pub const MILLISECONDS: &str = "DateTime64(3, 'UTC')";
 pub const NANOSECONDS: &str = "DateTime64(9, 'UTC')";
 
+/// The limit for values that a request has once, but that are stored for each of its spans or series.
+pub const MAX_REPEATED_BYTES: usize = 256 << 20;
+
 const DICTIONARY_VERSION: u64 = 1;
 /// Flags that say that the keys of a dictionary follow, and replace earlier ones.
 const NEW_DICTIONARY: u64 = 1 << 9 | 1 << 10;
@@ -100,6 +103,11 @@ impl Block {
         let data = &mut self.next_stream().data;
         values.into_iter().for_each(|value| value.write(data));
         self
+    }
+
+    /// Appends values of a `Nullable` type: a byte for each that says whether it is null, and then the values.
+    pub fn nullable<T: Fixed + Default>(&mut self, values: impl Iterator<Item = Option<T>> + Clone) -> &mut Self {
+        self.fixed(values.clone().map(|value| value.is_none())).fixed(values.map(Option::unwrap_or_default))
     }
 
     pub fn strings(&mut self, values: impl IntoIterator<Item = impl AsRef<[u8]>>) -> &mut Self {

@@ -26,6 +26,14 @@ impl SipHash {
     }
 }
 
+/// Returns `cityHash64(first, second)`.
+pub fn city_hash_pair(first: &[u8], second: &[u8]) -> u64 {
+    let mix = |value: u64| value.wrapping_mul(0x9DDF_EA08_EB38_2D69);
+    let fold = |value: u64| value ^ value >> 47;
+    let (first, second) = (naive_cityhash::cityhash64(first), naive_cityhash::cityhash64(second));
+    mix(fold(mix(second ^ fold(mix(first ^ second)))))
+}
+
 /// Returns `jumpConsistentHash(cityHash64(key), shards)`. The algorithm is that of arxiv.org/abs/1406.2294.
 pub fn shard_of(key: &[u8], shards: u32) -> u32 {
     let mut hash = naive_cityhash::cityhash64(key);

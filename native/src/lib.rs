@@ -7,6 +7,7 @@ mod block;
 mod error;
 mod frames;
 mod hash;
+mod metrics;
 mod resources;
 mod traces;
 mod validation;
@@ -61,6 +62,36 @@ fn convert_traces<'py>(py: Python<'py>, segment: &[u8], shards: NonZeroU32) -> P
     shards.into_iter().map(|blocks| encode_blocks(py, blocks)).collect()
 }
 
+#[pyclass(frozen, get_all, module = "spanhouse_native")]
+struct MetricCounts {
+    points: usize,
+    invalid: usize,
+    messages: usize,
+    values: usize,
+}
+
+#[pyfunction]
+fn check_metrics(py: Python, body: &[u8], valid_start: u64, valid_end: u64) -> PyResult<MetricCounts> {
+    run(py, body, || {
+        let mut validator = Validator::default();
+        let counts = metrics::check(&mut validator, body, valid_start..valid_end)?;
+        let Validator { messages, values } = validator;
+        Ok(MetricCounts { points: counts.points, invalid: counts.invalid, messages, values })
+    })
+}
+
+#[pyfunction]
+fn convert_metrics<'py>(
+    py: Python<'py>,
+    segment: &[u8],
+    full_metrics: Vec<(String, String)>,
+    known_series: &[u8],
+    inserter: &str,
+) -> PyResult<Vec<(&'static str, Bound<'py, PyBytes>)>> {
+    let convert = || metrics::convert(segment, &metrics::SeriesLimits::new(&full_metrics, known_series, inserter));
+    encode_blocks(py, run(py, segment, convert)?)
+}
+
 /// Runs a function on untrusted input. A panic refuses this input, instead of ending the caller's task.
 fn run<T: Send>(
     py: Python,
@@ -96,7 +127,7 @@ fn encode_blocks(py: Python<'_>, blocks: Vec<Block>) -> PyResult<Vec<(&'static s
 #[pymodule]
 mod spanhouse_native {
     #[pymodule_export]
-    use super::{TraceCounts, check_traces, convert_traces};
+    use super::{MetricCounts, TraceCounts, check_metrics, check_traces, convert_metrics, convert_traces};
 
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -4,18 +4,42 @@ from __future__ import annotations
 
 from functools import cache
 from importlib.metadata import version
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
+
+from clickhouse_connect.driver.client import Client
 
 from spanhouse_storage.engine import TRACES, Signal
 from spanhouse_storage.errors import DataRefused
 
 if TYPE_CHECKING:
-    from spanhouse_native import TraceCounts
+    from spanhouse_native import MetricCounts, TraceCounts
 
 _ADVICE = (
     "storing data takes about three times the CPU time without it; install Rust, then run `make install` or "
     "`pip install ./native` in the source of Spanhouse, and restart"
 )
+
+# The same conditions as in the view `metrics_mv` (0003_metrics.sql).
+_FULL_METRICS = "SELECT tenant, metric FROM metric_limits FINAL WHERE is_full"
+_KNOWN_SERIES = """
+SELECT series FROM metric_series
+WHERE (tenant, metric) IN (SELECT tenant, metric FROM metric_limits FINAL WHERE is_full)
+    AND last_seen >= now() - INTERVAL 7 DAY
+"""
+
+
+class SeriesLimits(NamedTuple):
+    """The tenants and names of metrics that have reached `max_series`, and the ids of the series that may continue.
+
+    inserter: for whom the points of other series are counted, see `Store`.
+    """
+
+    full_metrics: list[tuple[str, str]]
+    known_series: bytes
+    inserter: str
+
+
+NO_LIMITS = SeriesLimits([], b"", "")
 
 
 @cache
@@ -48,16 +72,31 @@ def check_traces(body: bytes, too_old: range) -> TraceCounts | None:
         return None
 
 
-def can_convert(signal: Signal) -> bool:
-    return signal is TRACES and is_available()
+def check_metrics(body: bytes, valid_times: range) -> MetricCounts | None:
+    """Count the points of an OTLP request. Return None if protobuf's parser has to decide whether it is valid."""
+    if not is_available():
+        return None
+    import spanhouse_native
+
+    try:
+        return spanhouse_native.check_metrics(body, max(0, valid_times.start), max(0, valid_times.stop))
+    except (ValueError, RuntimeError):
+        return None
 
 
-def convert(signal: Signal, segment: bytes) -> list[tuple[str, bytes]]:
+def read_series_limits(client: Client, inserter: str) -> SeriesLimits:
+    full_metrics = [(tenant, metric) for tenant, metric in client.query(_FULL_METRICS).result_rows]
+    known_series = client.raw_query(_KNOWN_SERIES, fmt="RowBinary") if full_metrics else b""
+    return SeriesLimits(full_metrics, known_series, inserter)
+
+
+def convert(signal: Signal, segment: bytes, limits: SeriesLimits = NO_LIMITS) -> list[tuple[str, bytes]]:
     """Return the tables and blocks of a log segment, in the order of their inserts. Raises DataRefused."""
     import spanhouse_native
 
     try:
-        (blocks,) = spanhouse_native.convert_traces(segment)
+        if signal is TRACES:
+            return spanhouse_native.convert_traces(segment)[0]
+        return spanhouse_native.convert_metrics(segment, *limits)
     except (ValueError, MemoryError, RuntimeError) as error:
         raise DataRefused(f"cannot convert the {signal.name} to rows: {error}") from error
-    return blocks

@@ -43,12 +43,13 @@ class Store:
         Only one call for each signal may run at a time. Raises StoreUnavailable if a retry may succeed, otherwise
         DataRefused.
         """
-        if use_views or not native.can_convert(signal):
-            with self._loader(signal) as client:
+        with self._loader(signal) as client:
+            if use_views or not native.is_available():
                 self._engine.insert(client, signal, segment, token)
-        else:
-            for table, block in native.convert(signal, segment.read_bytes()):
-                self.insert_block(table, block, token, signal)
+                return
+            limits = native.NO_LIMITS if signal is TRACES else native.read_series_limits(client, self.inserter)
+        for table, block in native.convert(signal, segment.read_bytes(), limits):
+            self.insert_block(table, block, token, signal)
 
     def insert_block(self, table: str, block: bytes, token: str, signal: Signal = TRACES) -> None:
         """Insert a block in the format `Native`, at most once for each table and token. See `insert_segment`."""

@@ -1,6 +1,6 @@
 """Limits on the number of series that a metric may have.
 
-The SQL views in storage's 0003_metrics.sql drop points of new series beyond the limit.
+spanhouse-native, or the SQL views in storage's 0003_metrics.sql, drop points of new series beyond the limit.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _REFUSED_POINTS = "SELECT sum(r.points) AS points FROM metric_refused AS r WHERE
 class SeriesLimits(BackgroundJob):
     """Checks every 15 seconds which metrics have reached the maximum number of series, and marks them.
 
-    ClickHouse then drops points of new series of these metrics, and existing series continue. Until the next check a
+    Inserts then drop points of new series of these metrics, and existing series continue. Until the next check a
     metric may get more series than `max_series` allows.
     """
 
@@ -51,7 +51,7 @@ class SeriesLimits(BackgroundJob):
 
 
 class RefusedPoints:
-    """Counts points of this process that ClickHouse dropped because their metric had too many series."""
+    """Counts points of this process that inserts dropped because their metric had too many series."""
 
     def __init__(self, signal: OtlpSignal, store: Store) -> None:
         self._is_limited = signal.storage_signal is METRICS

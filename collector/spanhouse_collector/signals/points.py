@@ -1,7 +1,8 @@
 """The OTLP signal "metrics", and the validation of metric points.
 
-The points of many metrics are checked together by loops that run in C. Python looks at single points only if some are
-invalid, to report them and to remove them from the request, because ClickHouse stores every point it gets.
+Without spanhouse-native, the points of many metrics are checked together by loops that run in C. Python looks at single
+points only if some are invalid, to report them and to remove them from the request, because ClickHouse stores every
+point it gets.
 """
 
 from __future__ import annotations
@@ -19,9 +20,16 @@ from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import (
     ExportMetricsServiceResponse,
 )
 from opentelemetry.proto.metrics.v1.metrics_pb2 import Metric
-from spanhouse_storage import engine
+from spanhouse_storage import engine, native
 
-from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST, Arrival, OtlpSignal, ValidationResult
+from spanhouse_collector.signals.signal import (
+    TRUSTED_FUTURE,
+    TRUSTED_PAST,
+    Arrival,
+    NativeValidation,
+    OtlpSignal,
+    ValidationResult,
+)
 
 NO_NAME = "of a metric without a name"
 INVALID_TIME = "with a time that is older than 30 days or retention_minutes, or more than one hour ahead"
@@ -31,6 +39,7 @@ INVALID_COUNT = "whose bucket counts do not add up to their count"
 
 _NO_RECORDED_VALUE = 1  # DATA_POINT_FLAGS_NO_RECORDED_VALUE_MASK
 _BATCH_POINTS = 4096
+_MAX_ITEM_BYTES = 16 << 20  # a bucket count of one byte takes eight bytes in memory, and as many in ClickHouse
 
 _time = attrgetter("time_unix_nano")
 _count = attrgetter("count")
@@ -47,12 +56,24 @@ def validate_points(request: ExportMetricsServiceRequest, _: bytes, arrival: Arr
         for scope_metrics in resource_metrics.scope_metrics
         for metric in scope_metrics.metrics
     ]
-    valid_times = range(max(arrival.time - TRUSTED_PAST, arrival.retention_start), arrival.time + TRUSTED_FUTURE + 1)
+    valid_times = _valid_times(arrival)
     count = _count_if_valid(metrics, valid_times)
     if count is not None:
         return ValidationResult(count)
     result = _remove_invalid_points(metrics, valid_times)
     return replace(result, body=request.SerializeToString()) if result.rejected else result
+
+
+def validate_points_natively(body: bytes, arrival: Arrival) -> NativeValidation | None:
+    """Count the points with spanhouse-native. Return None if it is missing, or if anything may be invalid."""
+    counts = native.check_metrics(body, _valid_times(arrival)) if len(body) <= _MAX_ITEM_BYTES else None
+    if counts is None or counts.invalid:
+        return None
+    return NativeValidation(ValidationResult(counts.points), counts.messages, counts.values)
+
+
+def _valid_times(arrival: Arrival) -> range:
+    return range(max(arrival.time - TRUSTED_PAST, arrival.retention_start), arrival.time + TRUSTED_FUTURE + 1)
 
 
 def _count_if_valid(metrics: Sequence[Metric], valid_times: range) -> int | None:
@@ -194,8 +215,8 @@ METRICS = OtlpSignal(
         frozenset({0x0A}),
     ),
     retention_field="minutes",
-    max_item_bytes=16 << 20,  # a bucket count of one byte takes eight bytes in memory, and as many in ClickHouse
+    max_item_bytes=_MAX_ITEM_BYTES,
     validate=validate_points,
-    validate_natively=lambda body, arrival: None,
+    validate_natively=validate_points_natively,
     is_idempotent=True,
 )

@@ -14,14 +14,12 @@ use super::red::Red;
 use super::span::{Header, RejectedSpan, Scope, Span};
 use super::span_tables::{add_spans, rejects_block};
 use super::trace_index::TraceIndex;
-use crate::block::Block;
+use crate::block::{Block, MAX_REPEATED_BYTES};
 use crate::error::{Error, Result};
 use crate::frames::{Frame, SECOND, read_frames};
 use crate::hash::shard_of;
 use crate::resources::{Resource, read_resources, resources_block};
 
-/// The limit for values that a request has once, but that are processed for each of its spans.
-const MAX_REPEATED_BYTES: usize = 256 << 20;
 /// The interval in the sorting key of `spans_v2`.
 const SORTING_INTERVAL: i64 = 10 * SECOND;
 const SPANS_AT_A_TIME: usize = 128;

@@ -69,6 +69,9 @@ PARTITION BY toDate(minute)
 ORDER BY (tenant, minute, arrived)
 SETTINGS ttl_only_drop_parts = 1, non_replicated_deduplication_window = 10000, fsync_after_insert = 1, fsync_part_directory = 1, min_compressed_bytes_to_fsync_after_merge = 1, min_level_for_wide_part = 1, auto_statistics_types = '', default_compression_codec = 'ZSTD(1)';
 
+-- Blocks of metrics leave this time to the clock of the database, with which rollups compare it.
+ALTER TABLE metric_arrivals MODIFY COLUMN arrived DEFAULT now64(3, 'UTC');
+
 -- The view of 0005_exporter_views.sql, for the spans of both tables. Row policies that were created before `spans_v2` existed
 -- still restrict it, through `resources`.
 CREATE OR REPLACE VIEW otel_traces AS

@@ -1,0 +1,137 @@
+"""The native module reads damaged and unusual requests of metrics like protobuf's parser, or refuses them.
+
+FUZZ_SECONDS is the time for each test.
+"""
+
+from collections import Counter
+from contextlib import suppress
+
+import pytest
+from google.protobuf.message import DecodeError
+from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
+from opentelemetry.proto.common.v1.common_pb2 import KeyValue
+from spanhouse_collector.exporter.canonical import canonicalize_request
+from spanhouse_collector.frame import encode_frame
+from spanhouse_collector.signals import METRICS, Arrival
+from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
+from spanhouse_storage.varint import encode_varint
+
+from tests.native.metric_requests import complete_request
+from tests.native.mutations import mutations
+from tests.support.metrics import gauge, metrics_request, number
+from tests.support.spans import SECOND
+
+spanhouse_native = pytest.importorskip("spanhouse_native")
+
+NOW = 1_700_000_000 * SECOND
+
+
+def convert(body):
+    return spanhouse_native.convert_metrics(encode_frame("tenant", NOW, body), [("tenant", "hits")], b"", "inserter")
+
+
+def parse(body):
+    """Return the request, or None if protobuf's parser refuses it."""
+    with suppress(DecodeError):
+        return ExportMetricsServiceRequest.FromString(body)
+    return None
+
+
+def messages_of(message):
+    """Yield all messages within a message, except attribute values."""
+    for field, content in [] if isinstance(message, KeyValue) else message.ListFields():
+        if field.message_type:
+            for child in content if field.is_repeated else [content]:
+                yield child
+                yield from messages_of(child)
+
+
+def create_seeds(*, has_attributes):
+    """Return a serialized request for each kind of metric."""
+    (scope,) = complete_request(NOW).resource_metrics[0].scope_metrics
+    requests = [metrics_request({"web": [metric]}) for metric in scope.metrics]
+    for message in [] if has_attributes else [message for request in requests for message in messages_of(request)]:
+        for name in {"attributes", "filtered_attributes"} & set(message.DESCRIPTOR.fields_by_name):
+            message.ClearField(name)
+    return [request.SerializeToString() for request in requests]
+
+
+def test_check_accepts_only_valid_requests_and_counts_alike():
+    outcomes = Counter()
+    for body in mutations(create_seeds(has_attributes=True)):
+        validation, request = METRICS.validate_natively(body, Arrival(NOW)), parse(body)
+        result = None if request is None else METRICS.validate(request, body, Arrival(NOW))
+        outcomes[validation is not None, None if result is None else not result.rejected] += 1
+        assert validation is None or validation.result == result, body
+    assert min(outcomes[False, None], outcomes[False, False]) > 0
+    assert outcomes[True, True] > 10 * outcomes[False, True]
+
+
+def test_check_counts_all_messages():
+    request = complete_request(NOW)
+    validation = METRICS.validate_natively(request.SerializeToString(), Arrival(NOW))
+    assert (validation.result.items, validation.messages) == (8, len(list(messages_of(request))))
+
+
+@pytest.mark.parametrize(
+    ("arrival", "is_valid"),
+    [
+        (Arrival(NOW - TRUSTED_FUTURE), True),
+        (Arrival(NOW - TRUSTED_FUTURE - 1), False),
+        (Arrival(NOW + TRUSTED_PAST), True),
+        (Arrival(NOW + TRUSTED_PAST + 1), False),
+        (Arrival(NOW, retention_start=NOW), True),
+        (Arrival(NOW, retention_start=NOW + 1), False),
+    ],
+)
+def test_check_leaves_points_with_invalid_times_to_python(arrival, is_valid):
+    body = metrics_request({"web": [gauge("g", number(1, at=NOW))]}).SerializeToString()
+    assert (METRICS.validate_natively(body, arrival) is not None) == is_valid
+
+
+def test_rows_are_those_of_the_request_that_protobuf_reads():
+    """Requests with attributes are not compared, because values are hashed as they were sent."""
+    comparisons = 0
+    for body in mutations(create_seeds(has_attributes=False)):
+        try:
+            blocks = convert(body)
+        except ValueError:
+            blocks = None
+        if (request := parse(body)) is not None:
+            canonical_blocks = convert(canonicalize_request(METRICS, body))  # the exporter's retry after a refusal
+            if blocks is not None and not any(isinstance(message, KeyValue) for message in messages_of(request)):
+                assert blocks == canonical_blocks, body
+                comparisons += 1
+    assert comparisons > 50
+
+
+def nested(path, content):
+    """Serialize content within the message fields that have these numbers."""
+    for field in reversed(path):
+        content = encode_varint(field << 3 | 2) + encode_varint(len(content)) + content
+    return content
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        nested([9, 1], b"\x31" + b"1" * 8 + nested([6], b"2" * 16) + nested([7], b"3" * 8) + b"\x39" + b"4" * 8),
+        nested([10, 1], nested([8, 2], b"\x01\xac\x02") + nested([8], b"\x10" + b"\xff" * 9 + b"\x01\x10\x05")),
+        nested([7], b"\x10\x01\x18\x01") + nested([7, 1], b"\x21" + b"1" * 8 + b"\x31" + b"2" * 8),
+        nested([7], b"\x10\x01\x18\x01") + nested([7, 1], b"") + nested([5, 1], b""),
+    ],
+    ids=["unpacked bounds", "unpacked buckets", "divided sum", "gauge after sum"],
+)
+def test_unusual_encodings_have_the_rows_of_usual_ones(data):
+    body = nested([1, 2, 2], nested([1], b"name") + data)
+    assert canonicalize_request(METRICS, body) != body
+    assert convert(body) == convert(canonicalize_request(METRICS, body))
+
+
+def test_damaged_segments_are_refused_or_converted():
+    frames = [encode_frame("tenant", NOW, body) for body in create_seeds(has_attributes=True)]
+    converted = 0
+    for field in mutations([b"\x0a" + frame for frame in frames]):  # a frame with a tag is a field
+        with suppress(ValueError):
+            converted += bool(spanhouse_native.convert_metrics(field[1:] + frames[0], [], b"", "inserter"))
+    assert converted > 0
