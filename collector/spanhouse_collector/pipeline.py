@@ -22,6 +22,8 @@ from spanhouse_collector.query_activity import QueryActivity
 from spanhouse_collector.signals import METRICS, OtlpSignal, ValidationResult
 from spanhouse_collector.write_ahead_log import LogCapacity, WriteAheadLog
 
+Write = asyncio.Future[None]
+
 
 class Pipeline:
     """Writes requests of one signal (traces or metrics) to the write-ahead log, and exports them to ClickHouse.
@@ -93,25 +95,27 @@ class Pipeline:
             asyncio.create_task(self._retries.run(), name=f"quarantine retries of {name}"),
         ]
 
-    async def write(self, tenant: str, body: bytes, received_at: int, result: ValidationResult) -> bool:
-        """Write a request to disk, unless it is a repetition, and return whether it is one. Raises RetryableError."""
+    def append(self, tenant: str, body: bytes, received_at: int, result: ValidationResult) -> tuple[bool, Write | None]:
+        """Queue a request for the log, unless it is a repetition. Raises RetryableError.
+
+        Return whether it is one, and the write to wait for, which is None if the request is on disk already.
+        """
         digest = hash_body(body)
         key = request_key(tenant, digest)
-        is_duplicate = key in self._recent_requests
-        write = self._recent_requests.pending_write(key)
-        if not is_duplicate:
-            header = encode_header(
-                tenant, received_at, body, digest=digest, items=result.items, rejected=result.rejected
-            )
-            write = self.log.append(header, body, result.items - result.rejected, key)
-            self._recent_requests.add(key, write)
-        if write is not None:
-            try:
-                await asyncio.shield(write)
-            except OSError as error:
-                message = f"cannot write the request: {error.strerror}"
-                raise RetryableError(message, self._capacity.record_outage(), RetryCause.WRITE) from error
-        return is_duplicate
+        if key in self._recent_requests:
+            return True, self._recent_requests.pending_write(key)
+        header = encode_header(tenant, received_at, body, digest=digest, items=result.items, rejected=result.rejected)
+        write = self.log.append(header, body, result.items - result.rejected, key)
+        self._recent_requests.add(key, write)
+        return False, write
+
+    async def wait_for(self, write: Write) -> None:
+        """Wait until a request is on disk. A cancellation does not affect the write. Raises RetryableError."""
+        try:
+            await asyncio.shield(write)
+        except OSError as error:
+            message = f"cannot write the request: {error.strerror}"
+            raise RetryableError(message, self._capacity.record_outage(), RetryCause.WRITE) from error
 
     async def close_log(self) -> None:
         """Write all accepted requests to disk, and close the write-ahead log."""

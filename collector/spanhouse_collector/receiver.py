@@ -8,6 +8,7 @@ import time
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
+from functools import partial
 
 from spanhouse_collector.admission.authentication import Authenticator
 from spanhouse_collector.admission.fair_executor import FairExecutor
@@ -17,7 +18,7 @@ from spanhouse_collector.admission.retry_after import Outage, retry_delay
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.errors import ERROR_STATUS, RateLimitExceeded, RequestError, RetryableError, RetryCause
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
-from spanhouse_collector.pipeline import Pipeline
+from spanhouse_collector.pipeline import Pipeline, Write
 from spanhouse_collector.signals import Arrival, OtlpSignal, Repairs, ValidationResult
 from spanhouse_collector.validation.request import ValidRequest, validate_request
 
@@ -85,11 +86,13 @@ class Receiver:
         valid_request = await self._validate(request, received_at)
         result = valid_request.total.with_repairs(request.repairs)
         self._rate_limiter.charge(request.tenant, **{request.signal.item_name: result.items})
-        if result.items:
-            # Shielded: if the client disconnects meanwhile, the request is still stored and has to be counted.
-            write = asyncio.ensure_future(self._write(request, received_at, valid_request, result))
-            write.add_done_callback(_retrieve_error)
-            await asyncio.shield(write)
+        if result.items and len(valid_request.parts) > 1:
+            # Shielded: if the client disconnects meanwhile, the remaining parts are still written.
+            task = asyncio.create_task(self._write(request, received_at, valid_request, result))
+            task.add_done_callback(_has_succeeded)  # otherwise asyncio would log its error
+            await asyncio.shield(task)
+        elif result.items:
+            await self._write(request, received_at, valid_request, result)
         self._metrics.ack_seconds.observe(time.perf_counter() - start)
         return result
 
@@ -158,13 +161,31 @@ class Receiver:
         """Write the parts of a request. If one fails, the sender repeats all, and the stored ones are recognized."""
         pipeline = self._pipelines[request.signal]
         is_duplicate = True
+        write: Write | None = None
         for body, part in valid_request.parts:
+            if write is not None:
+                await pipeline.wait_for(write)
             is_empty = part.body is not None and part.rejected == part.items
-            if is_empty or not await pipeline.write(request.tenant, body, received_at, part):
-                is_duplicate = False
-        pipeline.metrics.count_request(request.transport, "duplicate" if is_duplicate else "accepted")
-        if not is_duplicate:
-            pipeline.metrics.count_accepted(request.tenant, request.transport, len(request.body), result)
+            is_known, write = (False, None) if is_empty else pipeline.append(request.tenant, body, received_at, part)
+            is_duplicate &= is_known
+        if write is not None:
+            try:
+                await pipeline.wait_for(write)
+            except asyncio.CancelledError:  # the client has disconnected, but the request is still stored
+                write.add_done_callback(partial(self._count_if_written, request, result, is_duplicate))
+                raise
+        self._count(request, result, is_duplicate)
+
+    def _count_if_written(self, request: Request, result: ValidationResult, is_duplicate: bool, write: Write) -> None:
+        if _has_succeeded(write):
+            self._count(request, result, is_duplicate)
+
+    def _count(self, request: Request, result: ValidationResult, is_duplicate: bool) -> None:
+        metrics = self._pipelines[request.signal].metrics
+        if is_duplicate:
+            metrics.count_request(request.transport, "duplicate")
+        else:
+            metrics.count_accepted(request.tenant, request.transport, len(request.body), result)
 
     def _require_running(self, cause: Exception | None = None) -> None:
         """Raise RetryableError if the collector is stopping, with a delay until a new one may have started."""
@@ -173,7 +194,5 @@ class Receiver:
             raise RetryableError("the collector is stopping", delay, RetryCause.STOPPING) from cause
 
 
-def _retrieve_error(task: asyncio.Task[None]) -> None:
-    """Read the exception of a request whose client has disconnected, so that asyncio does not log it."""
-    if not task.cancelled():
-        task.exception()
+def _has_succeeded(write: Write) -> bool:
+    return not write.cancelled() and write.exception() is None

@@ -37,6 +37,8 @@ class RateLimiter:
 
     def check(self, tenant: str) -> None:
         """Raise RateLimitExceeded if a tenant has sent more than its rate limit and short bursts allow."""
+        if not self._buckets:
+            return
         buckets = self._buckets.get(self._bucket_name(tenant), {})
         wait = max(buckets.values(), default=0.0) - self._clock() - BURST
         if wait > 0:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from functools import cache
 from itertools import product
 
-from prometheus_client import CollectorRegistry
+from prometheus_client import CollectorRegistry, Counter, Histogram
 from spanhouse_storage.declared_metric import DeclaredMetrics, counter, gauge, histogram
 
 from spanhouse_collector.errors import ERROR_STATUS, RetryCause
@@ -318,15 +319,19 @@ class SignalMetrics:
         self.load_failures = metrics.load_failures.labels(self._signal)
         self.load_failing = metrics.load_failing.labels(self._signal)
         self.ingest_lag = metrics.ingest_lag.labels(self._signal)
+        # Looking up labels takes longer than counting. Their number is limited, and so is that of entries.
+        self._accepted_metrics = cache(self._find_accepted_metrics)
 
     def count_request(self, transport: str, outcome: str) -> None:
         self.shared.requests.labels(self._signal, transport, outcome).inc()
 
     def count_accepted(self, tenant: str, transport: str, size: int, result: ValidationResult) -> None:
         label = self.shared.tenants.label(tenant)
-        self._accepted_items.labels(label).inc(result.items - result.rejected)
-        self.shared.received_bytes.labels(label).inc(size)
-        self.shared.request_bytes.labels(transport).observe(size)
+        requests, items, received_bytes, request_bytes = self._accepted_metrics(label, transport)
+        requests.inc()
+        items.inc(result.items - result.rejected)
+        received_bytes.inc(size)
+        request_bytes.observe(size)
         if result.rejected:
             self._rejected_items.labels(label).inc(result.rejected)
         if result.repairs:
@@ -334,3 +339,11 @@ class SignalMetrics:
 
     def count_segment(self, outcome: str) -> None:
         self.shared.segments.labels(self._signal, outcome).inc()
+
+    def _find_accepted_metrics(self, tenant_label: str, transport: str) -> tuple[Counter, Counter, Counter, Histogram]:
+        return (
+            self.shared.requests.labels(self._signal, transport, "accepted"),
+            self._accepted_items.labels(tenant_label),
+            self.shared.received_bytes.labels(tenant_label),
+            self.shared.request_bytes.labels(transport),
+        )

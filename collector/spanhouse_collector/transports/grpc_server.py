@@ -85,6 +85,7 @@ def _channel_options(config: CollectorConfig) -> tuple[tuple[str, int], ...]:
         ("grpc.max_receive_message_length", config.max_body),
         ("grpc.max_concurrent_streams", _STREAMS_PER_CONNECTION),
         ("grpc.so_reuseport", 0),
+        ("grpc.enable_channelz", 0),
         ("grpc.keepalive_time_ms", 60 * _SECONDS),
         ("grpc.keepalive_timeout_ms", 20 * _SECONDS),
         ("grpc.keepalive_permit_without_calls", 1),

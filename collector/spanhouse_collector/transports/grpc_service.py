@@ -48,8 +48,9 @@ class ExportService:
 
     async def _accept(self, context: Context) -> bytes:
         with self._receiver.limiter.slot() as slot:
+            metadata = dict(reversed(tuple(context.invocation_metadata() or ())))  # the first of equal keys counts
             tenant = self._receiver.authenticator.authenticate(
-                _metadata(context, AUTHORIZATION), _metadata(context, TENANT_HEADER)
+                _text(metadata.get(AUTHORIZATION)), _text(metadata.get(TENANT_HEADER))
             )
             self._receiver.check_rate(tenant)
             async with self._receiver.body_timeout():
@@ -58,8 +59,7 @@ class ExportService:
                 raise await self._missing_message_error()
             slot.reserve(len(body))
             result = await self._receiver.accept(Request(self._signal, tenant, TRANSPORT, body))
-            response: bytes = self._signal.create_response(result).SerializeToString()
-            return response
+            return self._signal.create_response(result).SerializeToString() if result.message else b""
 
     async def _missing_message_error(self) -> MalformedRequest:
         """Return the error for a call without a message, unless gRPC cancels the call.
@@ -75,11 +75,8 @@ class ExportService:
         return MalformedRequest("the call has no message")
 
 
-def _metadata(context: Context, name: str) -> str | None:
-    for key, value in context.invocation_metadata() or ():
-        if key == name:
-            return value if isinstance(value, str) else value.decode(errors="replace")
-    return None
+def _text(value: str | bytes | None) -> str | None:
+    return value.decode(errors="replace") if isinstance(value, bytes) else value
 
 
 async def _abort(context: Context, error: RequestError) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from http import HTTPStatus
 from typing import TYPE_CHECKING
 
@@ -15,6 +15,7 @@ from starlette.middleware.cors import CORSMiddleware
 from starlette.requests import Request as HttpRequest
 from starlette.responses import Response
 from starlette.routing import Route
+from starlette.types import ASGIApp, Receive, Scope, Send
 
 from spanhouse_collector.admission.authentication import AUTHORIZATION, TENANT_HEADER, Authenticator
 from spanhouse_collector.config import CollectorConfig
@@ -45,18 +46,33 @@ class _ZipkinEndpoint(OtlpEndpoint):
         return Response(status_code=HTTPStatus.ACCEPTED)
 
 
+class _Application(Starlette):
+    """A Starlette application that calls the applications in `shortcuts` directly for POST requests to their paths.
+
+    They handle their errors themselves, so Starlette's middleware and router would only cost time.
+    """
+
+    shortcuts: Mapping[str, ASGIApp]
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        shortcut = self.shortcuts.get(scope["path"]) if scope.get("method") == "POST" else None
+        await (shortcut or super().__call__)(scope, receive, send)
+
+
 def otlp_http_app(receiver: Receiver, config: CollectorConfig, sampling: SamplingFile | None = None) -> Starlette:
     """Return the web application that receives telemetry over HTTP, and serves sampling strategies for Jaeger."""
     endpoints = {signal.http_path: OtlpEndpoint(signal, receiver, config) for signal in SIGNALS.values()}
     endpoints[_ZIPKIN_PATH] = _ZipkinEndpoint(TRACES, receiver, config)
-    routes = [Route(path, endpoint.export, methods=["POST"]) for path, endpoint in endpoints.items()]
+    routes = [Route(path, endpoint, methods=["POST"]) for path, endpoint in endpoints.items()]
     if sampling:
         routes.append(Route("/sampling", _sampling_endpoint(sampling, receiver.authenticator)))
-    return Starlette(
+    application = _Application(
         routes=routes,
         middleware=[_cors(config.cors_origins)] if config.cors_origins else [],
         exception_handlers={HTTPException: _not_found},
     )
+    application.shortcuts = {} if config.cors_origins else endpoints
+    return application
 
 
 def _sampling_endpoint(

@@ -11,8 +11,8 @@ from google.protobuf.json_format import MessageToDict
 from google.protobuf.message import Message
 from google.rpc.status_pb2 import Status
 from starlette.requests import ClientDisconnect
-from starlette.requests import Request as HttpRequest
 from starlette.responses import Response
+from starlette.types import Receive, Scope, Send
 
 from spanhouse_collector.admission.authentication import AUTHORIZATION, TENANT_HEADER
 from spanhouse_collector.admission.request_limiter import RequestSlot
@@ -34,13 +34,16 @@ from spanhouse_collector.transports.otlp_json import request_from_json
 PROTOBUF = "application/x-protobuf"
 JSON = "application/json"
 
+Headers = Mapping[str, str]
+
 # Bodies that are larger, or grow by more than the usual ratio, are decompressed in a thread.
 _INLINE_BYTES = 1 << 16
 _USUAL_RATIO = 10
+_FULL_SUCCESS = Response(media_type=PROTOBUF)
 
 
 class OtlpEndpoint:
-    """Receives OTLP requests of one signal, and responds in the format of the request, protobuf or JSON."""
+    """ASGI application that receives OTLP requests of one signal, and responds in their format, protobuf or JSON."""
 
     transport = "http"
     media_types: tuple[str, ...] = (PROTOBUF, JSON)
@@ -50,19 +53,26 @@ class OtlpEndpoint:
         self._receiver = receiver
         self._max_body = config.max_body
 
-    async def export(self, http: HttpRequest) -> Response:
-        media_type = http.headers.get("content-type", "").partition(";")[0].strip().lower()
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        # Reversed, so that the first of equal headers counts.
+        headers = {name.decode("latin-1"): value.decode("latin-1") for name, value in reversed(scope["headers"])}
+        response = await self._export(headers, receive)
+        # A copy of the headers, because middleware changes them, and a response may be shared.
+        await send({"type": "http.response.start", "status": response.status_code, "headers": [*response.raw_headers]})
+        await send({"type": "http.response.body", "body": response.body})
+
+    async def _export(self, headers: Headers, receive: Receive) -> Response:
+        media_type = headers.get("content-type", "").partition(";")[0].strip().lower()
         try:
             with self._receiver.limiter.slot() as slot:
-                result = await self._receiver.accept(await self._read_request(http, media_type, slot))
+                result = await self._receiver.accept(await self._read_request(headers, receive, media_type, slot))
             return self._success_response(result, media_type)
         except ClientDisconnect:
             return Response(status_code=HTTPStatus.BAD_REQUEST)  # nobody gets it
         except Exception as exception:
             return error_response(self._receiver.handle_error(self._signal, self.transport, exception), media_type)
 
-    async def _read_request(self, http: HttpRequest, media_type: str, slot: RequestSlot) -> Request:
-        headers = http.headers
+    async def _read_request(self, headers: Headers, receive: Receive, media_type: str, slot: RequestSlot) -> Request:
         tenant = self._receiver.authenticator.authenticate(headers.get(AUTHORIZATION), headers.get(TENANT_HEADER))
         self._receiver.check_rate(tenant)
         if media_type not in self.media_types:
@@ -71,7 +81,13 @@ class OtlpEndpoint:
             )
         repairs = Repairs()
         try:
-            body = await self._read_protobuf(http, media_type, tenant, slot, repairs)
+            body = await self._read_body(headers, receive, slot)
+            if (encoding := headers.get("content-encoding", "").strip().lower()) not in ("", "identity"):
+                body = await self._decompress(body, encoding, tenant, slot)
+            if media_type == JSON:
+                body = await self._receiver.executor.run(tenant, len(body), self._convert_json, body, repairs)
+            elif body.startswith(b"{"):  # in protobuf the start of a group, which OTLP does not use
+                raise MalformedRequest(f"the body is JSON, not protobuf; send it with content type {JSON}")
             return Request(self._signal, tenant, self.transport, body, repairs)
         except RetryableError:
             raise
@@ -79,27 +95,15 @@ class OtlpEndpoint:
             self._receiver.charge_invalid_body(tenant, slot.size)
             raise
 
-    async def _read_protobuf(
-        self, http: HttpRequest, media_type: str, tenant: str, slot: RequestSlot, repairs: Repairs
-    ) -> bytes:
-        """Read the body of an HTTP request, decompress it, and convert it from JSON to protobuf if necessary."""
-        body = await self._decompress(await self._read_body(http, slot), http, tenant, slot)
-        if media_type != JSON:
-            if body.startswith(b"{"):  # in protobuf the start of a group, which OTLP does not use
-                raise MalformedRequest(f"the body is JSON, not protobuf; send it with content type {JSON}")
-            return body
-        return await self._receiver.executor.run(tenant, len(body), self._convert_json, body, repairs)
-
     def _convert_json(self, body: bytes, repairs: Repairs) -> bytes:
         return request_from_json(self._signal, body, repairs)
 
     def _success_response(self, result: ValidationResult, media_type: str) -> Response:
+        if media_type == PROTOBUF and not result.message:
+            return _FULL_SUCCESS
         return message_response(self._signal.create_response(result), media_type)
 
-    async def _decompress(self, body: bytes, http: HttpRequest, tenant: str, slot: RequestSlot) -> bytes:
-        encoding = http.headers.get("content-encoding", "").strip().lower()
-        if encoding in ("", "identity"):
-            return body
+    async def _decompress(self, body: bytes, encoding: str, tenant: str, slot: RequestSlot) -> bytes:
         content = _decompress_small(body, encoding, self._max_body)
         if content is None:
             size = max(_INLINE_BYTES, len(body) * _USUAL_RATIO)
@@ -107,15 +111,19 @@ class OtlpEndpoint:
         slot.reserve(len(content))
         return content
 
-    async def _read_body(self, http: HttpRequest, slot: RequestSlot) -> bytes:
+    async def _read_body(self, headers: Headers, receive: Receive, slot: RequestSlot) -> bytes:
         """Read the body of an HTTP request, and stop as soon as it exceeds a limit. Raises RequestError."""
-        declared_size = http.headers.get("content-length", "")
+        declared_size = headers.get("content-length", "")
         if declared_size.isdecimal() and int(declared_size) > self._max_body:
             raise too_large(self._max_body)
         chunks: list[bytes] = []
-        size = 0
+        size, has_more = 0, True
         async with self._receiver.body_timeout():
-            async for chunk in http.stream():
+            while has_more:
+                message = await receive()
+                if message["type"] == "http.disconnect":
+                    raise ClientDisconnect
+                chunk, has_more = message.get("body", b""), message.get("more_body", False)
                 size += len(chunk)
                 if size > self._max_body:
                     raise too_large(self._max_body)

@@ -70,10 +70,12 @@ class ForeignPageMiddleware:
 
     def _check_site(self, scope: Scope) -> str | None:
         """Return the reason to reject a request of another site's page. Links that a user follows are accepted."""
+        if not scope["path"].startswith(self._data_paths):
+            return None
         headers = Headers(scope=scope)
         if headers.get("sec-fetch-site") != "cross-site" or headers.get("sec-fetch-user") == "?1":
             return None
-        return "web pages of other sites cannot read data" if scope["path"].startswith(self._data_paths) else None
+        return "web pages of other sites cannot read data"
 
 
 def reject_query(request: Request, reason: str) -> Response:
@@ -86,6 +88,7 @@ def reject_export(request: Request, reason: str) -> Response:
     return error_response(Forbidden(reason), request.headers.get("content-type", ""))
 
 
+@lru_cache(maxsize=1000)
 def _is_loopback(address: str) -> bool:
     ip = ipaddress.ip_address(address.partition("%")[0])
     return (getattr(ip, "ipv4_mapped", None) or ip).is_loopback

@@ -44,6 +44,7 @@ class HostNames:
         )
 
 
+@lru_cache(maxsize=100)
 def _is_ip_address(name: str) -> bool:
     try:
         ipaddress.ip_address(name.strip("[]").partition("%")[0])
