@@ -15,6 +15,7 @@ from spanhouse_storage import EmbeddedConfig, ServerConfig, Store, StoreConfig, 
 
 from tests.clickhouse_front.process import running_front
 from tests.support.clickhouse import ClickHouse
+from tests.support.native import remove_native, require_native
 from tests.support.stores import EmbeddedStores
 
 # Deadlines of Hypothesis fail on busy machines. pytest-timeout stops tests that hang.
@@ -56,6 +57,16 @@ def store_config(request: pytest.FixtureRequest, tmp_path: Path) -> StoreConfig:
 def embedded_stores() -> EmbeddedStores:
     """Return a factory for stores with the schema: `with embedded_stores.open(path) as store`."""
     return EmbeddedStores()
+
+
+@pytest.fixture(params=["spans_v2", "spans"], ids=["blocks", "views"])
+def spans_table(request, monkeypatch):
+    """Run a test with and without spanhouse-native, and return the table in which spans are stored."""
+    if request.param == "spans":
+        remove_native(monkeypatch)
+    else:
+        require_native()
+    return request.param
 
 
 @pytest.fixture

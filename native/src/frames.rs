@@ -1,6 +1,6 @@
 //! Log segments, which consist of length-delimited `Frame` messages (storage's otlp.proto).
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::wire::{Reader, Wire};
 
 pub const MILLISECOND: i64 = 1_000_000;
@@ -8,6 +8,9 @@ pub const SECOND: i64 = 1000 * MILLISECOND;
 pub const MINUTE: i64 = 60 * SECOND;
 pub const HOUR: i64 = 60 * MINUTE;
 pub const DAY: i64 = 24 * HOUR;
+
+/// The arrival, the digest and the checksum of a frame take more.
+const MIN_FRAME_BYTES: usize = 32;
 
 /// One OTLP request of a segment.
 #[derive(Clone, Copy, Default)]
@@ -23,7 +26,11 @@ pub fn read_frames(segment: &[u8]) -> Result<Vec<Frame<'_>>> {
     let mut reader = Reader::new(segment);
     while !reader.is_empty() {
         let mut frame = Frame::default();
-        let mut fields = Reader::new(reader.delimited()?);
+        let message = reader.delimited()?;
+        if message.len() < MIN_FRAME_BYTES {
+            return Err(Error::Malformed("a frame has no header"));
+        }
+        let mut fields = Reader::new(message);
         while let Some(field) = fields.field()? {
             match field {
                 (1, Wire::Bytes(tenant)) => frame.tenant = tenant,

@@ -96,7 +96,11 @@ def convert(signal: Signal, segment: bytes, limits: SeriesLimits = NO_LIMITS) ->
 
     try:
         if signal is TRACES:
-            return spanhouse_native.convert_traces(segment)[0]
-        return spanhouse_native.convert_metrics(segment, *limits)
+            (blocks,) = spanhouse_native.convert_traces(segment)
+        else:
+            blocks = spanhouse_native.convert_metrics(segment, *limits)
     except (ValueError, MemoryError, RuntimeError) as error:
         raise DataRefused(f"cannot convert the {signal.name} to rows: {error}") from error
+    if not blocks:  # callers delete inserted segments, so this must not look like success
+        raise DataRefused(f"the file contains no {signal.name}")
+    return blocks

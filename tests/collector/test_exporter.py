@@ -81,9 +81,9 @@ async def test_impossible_duration_counts_as_thirty_days(start, store):
 
 
 @pytest.mark.slow
-async def test_stop_waits_for_the_current_insert(start, store, data):
-    store.command("CREATE TABLE waits (waited UInt8) ENGINE = Null")
-    store.command("CREATE MATERIALIZED VIEW waits_mv TO waits AS SELECT sleep(1) AS waited FROM spans")
+async def test_stop_waits_for_the_current_insert(start, store, data, spans_table):
+    store.command("CREATE TABLE IF NOT EXISTS waits (waited UInt8) ENGINE = Null")
+    store.command(f"CREATE MATERIALIZED VIEW waits_mv TO waits AS SELECT sleep(1) AS waited FROM {spans_table}")
     try:
         async with start(segment_bytes=1, segment_age=60) as running:
             for index in range(12):

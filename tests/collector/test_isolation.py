@@ -34,7 +34,7 @@ def unvalidated_frame(body, spans=1):
 
 
 @pytest.mark.slow
-async def test_refused_request_is_quarantined_and_others_are_stored(start, data):
+async def test_refused_request_is_quarantined_and_others_are_stored(start, data, spans_table):
     frames = [frame(request_body(str(index))) for index in range(9)]
     frames.insert(4, unvalidated_frame(INVALID_BODY))
     write_segment(data, b"".join(frames))
@@ -55,12 +55,13 @@ FIELDS_THAT_CLICKHOUSE_REFUSES = {
     "number with more bits than its field": b"\x0a\x27\x12\x25\x12\x23"
     + b"\x0a\x10tttttttttttttttt\x12\x08ssssssss"
     + b"\x50\xff\xff\xff\xff\xff\x01",
+    "group, which the native module refuses": b"\x13\x14",
 }
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fields", FIELDS_THAT_CLICKHOUSE_REFUSES.values(), ids=FIELDS_THAT_CLICKHOUSE_REFUSES)
-async def test_requests_that_only_protobuf_reads_are_stored_in_canonical_form(start, data, fields):
+async def test_requests_that_only_protobuf_reads_are_stored_in_canonical_form(start, data, fields, spans_table):
     """Forty in a row, because this once blocked other requests for half a minute."""
     async with start(segment_age=0.1) as running:
         for index in range(40):
@@ -74,12 +75,12 @@ async def test_requests_that_only_protobuf_reads_are_stored_in_canonical_form(st
 
 
 @pytest.mark.slow
-async def test_span_that_is_sent_again_does_not_make_its_segment_partly_stored(start):
+async def test_span_that_is_sent_again_does_not_make_its_segment_partly_stored(start, spans_table):
     repeated_span = span("again")
     async with start(segment_age=0.5) as running:
         assert (await running.post(request({"web": [repeated_span]}).SerializeToString())).status_code == 200
         await running.wait_for_spans(1)
-        refused_body = next(iter(FIELDS_THAT_CLICKHOUSE_REFUSES.values())) + request_body("refused")
+        refused_body = b"\x08\x00\x13\x14" + request_body("refused")
         other_batch = request({"web": [repeated_span, span()]}).SerializeToString()
         for body in (other_batch, refused_body, request_body("valid")):
             assert (await running.post(body)).status_code == 200
@@ -151,12 +152,13 @@ def export_without_removing(store, quarantine, original):
 
 
 @pytest.mark.slow
-async def test_partly_stored_segment_is_quarantined_whole(start, store, data):
+async def test_partly_stored_segment_is_quarantined_whole(start, store, data, spans_table):
     original = write_segment(data, segment([request_body("early"), request_body("late")]))
     store.insert_segment(original.path, original.token)
-    store.command("CREATE TABLE late (number UInt8) ENGINE = Null")
+    store.command("CREATE TABLE IF NOT EXISTS late (number UInt8) ENGINE = Null")
     store.command(
-        "CREATE MATERIALIZED VIEW late_mv TO late AS SELECT if(name = 'late', toUInt8(name), 0) AS number FROM spans"
+        "CREATE MATERIALIZED VIEW late_mv TO late AS "
+        f"SELECT if(name = 'late', toUInt8(name), 0) AS number FROM {spans_table}"
     )
     try:
         async with start() as running:
@@ -180,7 +182,7 @@ async def test_only_damaged_frame_is_quarantined_on_export(store, data):
 
 
 @pytest.mark.slow
-async def test_request_beyond_the_memory_limit_does_not_block_others(start, data):
+async def test_request_beyond_the_memory_limit_does_not_block_others(start, data, spans_table):
     write_segment(data, frame(request_body("before")) + memory_bomb() + frame(request_body("after")))
     async with start() as running:
         await running.wait_for_spans(2, 60)

@@ -62,7 +62,7 @@ async def test_rewritten_segment_that_exceeds_the_limit_waits_too(start, monkeyp
             raise MemoryLimitExceeded("too little")
 
     record_inserts(monkeypatch, fail_rewritten_segment)
-    not_canonical = b"\x08\x00" + request_body()
+    not_canonical = b"\x08\x00\x13\x14" + request_body()  # a wrong wire type, and a group
     async with start(segment_age=0.1) as running:
         assert (await running.post(not_canonical)).status_code == 200
         assert await to_thread.run_sync(was_attempted.wait, 20)

@@ -6,11 +6,11 @@ import time
 
 import pytest
 from spanhouse_collector.write_ahead_log.segment import create_token
-from spanhouse_storage import Store, StoreUnavailable, native
+from spanhouse_storage import Store, StoreUnavailable
 
 from tests.collector.traces import write_segment
-from tests.native.conftest import require_module  # noqa: F401
 from tests.native.trace_tables import assert_same_rows
+from tests.support.native import remove_native, require_native
 from tests.support.spans import CLIENT, SECOND, SERVER, frame, request, span
 
 pytestmark = pytest.mark.anyio
@@ -20,8 +20,9 @@ TABLES = ("trace_index", *(pytest.param(table, marks=pytest.mark.slow) for table
 DAY = 86_400 * SECOND
 
 
-def remove_module(patch):
-    patch.setattr(native, "find_problem", lambda: "spanhouse-native is not installed")
+@pytest.fixture(autouse=True)
+def native_module():
+    require_native()
 
 
 def create_frames(store, directory, *starts):
@@ -65,7 +66,7 @@ async def test_interrupted_insert_of_blocks_is_completed(
     content, tenant, reference = create_frames(store, tmp_path)
     insert_until(store, monkeypatch, write_segment(data, content), last_table)
     if not has_module:
-        remove_module(monkeypatch)
+        remove_native(monkeypatch)
     assert (await export(start))["quarantined"] == 0
     assert assert_same_rows(store, tenant, reference)["all_spans"] == 2
     arrivals = store.rows("SELECT spans, call_spans FROM arrivals WHERE tenant = {tenant:String}", {"tenant": tenant})
@@ -75,7 +76,7 @@ async def test_interrupted_insert_of_blocks_is_completed(
 async def test_segment_for_the_module_is_stored_without_it(start, store, data, tmp_path, monkeypatch):
     content, tenant, reference = create_frames(store, tmp_path)
     write_segment(data, content)
-    remove_module(monkeypatch)
+    remove_native(monkeypatch)
     await export(start)
     assert assert_same_rows(store, tenant, reference)["all_spans"] == 2
 
@@ -88,7 +89,7 @@ async def test_segment_that_views_stored_is_recognized_with_the_module(
     content, tenant, reference = create_frames(store, tmp_path)
     native_token = create_token()
     with monkeypatch.context() as patch:
-        remove_module(patch)
+        remove_native(patch)
         segment = write_segment(data, content, f"{native_token}-v" if is_renamed else None)
         store.insert_segment(segment.path, segment.token)
     await export(start)
@@ -101,7 +102,7 @@ async def test_partly_stored_block_is_quarantined_without_the_module(start, stor
     store.command(
         "DELETE FROM spans_v2 WHERE tenant = {tenant:String} AND ts < now() - INTERVAL 1 DAY", {"tenant": tenant}
     )
-    remove_module(monkeypatch)
+    remove_native(monkeypatch)
     assert (await export(start))["quarantined"] == 1
     (path,) = (data.quarantine / "traces").glob("*.json")
     assert json.loads(path.read_text())["kind"] == "partial"

@@ -25,10 +25,12 @@ def store(tmp_path_factory):
 
 
 @pytest.mark.slow
-async def test_segments_too_large_for_the_proxy_are_split(start, data):
+async def test_segments_too_large_for_the_proxy_are_split(start, data, spans_table):
     async with start(segment_age=2) as running:
         for size in (60_000, 60_000, 60_000, 200_000, 60_000, 10):
-            body = request({"web": [span(attributes={"text": "x" * size})]}).SerializeToString()
+            large_span = span()
+            large_span.status.message = "x" * size
+            body = request({"web": [large_span]}).SerializeToString()
             assert (await running.post(body)).status_code == 200
         await running.wait_for_empty_log()
         status = running.status

@@ -1,17 +1,11 @@
-"""These tests need spanhouse-native, which `make install` builds if cargo is installed."""
-
-import os
-
 import pytest
-from spanhouse_storage import native
+
+from tests.support.native import require_native
 
 
 @pytest.fixture(autouse=True, scope="session")
-def require_module():
-    if problem := native.find_problem():
-        if os.environ.get("NATIVE_BUILD") == "required":
-            pytest.fail(problem)
-        pytest.skip(problem)
+def native_module():
+    require_native()
 
 
 @pytest.fixture(scope="module")

@@ -18,7 +18,7 @@ def count_spans(store):
     queries = (
         "SELECT count() AS n FROM all_spans",
         "SELECT sum(spans) AS n FROM trace_index",
-        "SELECT count() AS n FROM call_halves",
+        "SELECT count() AS n FROM call_spans",
         "SELECT sum(requests) AS n FROM red_1m",
         "SELECT sum(requests) AS n FROM red_1d",
     )
@@ -26,13 +26,13 @@ def count_spans(store):
 
 
 @pytest.mark.slow
-def test_only_missing_parts_are_inserted_again(tmp_path, embedded_stores):
+def test_only_missing_parts_are_inserted_again(tmp_path, embedded_stores, spans_table):
     engine = tmp_path / "engine"
     with embedded_stores.open(engine) as store:
         insert_same_segment(store, tmp_path)
         expected = count_spans(store)
     assert expected[0] == SPANS
-    for table in ("spans", "red_1m"):
+    for table in (spans_table, "red_1m"):
         (part,) = (engine / "data/default" / table).glob("*_1_1_0")
         shutil.rmtree(part)
     with embedded_stores.reopen(engine) as store:

@@ -87,7 +87,7 @@ def test_data_that_only_the_engine_rejects_is_refused(store, tmp_path, original,
     path = tmp_path / "segment"
     path.write_bytes(frame(body.replace(original, replacement)))
     with pytest.raises(DataRefused):
-        store.insert_segment(path, "segment")
+        store.insert_segment(path, "segment", use_views=True)
 
 
 def test_vanished_server_is_reported_briefly(tmp_path):

@@ -43,15 +43,17 @@ def test_span_is_stored_with_all_fields(store, tmp_path):
     assert expected == {column: row[column] for column in expected}
 
 
-def test_attributes_are_indexed_after_a_merge(store, tmp_path):
-    parts = """SELECT count() AS parts, sum(secondary_indices_compressed_bytes) > 0 AS indexed FROM system.parts
-        WHERE database = currentDatabase() AND table = 'spans' AND active"""
-    store.command("SYSTEM STOP MERGES spans")
+def test_attributes_are_indexed_after_a_merge(store, tmp_path, spans_table):
+    parts = f"""SELECT count() AS parts, (
+            SELECT data_compressed_bytes > 0 FROM system.data_skipping_indices
+            WHERE database = currentDatabase() AND table = '{spans_table}' AND name = 'attribute_values') AS indexed
+        FROM system.parts WHERE database = currentDatabase() AND table = '{spans_table}' AND active"""
+    store.command(f"SYSTEM STOP MERGES {spans_table}")
     for token in ("first", "second"):
         insert(store, tmp_path, segment([request({"web": [span(attributes={"k": token})]}).SerializeToString()]), token)
     assert select_row(store, parts) == {"parts": 2, "indexed": 0}
-    store.command("SYSTEM START MERGES spans")
-    store.command("OPTIMIZE TABLE spans FINAL")
+    store.command(f"SYSTEM START MERGES {spans_table}")
+    store.command(f"OPTIMIZE TABLE {spans_table} FINAL")
     assert select_row(store, parts) == {"parts": 1, "indexed": 1}
 
 
@@ -184,10 +186,14 @@ def test_paths_with_other_special_characters_work(tmp_path, embedded_stores, nam
         assert store.rows("SELECT count() AS n FROM all_spans") == [{"n": 1}]
 
 
-def test_insert_of_a_segment_without_rows_fails(tmp_path, embedded_stores):
+def test_insert_of_a_segment_without_rows_fails(tmp_path, embedded_stores, spans_table):
     # Callers delete inserted segments, so this must not look like success.
-    with embedded_stores.open(tmp_path / "engine") as store:
-        for name, data in (("a{b}", segment([request({"web": [span()]}).SerializeToString()])), ("plain", b"")):
-            (tmp_path / name).mkdir()
-            with pytest.raises(StoreError):
-                insert(store, tmp_path / name, data, token=name)
+    with embedded_stores.open(tmp_path / "engine") as store, pytest.raises(StoreError):
+        insert(store, tmp_path, b"")
+
+
+def test_path_that_the_engine_would_read_as_a_pattern_fails(tmp_path, embedded_stores):
+    path = tmp_path / "a{b}"
+    path.write_bytes(segment([request({"web": [span()]}).SerializeToString()]))
+    with embedded_stores.open(tmp_path / "engine") as store, pytest.raises(StoreError):
+        store.insert_segment(path, "segment", use_views=True)

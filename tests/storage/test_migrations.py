@@ -77,7 +77,7 @@ def test_migration_adds_keys_of_existing_attributes(empty_store, tmp_path):
     spans[1].events.add(name="event").attributes.add(key="id", value=AnyValue(string_value="7"))
     path = tmp_path / "segment"
     path.write_bytes(segment([request({"web": spans}).SerializeToString()]))
-    empty_store.insert_segment(path, "segment")
+    empty_store.insert_segment(path, "segment", use_views=True)
 
     migrate(empty_store, migrations)
 

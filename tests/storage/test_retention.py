@@ -19,19 +19,19 @@ def insert_old_span(store, directory, days):
 
 def count_rows(store):
     """Return the number of rows of tables with daily partitions, whose parts can expire as a whole."""
-    tables = ("spans", "trace_index", "call_halves")
+    tables = ("all_spans", "trace_index", "call_spans")
     return {table: store.rows(f"SELECT count() AS n FROM {table}")[0]["n"] for table in tables}
 
 
 @pytest.mark.slow
-def test_expired_rows_are_deleted(empty_store, tmp_path):
+def test_expired_rows_are_deleted(empty_store, tmp_path, spans_table):
     migrate(empty_store)
     apply_retention(empty_store, Retention(spans=30 * DAY))
     insert_old_span(empty_store, tmp_path, 0.1)
     insert_old_span(empty_store, tmp_path, 20)
     assert count_rows(empty_store) == dict.fromkeys(count_rows(empty_store), 2)
 
-    assert "spans" in apply_retention(empty_store, SHORT)
+    assert spans_table in apply_retention(empty_store, SHORT)
 
     eventually(lambda: count_rows(empty_store) == dict.fromkeys(count_rows(empty_store), 1))
 
@@ -42,7 +42,7 @@ def test_only_changed_tables_are_altered(empty_store):
 
     tables = apply_retention(empty_store, SHORT)
 
-    assert {"spans", "call_halves", "red_1m", "service_edges_1h", "red_1d"} <= set(tables)
+    assert {"spans", "spans_v2", "arrivals", "call_halves", "red_1m", "service_edges_1h", "red_1d"} <= set(tables)
     assert apply_retention(empty_store, SHORT) == []
     assert apply_retention(empty_store, Retention(spans=DAY, minutes=2 * DAY, hours=3 * DAY)) == [
         "resources",
