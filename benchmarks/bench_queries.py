@@ -208,7 +208,7 @@ async def _measure_rollup(store: Store, pool: TimedPool, dataset: Dataset, direc
 
 def _combine_edge_statements(statements: Sequence[Statement]) -> Statement:
     """Combine the statements that match client and server spans and store the edges into a single one."""
-    first = next(statement for statement in statements if " AS adjusted_count" in statement.sql)
+    first = next(statement for statement in statements if "FROM call_halves AS s\nWHERE s.tenant =" in statement.sql)
     last = next(statement for statement in statements if statement.target == "service_edges_1m")
     return Statement(last.sql, first.start, last.end)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, aclosing, nullcontext
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
@@ -41,11 +41,13 @@ class MatchedCalls:
 
     names: names of clients and servers, to which `calls` refers by index.
     waiting: number of recent calls that are left out because the spans of the called service may still arrive.
+    depends_on_time: whether the same spans give another result later, because calls wait now or will wait then.
     """
 
     calls: Calls
     names: list[str]
     waiting: int
+    depends_on_time: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,10 +55,16 @@ class MatchedEdges:
     """Service map edges that were computed from spans, as several tables that can contain the same edge.
 
     waiting: number of recent calls that are left out because the spans of the called service may still arrive.
+    depends_on_time: whether the same spans give another result later, because calls wait now or will wait then.
     """
 
     edges: Sequence[EdgeTable]
     waiting: int
+    depends_on_time: bool = False
+
+    @property
+    def nbytes(self) -> int:
+        return sum(edges.nbytes for edges in self.edges)
 
     @property
     def incomplete(self) -> set[int]:
@@ -101,7 +109,7 @@ class Matching:
         by_minute: whether each edge has a row for each minute, instead of one row in total.
         renamed: function that changes the calls before they are added up, for example the names of clients and servers.
         """
-        tables, waiting = [], 0
+        tables, waiting, depends_on_time = [], 0, False
         async with aclosing(self.calls(minutes)) as parts:
             async for part in parts:
                 if renamed:
@@ -109,7 +117,8 @@ class Matching:
                 edges = await EdgeTable.build(part.calls, part.names)
                 tables.append(edges if by_minute else await to_thread.run_sync(edges.merge, *EDGE))
                 waiting += part.waiting
-        return MatchedEdges(tables, waiting)
+                depends_on_time |= part.depends_on_time
+        return MatchedEdges(tables, waiting, depends_on_time)
 
     async def calls(self, minutes: Sequence[int]) -> AsyncGenerator[MatchedCalls]:
         """Find the calls between services in some minutes, and yield them in one or more parts.
@@ -120,22 +129,20 @@ class Matching:
         """
         max_spans = max(1, self.memory // BYTES_PER_SPAN)
         small = min(max_spans, SMALL)
-        reader = self._reader(Part(minutes))
-        spans, callee_keys = await both(reader.spans(small + 1), reader.callee_keys_nearby(max_spans))
+        reader = SpanReader(self.read, Part(minutes), Names(*FIRST_NAMES), self.lookback, self.traces, self.parameters)
+        reader = replace(reader, has_halves=await reader.find_halves())
+        spans = await reader.spans(small + 1)
         if len(spans) <= small:
             if len(spans):
-                yield await self._match(reader, spans, callee_keys)
+                yield await self._match(reader, spans, await reader.callee_keys_nearby(max_spans))
             return
         parts = split(await reader.count_by_minute(), max_spans)
         if len(parts) > self.parts:
             raise QueryTooLarge(f"more calls than can be matched in {self.parts} times {self.memory >> 20} MiB")
         async with self.many:
             for part in parts:
-                reader = self._reader(part)
+                reader = replace(reader, part=part, names=Names(*FIRST_NAMES))
                 yield await self._match(reader, *await both(reader.spans(), reader.callee_keys_nearby(max_spans)))
-
-    def _reader(self, part: Part) -> SpanReader:
-        return SpanReader(self.read, part, Names(*FIRST_NAMES), self.lookback, self.traces, self.parameters)
 
     async def _match(
         self, reader: SpanReader, spans: CallSpans, callee_keys: NDArray[np.uint64] | None
@@ -153,7 +160,8 @@ class Matching:
         later = await to_thread.run_sync(part.pairs_with_later, later_callees, self.lookback)
         to_peers = await self._callers_of_peers(reader, part, pairs, later)
         calls, waiting = await to_thread.run_sync(self._recognize, reader.part, pairs, parents, later_callees, to_peers)
-        return MatchedCalls(calls, list(reader.names), waiting)
+        depends_on_time = bool(_calls_hosts_after(to_peers, self.ended[0]).any())
+        return MatchedCalls(calls, list(reader.names), waiting, depends_on_time)
 
     async def _callers_of_peers(self, reader: SpanReader, part: _PartSpans, pairs: Pairs, later: Pairs) -> CallSpans:
         """Return the spans that call databases, queues or hosts without spans, one for each call."""
@@ -191,9 +199,13 @@ class Matching:
 
     def _may_be_answered(self, callers: CallSpans) -> Flags:
         first, last = self.ended
-        end = callers.ts + callers.duration.view(np.int64)
-        is_host = (callers.peer_type == SERVICE) | (callers.peer_type == EXTERNAL)
-        return np.asarray(is_host & (end > first) & (end < last))
+        return _calls_hosts_after(callers, first) & ~_calls_hosts_after(callers, last - 1)
+
+
+def _calls_hosts_after(callers: CallSpans, time: int) -> Flags:
+    """Return for each span whether it calls a host, and ends after `time` in unix nanoseconds."""
+    is_host = (callers.peer_type == SERVICE) | (callers.peer_type == EXTERNAL)
+    return np.asarray(is_host & (callers.ts + callers.duration.view(np.int64) > time))
 
 
 @dataclass(slots=True)

@@ -3,16 +3,28 @@
 from __future__ import annotations
 
 from base64 import b64encode
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, field, fields
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
-from spanhouse_storage.columns import Flags, Names, columns_of
+from spanhouse_storage.columns import Columns, Flags, Names, columns_of
 
-from spanhouse_calls.span_sources import CALLED_SIDES, call_spans_sql
+from spanhouse_calls.nested_clients import MAX_LEVELS
+from spanhouse_calls.span_sources import (
+    CALLED_SIDES,
+    HALF_COLUMNS,
+    NATIVE_COLUMNS,
+    NATIVE_SOURCES,
+    NATIVE_SPANS,
+    SIDE_BITS,
+    Source,
+    halves,
+    spans_in_role,
+    union,
+)
 from spanhouse_calls.spans import NO_SPANS, CallSpans, Side, clock_skew
 
 Read = Callable[[str, Mapping[str, Any]], Awaitable[bytes]]
@@ -20,7 +32,6 @@ Read = Callable[[str, Mapping[str, Any]], Awaitable[bytes]]
 
 MINUTE = 60
 
-_FIELDS = [column.name for column in fields(CallSpans)]
 # Spans that are no callers can be parents too. They get the same columns.
 _PARENTS = """
 SELECT 0::UInt8 AS side, s.kind::UInt8 AS kind, toUnixTimestamp(toStartOfMinute(s.ts)) AS minute,
@@ -90,6 +101,7 @@ class SpanReader:
     lookback: how many minutes the calling span may start before the called span.
     traces: SQL query for the ids of the traces to read; None for all traces.
     parameters: values of the parameters in `traces`.
+    has_halves: whether `call_halves` must be read too. It has no new rows if all collectors use spanhouse-native.
     """
 
     read: Read
@@ -98,47 +110,87 @@ class SpanReader:
     lookback: int
     traces: str | None = None
     parameters: Mapping[str, Any] = field(default_factory=dict)
+    has_halves: bool = True
+
+    async def find_halves(self) -> bool:
+        """Return whether `call_halves` has rows in any minute that this reader may read."""
+        reach = self.lookback * MAX_LEVELS
+        return bool(await self.read(f"{halves().select(['minute'])}\nLIMIT 1", self._bounds(reach, reach)))
 
     async def spans(self, limit: int | None = None) -> CallSpans:
-        sql = f"SELECT * FROM {call_spans_sql(_FIELDS)}\nWHERE {self._condition}"
-        return await self._spans(sql + (f"\nLIMIT {limit}" if limit else ""), 0, 0)
+        """Read the spans of this part. limit: if there are more, at least this many are read."""
+        bounds, end = self._bounds(0, 0), f"\nLIMIT {limit}" if limit else ""
+        is_sliced = self.part.slices > 1
+
+        def where(source: Source, other_key: str) -> str:
+            return "".join(f" AND {condition}" for condition in self._conditions(source, other_key)) + end
+
+        links = NATIVE_SOURCES[Side.LINK]
+        columns = await self._columns(NATIVE_SPANS.select(NATIVE_COLUMNS) + where(NATIVE_SPANS, "own_key"), bounds)
+        tables = [await _in_roles(columns, Side.CALLER, Side.CALLEE)]
+        if is_sliced or _has_links(columns):
+            columns = await self._columns(links.select(NATIVE_COLUMNS) + where(links, "own_key"), bounds)
+            tables.append(await _in_roles(columns, Side.LINK))
+        if self.has_halves:
+            tables.append(await self._spans(halves().select(HALF_COLUMNS) + where(halves(), "related"), bounds))
+        spans = await to_thread.run_sync(CallSpans.joined, tables)
+        if not is_sliced:
+            return spans
+        return spans[self.part.contains(spans.key) | ((spans.related != 0) & self.part.contains(spans.related))]
 
     async def count_by_minute(self) -> dict[int, int]:
-        """Count the spans in each minute. The keys are the starts of the minutes in unix seconds."""
-        sql = f"""
-SELECT minute, count() AS spans FROM {call_spans_sql(("minute", "key", "related", "trace_id"))}
-WHERE {self._condition}
-GROUP BY minute ORDER BY minute"""
-        columns = columns_of(await self.read(sql, self._bounds(0, 0)), self.names)
+        """Count the spans in each whole minute. The keys are the starts of the minutes in unix seconds."""
+        sources = [*NATIVE_SOURCES.values(), *([halves()] if self.has_halves else [])]
+        sql = f"SELECT minute, count() AS spans FROM {union(s.select(['minute', 'trace_id']) for s in sources)}"
+        conditions = [f"minute IN ({', '.join(map(str, self.part.minutes))})"] if self.part.has_gaps else []
+        conditions += [f"trace_id IN ({self.traces})"] if self.traces else []
+        sql += f"\nWHERE {' AND '.join(conditions) or 'true'}\nGROUP BY minute ORDER BY minute"
+        columns = await self._columns(sql, self._bounds(0, 0))
         return dict(zip(columns["minute"].tolist(), columns["spans"].tolist(), strict=True))
 
     async def callers(self, keys: NDArray[np.uint64]) -> CallSpans:
         """Read the calling spans with the given keys, from all minutes where they can be."""
-        sql = f"SELECT * FROM {call_spans_sql(_FIELDS, [Side.CALLER])}\nWHERE"
-        return await self._with_keys(keys, sql, self.lookback, clock_skew(self.lookback))
+        adjacent = NO_SPANS
+        if self.part.slices > 1:
+            # Each slice of a busy minute searches again, and most calling spans are close.
+            adjacent = await self._with_keys(keys, [Side.CALLER], self._bounds(min(1, self.lookback), 0))
+            keys = keys[~np.isin(keys, adjacent.key)]
+        bounds = self._bounds(self.lookback, clock_skew(self.lookback))
+        return CallSpans.joined([adjacent, await self._with_keys(keys, [Side.CALLER], bounds)])
 
     async def callees(self, keys: NDArray[np.uint64], levels: int = 1) -> CallSpans:
         """Read the called spans and span links with the given keys, from all minutes where they can be.
 
         levels: length of the chain of calls from this part of the time range to the called spans.
         """
-        sql = f"SELECT * FROM {call_spans_sql(_FIELDS, CALLED_SIDES)}\nWHERE"
-        return await self._with_keys(keys, sql, clock_skew(self.lookback) * levels, self.lookback * levels)
+        bounds = self._bounds(clock_skew(self.lookback) * levels, self.lookback * levels)
+        return await self._with_keys(keys, CALLED_SIDES, bounds)
 
     async def callee_keys_nearby(self, limit: int) -> NDArray[np.uint64] | None:
         """Return the sorted keys of all called spans and span links in the minutes around this part.
 
-        Reading all keys takes half the time of searching for some, and can start before the calling spans are known.
+        Reading all keys takes half the time of searching for some.
         Returns None for more than `limit` keys. Also returns None for selected traces and fractions of a minute, which
         have few calling spans.
         """
         part = self.part
         if self.traces or part.slices > 1:
             return None
-        excluded = None if part.has_gaps else (part.since, part.until)
-        sql = f"SELECT key FROM {call_spans_sql(['key'], CALLED_SIDES, excluded=excluded)}"
-        answer = await self.read(f"{sql}\nLIMIT {limit + 1}", self._bounds(clock_skew(self.lookback), self.lookback))
-        keys = columns_of(answer, self.names)["key"] if answer else np.empty(0, np.uint64)
+
+        async def read(source: Source, *more_columns: str) -> Columns:
+            sql = source.select(["key", *more_columns])
+            if not part.has_gaps:
+                since, until = (f"toDateTime({seconds}, 'UTC')" for seconds in (part.since, part.until))
+                sql += f" AND ({source.time} < {since} OR {source.time} >= {until})"
+            bounds = self._bounds(clock_skew(self.lookback), self.lookback)
+            return await self._columns(f"{sql}\nLIMIT {limit + 1}", bounds)
+
+        tables = [await read(replace(NATIVE_SPANS, condition="bitTestAny(s.sides, 1, 2)"), "sides")]
+        if _has_links(tables[0]):
+            tables.append(await read(NATIVE_SOURCES[Side.LINK]))
+        if self.has_halves:
+            tables.append(await read(halves(CALLED_SIDES)))
+        keys = np.concatenate([NO_SPANS.key, *(columns["key"] for columns in tables if columns)])
         return await to_thread.run_sync(np.sort, keys) if len(keys) <= limit else None
 
     async def parents(self, callees: CallSpans) -> CallSpans:
@@ -146,37 +198,56 @@ GROUP BY minute ORDER BY minute"""
         if not len(callees):
             return NO_SPANS
         traces = await to_thread.run_sync(_array, "FixedString(16)", callees.trace_id)
-        sql = f"{_PARENTS}    AND trace_id IN ({traces}) AND"
-        return await self._with_keys(callees.key, sql, self.lookback, clock_skew(self.lookback))
+        keys = await to_thread.run_sync(_array, "UInt64", callees.key)
+        sql = f"{_PARENTS}    AND trace_id IN ({traces}) AND key IN ({keys})"
+        return await self._spans(sql, self._bounds(self.lookback, clock_skew(self.lookback)))
 
-    async def _with_keys(self, keys: NDArray[np.uint64], sql: str, before: int, after: int) -> CallSpans:
+    async def _with_keys(self, keys: NDArray[np.uint64], sides: Sequence[Side], bounds: Mapping[str, Any]) -> CallSpans:
         if not len(keys):
             return NO_SPANS
-        key_array = await to_thread.run_sync(_array, "UInt64", keys)
-        return await self._spans(f"{sql} key IN ({key_array})", before, after)
+        has_key = f" AND key IN ({await to_thread.run_sync(_array, 'UInt64', keys)})"
+        tables = [
+            await _in_roles(await self._columns(NATIVE_SOURCES[side].select(NATIVE_COLUMNS) + has_key, bounds), side)
+            for side in sides
+        ]
+        if self.has_halves:
+            tables.append(await self._spans(halves(sides).select(HALF_COLUMNS) + has_key, bounds))
+        return CallSpans.joined(tables)
 
-    async def _spans(self, sql: str, before: int, after: int) -> CallSpans:
-        answer = await self.read(sql, self._bounds(before, after))
-        return await to_thread.run_sync(CallSpans.parse, answer, self.names)
+    async def _spans(self, sql: str, bounds: Mapping[str, Any]) -> CallSpans:
+        columns = await self._columns(sql, bounds)
+        return CallSpans(**columns) if columns else NO_SPANS
 
-    @property
-    def _condition(self) -> str:
+    async def _columns(self, sql: str, bounds: Mapping[str, Any]) -> Columns:
+        answer = await self.read(sql, bounds)
+        return await to_thread.run_sync(columns_of, answer, self.names) if answer else {}
+
+    def _conditions(self, source: Source, other_key: str) -> Iterator[str]:
+        """Yield the SQL conditions for rows of this part. other_key: the column that `related` is taken from."""
         part = self.part
-        conditions = []
         if part.has_gaps:
-            conditions.append(f"minute IN ({', '.join(map(str, part.minutes))})")
+            yield f"{source.expressions['minute']} IN ({', '.join(map(str, part.minutes))})"
         if part.slices > 1:
             # A span can stand for the call of another one, whose key is in `related`. Both must be in the same slice.
             in_slice = f"% {part.slices} = {part.slice}"
-            conditions.append(f"(key {in_slice} OR related != 0 AND related {in_slice})")
+            yield f"(key {in_slice} OR {other_key} != 0 AND {other_key} {in_slice})"
         if self.traces:
-            conditions.append(f"trace_id IN ({self.traces})")
-        return " AND ".join(conditions) or "true"
+            yield f"s.trace_id IN ({self.traces})"
 
     def _bounds(self, before: int, after: int) -> dict[str, Any]:
         """Return the query parameters for this part of the time range, extended by minutes before and after it."""
         since, until = self.part.since - before * MINUTE, self.part.until + after * MINUTE
-        return {**self.parameters, "since": since, "until": until}
+        return {**self.parameters, "since": max(0, since), "until": until}
+
+
+async def _in_roles(columns: Columns, *sides: Side) -> CallSpans:
+    if not columns:
+        return NO_SPANS
+    return await to_thread.run_sync(lambda: CallSpans.joined([spans_in_role(columns, side) for side in sides]))
+
+
+def _has_links(columns: Columns) -> bool:
+    return bool(columns) and bool((columns["sides"] & SIDE_BITS[Side.LINK]).any())
 
 
 def _array(element_type: str, values: NDArray[Any]) -> str:

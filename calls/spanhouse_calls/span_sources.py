@@ -1,66 +1,66 @@
-"""SQL that reads spans with one row for each of their roles in calls.
+"""The tables that contain the spans of calls, and their conversion to one row for each role of a span.
 
 Materialized views write these rows to `call_halves`. For spans in `spans_v2` they follow from the column `sides`
-(schema/0010_native_blocks.sql). ClickHouse takes longer to analyze a view with all roles and columns than to run most
-queries on it, so each query gets only those that it needs.
+(schema/0010_native_blocks.sql). ClickHouse takes longer to analyze the expressions for that than to read a minute of
+spans, so it only computes the keys.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields, replace
 
-from spanhouse_calls.spans import Kind, Side
+import numpy as np
+from spanhouse_storage.columns import Columns
 
-ALL_SIDES = tuple(Side)
+from spanhouse_calls.spans import NONE, CallSpans, Kind, Operation, Side
+
+OF_TENANT = "s.tenant = {tenant:String}"
 CALLED_SIDES = (Side.CALLEE, Side.LINK)
+SIDE_BITS = {Side.CALLER: 1, Side.CALLEE: 2, Side.LINK: 4}
+_RETRY_BIT = 8
+_ERROR_STATUS = 2
 
-_OF_TENANT = "s.tenant = {tenant:String}"
+HALF_COLUMNS = tuple(field.name for field in fields(CallSpans))
+NATIVE_COLUMNS = (
+    *("sides", "key", "own_key", "kind", "ts", "service", "duration", "status", "has_parent", "peer_type", "peer"),
+    *("trace_id", "resource_id", "adjusted_count", "operation"),
+)
+
 _NO_PARENT = "toFixedString('', 8)"
 _OWN_KEY = "cityHash64(s.trace_id, s.span_id)"
 _IS_CALLER = "bitTest(s.sides, 0)"
-# A CLIENT span that receives or settles messages counts as a CONSUMER span without a parent.
-_RECEIVES = f"({_IS_CALLER} AND s.operation >= 'receive')"
-# The peer of other CLIENT and PRODUCER spans is what they call, so it only belongs to their role as caller.
-_HAS_SENDER = f"(NOT {_IS_CALLER} OR s.operation >= 'receive')"
 _LINKS = f"""arrayDistinct(arrayFilter(
-        l -> length(l.1) = 16 AND length(l.2) = 8 AND ({_IS_CALLER} OR (l.1, l.2) != (s.trace_id, s.parent_span_id)),
-        arrayZip(s.links.trace_id, s.links.span_id)))"""
+    l -> length(l.1) = 16 AND length(l.2) = 8 AND ({_IS_CALLER} OR (l.1, l.2) != (s.trace_id, s.parent_span_id)),
+    arrayZip(s.links.trace_id, s.links.span_id)))"""
 
 _COMMON = {
-    "minute": "toUnixTimestamp(toStartOfMinute(s.ts))",
     "ts": "toUnixTimestamp64Nano(s.ts)",
-    **{name: f"s.{name}::UInt8" for name in ("kind", "peer_type", "operation")},
+    **{name: f"toUInt8(s.{name})" for name in ("side", "kind", "status", "peer_type", "operation")},
 }
+_HALF = _COMMON | {"minute": "toUnixTimestamp(s.minute)"}
 _CALLER = _COMMON | {
-    "side": f"{Side.CALLER}",
+    "minute": "toUnixTimestamp(toStartOfMinute(s.ts))",
     "key": _OWN_KEY,
-    "kind": f"if({_RECEIVES}, {Kind.CONSUMER}, s.kind::UInt8)",
-    "error": "(s.status = 'error')::Bool",
-    "root": f"(s.parent_span_id = {_NO_PARENT} OR {_RECEIVES})::Bool",
-    "retry": "bitTest(s.sides, 3)::Bool",
-    "related": "0::UInt64",
+    "own_key": _OWN_KEY,
+    "related": "toUInt64(0)",
+    "has_parent": f"s.parent_span_id != {_NO_PARENT}",
 }
 _CALLEE = _CALLER | {
-    "side": f"{Side.CALLEE}",
-    "key": f"cityHash64(s.trace_id, if({_RECEIVES}, {_NO_PARENT}, s.parent_span_id))",
-    "retry": "false",
-    "peer_type": f"if({_HAS_SENDER}, s.peer_type::UInt8, 0)",
+    "key": f"cityHash64(s.trace_id, if({_IS_CALLER} AND s.operation >= 'receive', {_NO_PARENT}, s.parent_span_id))",
     "related": f"if({_IS_CALLER} OR s.operation = 'receive', {_OWN_KEY}, 0)",
 }
 _LINK = _CALLEE | {
-    "side": f"{Side.LINK}",
     "key": "cityHash64(toFixedString(link.1, 16), toFixedString(link.2, 8))",
     "linked_trace_id": "toFixedString(link.1, 16)",
 }
-_HALF = _COMMON | {"side": "s.side::UInt8", "minute": "toUnixTimestamp(s.minute)"}
 
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """The rows `s` of a table that have a role in calls.
+    """The rows `s` of a table that have some roles in calls.
 
-    time: the column that selects parts of the table. expressions: for fields that are not simply a column.
+    time: the column that selects parts of the table. expressions: for values that are not simply a column.
     """
 
     table: str
@@ -68,8 +68,8 @@ class Source:
     time: str
     expressions: Mapping[str, str]
 
-    def select(self, columns: Sequence[str], where: str, since: str = "since", until: str = "until") -> str:
-        """Return a query for fields of `CallSpans`. since, until: names of parameters with minutes in unix seconds."""
+    def select(self, columns: Sequence[str], where: str = OF_TENANT, since: str = "since", until: str = "until") -> str:
+        """Return a query for a time range. since, until: names of parameters with minutes in unix seconds."""
         values = ", ".join(f"{self.expressions.get(name, f's.{name}')} AS {name}" for name in columns)
         return f"""SELECT {values}
 FROM {self.table}
@@ -82,33 +82,47 @@ NATIVE_SOURCES = {
     Side.CALLEE: Source("spans_v2 AS s", "bitTest(s.sides, 1)", "s.ts", _CALLEE),
     Side.LINK: Source(f"spans_v2 AS s ARRAY JOIN {_LINKS} AS link", "bitTest(s.sides, 2)", "s.ts", _LINK),
 }
+NATIVE_SPANS = replace(NATIVE_SOURCES[Side.CALLEE], condition="s.sides != 0")
+"""One row for each span in `spans_v2` that is a caller, a callee or both. `key` is that of the callee."""
 
 
-def halves(sides: Collection[Side] = ALL_SIDES) -> Source:
+def halves(sides: Collection[Side] = tuple(Side)) -> Source:
     """Return the rows of `call_halves` with the given roles."""
     return Source("call_halves AS s", f"s.side IN ({', '.join(map(str, sides))})", "s.minute", _HALF)
 
 
-def call_spans_sql(
-    columns: Sequence[str],
-    sides: Collection[Side] = ALL_SIDES,
-    *,
-    where: str = _OF_TENANT,
-    excluded: tuple[int, int] | None = None,
-) -> str:
-    """Return a subquery for the spans of both tables that start from {since} until before {until}.
-
-    excluded: start and end of minutes to leave out, in unix seconds.
-    """
-    queries = []
-    for source in (halves(sides), *(NATIVE_SOURCES[side] for side in sides)):
-        sql = source.select(columns, where)
-        if excluded:
-            start, end = (f"toDateTime({seconds}, 'UTC')" for seconds in excluded)
-            sql += f" AND ({source.time} < {start} OR {source.time} >= {end})"
-        queries.append(sql)
-    return union(queries)
-
-
 def union(queries: Iterable[str]) -> str:
     return "(\n" + "\nUNION ALL\n".join(queries) + "\n)"
+
+
+def spans_in_role(columns: Columns, side: Side) -> CallSpans:
+    """Return the spans that have a role. columns: NATIVE_COLUMNS of at least one span."""
+    rows = np.flatnonzero(columns["sides"] & SIDE_BITS[side])
+    span = {name: column.take(rows) for name, column in columns.items()}
+    is_caller = span["sides"] & SIDE_BITS[Side.CALLER] != 0
+    # A CLIENT span that receives or settles messages counts as a CONSUMER span without a parent.
+    receives = is_caller & (span["operation"] >= Operation.RECEIVE)
+    spans = CallSpans(
+        side=np.full(len(rows), side, np.uint8),
+        kind=np.where(receives, np.uint8(Kind.CONSUMER), span["kind"]),
+        minute=(span["ts"] // 60_000_000_000 * 60).astype(np.uint32),
+        key=span["own_key"],
+        error=span["status"] == _ERROR_STATUS,
+        root=(span["has_parent"] == 0) | receives,
+        retry=span["sides"] & _RETRY_BIT != 0,
+        related=np.zeros(len(rows), np.uint64),
+        **{name: span[name] for name in ("ts", "service", "duration", "peer_type", "peer", "trace_id")},
+        **{name: span[name] for name in ("resource_id", "adjusted_count", "operation")},
+    )
+    if side is Side.CALLER:
+        return spans
+    # The peer of other CLIENT and PRODUCER spans is what they call, so it only belongs to their role as caller.
+    has_peer = receives | ~is_caller
+    return replace(
+        spans,
+        key=span["key"],
+        retry=np.zeros(len(rows), bool),
+        peer_type=np.where(has_peer, spans.peer_type, np.uint8(NONE)),
+        peer=np.where(has_peer, spans.peer, np.uint32(0)),
+        related=np.where(is_caller | (spans.operation == Operation.RECEIVE), spans.key, np.uint64(0)),
+    )

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_storage.columns import Flags, Names, Table, columns_of
+from spanhouse_storage.columns import Flags, Table
 
 NODE_TYPES = ("none", "service", "database", "messaging", "external", "user")
 NONE, SERVICE, DATABASE, MESSAGING, EXTERNAL, USER = range(6)
@@ -51,7 +51,7 @@ class CallSpans(Table):
     key: hash of the calling span's trace id and span id, by which called spans and span links refer to it.
     related: the span's own key if another span can belong to the same call or message, otherwise 0.
     minute: start of the minute in unix seconds. ts: start of the span in unix nanoseconds. duration: nanoseconds.
-    service, peer: indexes of names. peer_type: index in NODE_TYPES; `peer` is undefined if this is NONE.
+    service, peer: indexes of names, 0 for none. peer_type: index in NODE_TYPES.
     """
 
     side: NDArray[np.uint8]
@@ -71,10 +71,6 @@ class CallSpans(Table):
     adjusted_count: NDArray[np.float64]
     operation: NDArray[np.uint8]
     related: NDArray[np.uint64]
-
-    @classmethod
-    def parse(cls, answer: bytes, names: Names) -> CallSpans:
-        return cls(**columns_of(answer, names)) if answer else NO_SPANS
 
     @property
     def is_entry(self) -> Flags:

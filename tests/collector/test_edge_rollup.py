@@ -6,6 +6,7 @@ import time
 import anyio
 import pytest
 from anyio import CapacityLimiter
+from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from prometheus_client import CollectorRegistry
 from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.edges.rollup import EdgeRollup
@@ -15,7 +16,18 @@ from spanhouse_storage import StoreUnavailable
 from tests.support.call_graphs import call_graph, segments
 from tests.support.edge_rollup_rows import COARSE_TIERS, MINUTE_ROWS, match_rows
 from tests.support.effort import FULL_EFFORT
-from tests.support.spans import CLIENT, INTERNAL, MILLISECOND, SECOND, SERVER, request, segment, span
+from tests.support.spans import (
+    CLIENT,
+    CONSUMER,
+    INTERNAL,
+    MILLISECOND,
+    PRODUCER,
+    SECOND,
+    SERVER,
+    request,
+    segment,
+    span,
+)
 
 pytestmark = pytest.mark.anyio
 
@@ -26,10 +38,10 @@ MINUTE = 60 * SECOND
 def insert(store, tmp_path):
     """Return a function that inserts serialized requests of a tenant."""
 
-    def insert_segment(tenant, *bodies):
+    def insert_segment(tenant, *bodies, use_views=False):
         path = tmp_path / f"{tenant}-{time.monotonic_ns()}.frames"
         path.write_bytes(segment(bodies, tenant=tenant))
-        store.insert_segment(path, path.stem)
+        store.insert_segment(path, path.stem, use_views=use_views)
 
     return insert_segment
 
@@ -81,7 +93,7 @@ async def test_edges_equal_those_of_one_query(store, insert):
     rollup = create_rollup(store)
     spans = [sent for _ in range(5) for sent in call_graph(rnd)]
     for bodies in segments(rnd, spans):
-        insert("steps", *bodies)
+        insert("steps", *bodies, use_views=rnd.random() < 0.3)
         if rnd.random() < 0.5:
             await rollup.step()
     await rollup.step()
@@ -105,6 +117,49 @@ async def test_minute_is_computed_again_only_after_new_spans(store, insert):
     assert await roll_up(rollup, "once") == [client_minute, server_minute]
     assert await roll_up(rollup, "once") == []
     await assert_complete(store, "once")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("use_views", [(False, False), (False, True), (True, False)], ids=str)
+@pytest.mark.parametrize("order", [1, -1], ids=["producer first", "consumer first"])
+async def test_link_to_another_trace_changes_its_minute(store, insert, order, use_views):
+    tenant, start = f"link-{order}-{use_views}", minutes_ago(10)
+    producer = span("send", kind=PRODUCER, start=start)
+    consumer = span("process", kind=CONSUMER, start=start + 2 * MINUTE)
+    consumer.links.append(Span.Link(trace_id=producer.trace_id, span_id=producer.span_id))
+    first, second = [serialized("web", producer), serialized("mail", consumer)][::order]
+    rollup = create_rollup(store)
+
+    insert(tenant, first, use_views=use_views[0])
+    await rollup.step()
+    insert(tenant, second, use_views=use_views[1])
+
+    assert await roll_up(rollup, tenant) == [start // SECOND, start // SECOND + 120]
+    assert [(edge["client"], edge["server"]) for edge in edges_with_calls(store, tenant)] == [("web", "mail")]
+
+
+@pytest.mark.slow
+async def test_other_calls_of_a_long_trace_are_not_computed_again(store, insert):
+    rollup, start = create_rollup(store), minutes_ago(10)
+    root = span(kind=SERVER, start=start)
+    insert("long", serialized("web", root))
+    await rollup.step()
+    insert("long", serialized("web", span(kind=CLIENT, parent=root, start=start + MINUTE)))
+    assert await roll_up(rollup, "long") == [start // SECOND + 60]
+
+
+@pytest.mark.slow
+async def test_search_waits_while_many_spans_arrive_and_no_minute_is_due(store, insert, monkeypatch):
+    monkeypatch.setattr("spanhouse_collector.edges.rollup._MANY_SPANS", 1)
+    start = minutes_ago(10)
+    rollup = create_rollup(store, settle=time.time() - start // SECOND - 60)
+    client_span = span(kind=CLIENT, start=start)
+    insert("many", serialized("web", client_span))
+    await rollup.step()
+    insert("many", serialized("cart", *(span(kind=SERVER, parent=client_span, start=start + 5 * MINUTE) for _ in "12")))
+
+    assert await roll_up(rollup, "many") == []
+    assert await roll_up(rollup, "many") == [start // SECOND]
 
 
 async def test_current_minute_is_not_computed(store, insert):

@@ -3,18 +3,17 @@
 import secrets
 import time
 from collections import Counter
-from dataclasses import fields
 
+import anyio
 import pytest
-from spanhouse_calls.span_sources import call_spans_sql
-from spanhouse_calls.spans import CallSpans
+from spanhouse_calls.reading import Part, SpanReader
+from spanhouse_calls.span_sources import HALF_COLUMNS
 from spanhouse_collector.frame import encode_frame
+from spanhouse_storage.columns import Names
 
 _RED = "* EXCEPT tenant REPLACE (round(duration_sum / 1e3, 2) AS duration_sum)"
-_SUBQUERIES = {"call_spans": call_spans_sql(["tenant", *(field.name for field in fields(CallSpans))])}
 _COLUMNS = {
     "all_spans": "* EXCEPT (tenant, arrived, sides, operation, peer_type, peer)",
-    "call_spans": "* EXCEPT tenant REPLACE (if(peer_type = 0, '', peer) AS peer)",
     "trace_index FINAL": "* EXCEPT tenant REPLACE (arraySort(services::Array(String)) AS services)",
     "red_1m FINAL": _RED,
     "red_1h FINAL": _RED,
@@ -43,7 +42,7 @@ def assert_both_ways_store_the_same(store, directory, bodies, received_at=None):
 def assert_same_rows(store, tenant, other_tenant):
     """Compare the rows of two tenants in all tables, and return their number in each table."""
     counts = {}
-    for table in _COLUMNS:
+    for table in (*_COLUMNS, "call_spans"):
         rows, other_rows = read_rows(store, table, tenant), read_rows(store, table, other_tenant)
         if rows != other_rows:
             first, second = (str(list(difference)[:2])[:3000] for difference in (rows - other_rows, other_rows - rows))
@@ -54,9 +53,22 @@ def assert_same_rows(store, tenant, other_tenant):
 
 def read_rows(store, table, tenant):
     """Return how often each row of a tenant is in a table. Rows are texts, with escapes for all bytes."""
+    if table == "call_spans":
+        return read_call_spans(store, tenant)
     sql = f"""
         SELECT hex(formatRow('TSKV', *)) AS row
-        FROM (SELECT {_COLUMNS[table]} FROM {_SUBQUERIES.get(table, table)} WHERE tenant = {{tenant:String}})"""
-    return Counter(
-        bytes.fromhex(row["row"]) for row in store.rows(sql, {"tenant": tenant, "since": 0, "until": 2**32 - 1})
-    )
+        FROM (SELECT {_COLUMNS[table]} FROM {table} WHERE tenant = {{tenant:String}})"""
+    return Counter(bytes.fromhex(row["row"]) for row in store.rows(sql, {"tenant": tenant}))
+
+
+def read_call_spans(store, tenant):
+    """Return how often matching reads each row of a span in a role."""
+
+    async def read(sql, parameters):
+        return await store.queries.raw(sql, {"tenant": tenant, **parameters}, output="Native")
+
+    names = Names("")
+    spans = anyio.run(SpanReader(read, Part(range(0, 2**32 - 120, 60)), names, lookback=0).spans)
+    columns, texts = {name: getattr(spans, name).tolist() for name in HALF_COLUMNS}, list(names)
+    columns |= {name: [texts[index] for index in columns[name]] for name in ("service", "peer")}
+    return Counter(zip(*columns.values(), strict=True))

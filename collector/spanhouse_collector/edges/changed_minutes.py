@@ -10,10 +10,9 @@ id comes first. It usually shows that there is nothing to find.
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import replace
 from typing import Any
 
-from spanhouse_calls.span_sources import CALLED_SIDES, NATIVE_SOURCES, call_spans_sql, halves, union
+from spanhouse_calls.span_sources import CALLED_SIDES, NATIVE_SOURCES, NATIVE_SPANS, halves, union
 from spanhouse_calls.spans import Side
 from spanhouse_storage import QueryLimits, Store
 
@@ -42,20 +41,21 @@ _HAS_HALVES = f"SELECT 1 FROM call_halves AS s WHERE {_OF_TENANTS} AND {_IN_RANG
 
 _IS_NEW = f"{_OF_TENANTS} AND s.arrived IN (SELECT arrived FROM arrivals WHERE stored >= {_WATERMARK})"
 _IN_SLICE = "% {slices:UInt32} = {slice:UInt32}"
-_SPANS = replace(NATIVE_SOURCES[Side.CALLER], condition="s.sides != 0")
 _LINKS = NATIVE_SOURCES[Side.LINK]
+_ALL = (halves(), *NATIVE_SOURCES.values())
+_CALLED = (halves(CALLED_SIDES), *(NATIVE_SOURCES[side] for side in CALLED_SIDES))
 
 # Rows with equal keys refer to the same trace: their own, or the one that they link to.
 _NEW_TRACES = union(
     [
-        _SPANS.select(["trace_id"], _IS_NEW, "first", "end"),
+        NATIVE_SPANS.select(["trace_id"], _IS_NEW, "first", "end"),
         _LINKS.select(["linked_trace_id"], _IS_NEW, "first", "end"),
         _LINKS.select(["linked_trace_id"], f"{_OF_TENANTS} AND {_LINKS.expressions['related']} != 0"),
     ]
 )
 _TRACES = union(
     [
-        _SPANS.select(["tenant", "minute", "trace_id"], _OF_TENANTS),
+        NATIVE_SPANS.select(["tenant", "minute", "trace_id"], _OF_TENANTS),
         _LINKS.select(["tenant", "minute", "linked_trace_id"], _OF_TENANTS),
     ]
 )
@@ -73,10 +73,11 @@ _NEW_SPANS = union(
 _NEW_KEYS = f"SELECT key FROM {_NEW_SPANS} WHERE key {_IN_SLICE}"
 # The keys of spans that stand for the same call as one that a new span answers.
 _RELATED_KEYS = f"""
-SELECT key FROM {call_spans_sql(["key", "related"], CALLED_SIDES, where=_OF_TENANTS)}
+SELECT key FROM {union(source.select(["key", "related"], _OF_TENANTS) for source in _CALLED)}
 WHERE related != 0 AND related IN ({_NEW_KEYS})"""
 _WITH_NEW_KEYS = f"""
-SELECT DISTINCT tenant, minute AS start FROM {call_spans_sql(["tenant", "minute", "key"], where=_OF_TENANTS)}
+SELECT DISTINCT tenant, minute AS start
+FROM {union(source.select(["tenant", "minute", "key"], _OF_TENANTS) for source in _ALL)}
 WHERE key IN ({_NEW_KEYS} UNION ALL {_RELATED_KEYS})
 """
 

@@ -9,6 +9,7 @@ from typing import Any
 from anyio import Semaphore
 from spanhouse_calls import EdgeTable, MatchedEdges, Matching
 from spanhouse_calls.edges import LATENCIES
+from spanhouse_calls.nested_clients import MAX_LEVELS
 from spanhouse_storage import QueryTooLarge, Retention
 from spanhouse_storage.concurrently import both
 
@@ -30,6 +31,12 @@ _MAX_AHEAD = 2 * HOUR
 _MAX_SPAN_DELAY = 10 * SECOND
 # Matching needs as much memory as a query, so only some requests with many calls do it at once.
 _MATCHING = Semaphore(2)
+# Numbers that grow with each stored span. ClickHouse counts the rows of whole tables without reading them.
+_SPAN_COUNTS_SQL = """
+SELECT sum(spans) AS n FROM arrivals WHERE tenant = {tenant:String} AND minute >= toDateTime({since:Int64}, 'UTC')
+UNION ALL SELECT count() AS n FROM spans
+UNION ALL SELECT count() AS n FROM call_halves
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +114,7 @@ async def read_edges(
 
     Edges of the last minutes are computed from spans, and always have a row for each minute and all measures.
     window: time range from `align_window`. can_use: returns whether an hour or day may be read instead of its minutes.
-    use_cache: whether results may be read from the cache.
+    use_cache: whether stored edges may be read from the cache.
     """
     # This comes first, so that `read_rollup` misses no version of a minute, hour or day.
     (progress,) = await context.reader.rows(PROGRESS_SQL)
@@ -132,12 +139,21 @@ async def _match_live(context: RequestContext, live: TimeRange | None, *, is_req
     """Match the calls of the last minutes. If there are too many, return None, or raise QueryTooLarge if required."""
     if live is None:
         return MatchedEdges([], 0)
+    # The spans are counted first. If more arrive while they are matched, no later request has the same key.
+    since = max(0, live.start - MAX_LEVELS * context.settings.lookback * MINUTE)
+    counts = await context.reader.rows(_SPAN_COUNTS_SQL, since=since // SECOND)
+    key = ("live edges", context.reader.tenant, live, *sorted(row["n"] for row in counts))
+    if (edges := context.cache.get(key, MatchedEdges)) is not None:
+        return edges
     try:
-        return await matching(context).edges(minutes_of(live))
+        edges = await matching(context).edges(minutes_of(live))
     except QueryTooLarge:
         if is_required:
             raise
         return None
+    if not edges.depends_on_time:
+        context.cache.put(key, edges)
+    return edges
 
 
 def matching(
