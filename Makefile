@@ -170,6 +170,10 @@ bench-page: $(TOOLS) ## Measure the web page in a real browser, with large trace
 bench-start: $(TOOLS) ## Measure how long Spanhouse takes to start and to stop
 	@$(BIN)/python -m benchmarks.bench_start $(ARGS)
 
+.PHONY: bench-idle
+bench-idle: $(TOOLS) ## Measure the CPU usage without any work, and with 20 spans per second and an open page
+	@$(BIN)/python -m benchmarks.bench_idle $(ARGS)
+
 .PHONY: soak
 soak: $(TOOLS) ## Send half of the maximum rate for MINUTES (default 30), and check that memory and files level off
 	@$(BIN)/python -m benchmarks.soak --minutes $(or $(MINUTES),30) $(ARGS)

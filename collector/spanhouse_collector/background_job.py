@@ -78,11 +78,14 @@ class BackgroundJob(DatabaseTask):
         if lag is not None:
             lag.set_function(lambda: time.monotonic() - self._last_success)
 
-    async def run(self) -> None:
+    async def run(self, wait_for_work: Callable[[], Awaitable[None]] | None = None) -> None:
+        """Repeat steps. wait_for_work: function that extends the pause after a successful step."""
         with self._scope:
             while True:
                 await self.attempt()
                 await anyio.sleep(self._interval)
+                if wait_for_work is not None and not self._is_failing:
+                    await wait_for_work()
 
     def stop(self) -> None:
         """Stop `run` and cancel its current query."""

@@ -6,8 +6,9 @@ import asyncio
 import logging
 import math
 from collections import Counter
-from collections.abc import Sequence
-from contextlib import AbstractAsyncContextManager
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import grpc
@@ -31,7 +32,7 @@ from spanhouse_collector.pipeline import Pipeline
 from spanhouse_collector.quarantine.entries import QuarantineDirectory
 from spanhouse_collector.query_activity import QueryActivity
 from spanhouse_collector.receiver import Receiver, Request
-from spanhouse_collector.signals import SIGNALS, OtlpSignal
+from spanhouse_collector.signals import METRICS, SIGNALS, TRACES, OtlpSignal
 from spanhouse_collector.transports.grpc_server import GrpcServer
 from spanhouse_collector.transports.http_app import otlp_http_app
 from spanhouse_collector.write_ahead_log import LogCapacity
@@ -40,6 +41,11 @@ if TYPE_CHECKING:
     from spanhouse_collector.sampling_file import SamplingFile  # loads pydantic models and YAML
 
 logger = logging.getLogger(__name__)
+
+# Until background jobs wait for new data. The minute of the last span is rolled up within 100 seconds, and series are
+# counted every 15 seconds.
+_SPANS_IDLE_SECONDS = 120.0
+_POINTS_IDLE_SECONDS = 20.0
 
 
 class Collector:
@@ -83,12 +89,15 @@ class Collector:
             )
             for signal in SIGNALS.values()
         ]
-        self._background_jobs: list[BackgroundJob] = [
-            EdgeRollup(store, config.rollup, insert_limiter, self._metrics),
-            MetricRollup(store, config.rollup, insert_limiter, self._metrics),
-            SeriesLimits(store, config.max_series),
-            PolledGauges(store, QuarantineDirectory(data.quarantine), self._metrics),
-        ]
+        exports = {pipeline.signal: pipeline.log.exports for pipeline in self._pipelines}
+        wait_for_spans = partial(exports[TRACES].wait_if_idle, _SPANS_IDLE_SECONDS)
+        wait_for_points = partial(exports[METRICS].wait_if_idle, _POINTS_IDLE_SECONDS)
+        self._background_jobs: dict[BackgroundJob, Callable[[], Awaitable[None]] | None] = {
+            EdgeRollup(store, config.rollup, insert_limiter, self._metrics): wait_for_spans,
+            MetricRollup(store, config.rollup, insert_limiter, self._metrics): None,
+            SeriesLimits(store, config.max_series): wait_for_points,
+            PolledGauges(store, QuarantineDirectory(data.quarantine), self._metrics): wait_for_spans,
+        }
         self._receiver = Receiver(self._pipelines, self._metrics, config, Authenticator(keys))
         self._grpc = GrpcServer(config, self._receiver, credentials)
         self._tasks: list[asyncio.Task[None]] = []
@@ -117,7 +126,7 @@ class Collector:
             raise
         self._tasks = [
             *(task for pipeline in self._pipelines for task in pipeline.run()),
-            *(asyncio.create_task(job.run(), name=job.task) for job in self._background_jobs),
+            *(asyncio.create_task(job.run(wait), name=job.task) for job, wait in self._background_jobs.items()),
         ]
         self._state = "ready"
 
@@ -128,6 +137,14 @@ class Collector:
     def track_query(self) -> AbstractAsyncContextManager[None]:
         """Return a context manager to enter for each query. `unread_age` delays exports while there are none."""
         return self._query_activity.track_query()
+
+    def track_page(self) -> AbstractContextManager[None]:
+        """Return a context manager to enter while a page follows live updates, for which exports are delayed less."""
+        return self._query_activity.track_page()
+
+    def count_inserts(self) -> int:
+        """Return a number that changes whenever this collector may have stored data."""
+        return sum(pipeline.log.exports.count for pipeline in self._pipelines)
 
     async def drain(self) -> None:
         """Report to health checks that the collector is about to stop, while it still accepts requests."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from functools import partial
 
 from anyio import CapacityLimiter
 from spanhouse_storage import DataDirectory, Store
@@ -52,13 +51,13 @@ class Pipeline:
         segment_age = config.metrics_segment_age if signal is METRICS else config.segment_age
         self._recent_requests = RecentRequests(2 * MAX_REQUESTS)
         self._recent_requests_file = RecentRequestsFile(state_directory)
-        self.log = WriteAheadLog(
+        self.log: WriteAheadLog = WriteAheadLog(
             data.log / signal.name,
             quarantine,
             config,
             self._recent_requests_file.append,
             capacity=capacity,
-            segment_age=partial(query_activity.segment_age, segment_age),
+            segment_age=lambda: query_activity.segment_age(segment_age, self.log.pause),
             metrics=self.metrics,
         )
         self._window = DeduplicationWindow(state_directory)

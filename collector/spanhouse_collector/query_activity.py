@@ -1,19 +1,21 @@
 """Detection of times without queries, in which the collector inserts data less often to save CPU time.
 
-An insert costs 170 ms of CPU before it stores the first span. At 20 spans a second, an insert every second takes 24 %
-of a core, and one every ten seconds 5 %. The first query then waits for the data that is not stored yet.
+The inserts of a segment cost about 70 ms of CPU before they store the first span, and 240 ms without spanhouse-native.
+Their parts have to be merged too. The first query after a pause waits for the data that is not stored yet.
 """
 
 from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager, suppress
 
 # People look again, or at the next page.
 _ACTIVE_SECONDS = 60.0
 _CATCH_UP_SECONDS = 2.0
+# Between two inserts for a page that nobody operates. It loads new data every three seconds at most.
+_PAGE_SECONDS = 5.0
 
 
 class QueryActivity:
@@ -33,6 +35,7 @@ class QueryActivity:
         self._idle_segment_age = idle_segment_age
         self._clock = clock
         self._running_queries = 0
+        self._open_pages = 0
         self._active_until = clock() + _ACTIVE_SECONDS
         self._catch_up_task: asyncio.Task[None] | None = None
 
@@ -41,11 +44,23 @@ class QueryActivity:
         """Whether there was a query in the last minute. Always True if other processes answer queries too."""
         return self._idle_segment_age is None or self._running_queries > 0 or self._clock() < self._active_until
 
-    def segment_age(self, active_age: float) -> float:
-        """Return for how many seconds data is collected before an insert: `active_age`, or longer without queries."""
+    def segment_age(self, active_age: float, pause: float = 0.0) -> float:
+        """Return for how many seconds data is collected before an insert: `active_age`, or longer without queries.
+
+        pause: seconds without data before the segment. An open page shows the first data after a pause soon.
+        """
         if self._idle_segment_age is None or self.is_active:
             return active_age
-        return max(active_age, self._idle_segment_age)
+        return max(active_age, _PAGE_SECONDS - pause if self._open_pages else self._idle_segment_age)
+
+    @contextmanager
+    def track_page(self) -> Iterator[None]:
+        """Count an open page within this context."""
+        self._open_pages += 1
+        try:
+            yield
+        finally:
+            self._open_pages -= 1
 
     @asynccontextmanager
     async def track_query(self) -> AsyncIterator[None]:

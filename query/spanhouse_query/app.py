@@ -36,7 +36,7 @@ from spanhouse_query.traces import errors, search
 from spanhouse_query.traces import trace as trace_by_id
 from spanhouse_query.traces.analysis import comparison, path_analysis, selection, trace_analysis
 from spanhouse_query.web.plain_page import plain_page_endpoint
-from spanhouse_query.web.stream import StopsWithin, runs_on, stream_endpoint
+from spanhouse_query.web.stream import CountInserts, StopsWithin, runs_on, stream_endpoint
 from spanhouse_query.web.web_page import web_page_routes
 
 _ENDPOINT_MODULES = (
@@ -81,6 +81,7 @@ def create_app(
     settings: QueryConfig = _DEFAULT,
     metrics: QueryMetrics | None = None,
     stops_within: StopsWithin = runs_on,
+    count_inserts: CountInserts | None = None,
 ) -> Starlette:
     """Create the Starlette application of the query service. The caller closes the store.
 
@@ -89,12 +90,13 @@ def create_app(
     metrics: the service's own metrics, if the registry already has them.
     stops_within: function that waits for some seconds and returns whether the process is stopping. Open event streams
         end then.
+    count_inserts: function that counts inserts, if only this process inserts. Streams then query only after these.
     """
     web_page = web_page_routes()
     endpoints = [endpoint for module in _ENDPOINT_MODULES for endpoint in module.ENDPOINTS]
     endpoints += [
         status_endpoint(ingest, settings),
-        stream_endpoint(store, stops_within),
+        stream_endpoint(store, stops_within, count_inserts),
         *probe_endpoints(ingest),
         metrics_endpoint(registry),
         plain_page_endpoint(settings, "/plain"),

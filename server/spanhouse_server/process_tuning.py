@@ -1,8 +1,9 @@
-"""Operating system settings for the server process: memory allocation and the limit of open files."""
+"""Settings for the server process: memory allocation, garbage collection and the limit of open files."""
 
 from __future__ import annotations
 
 import ctypes
+import gc
 import os
 import resource
 from contextlib import suppress
@@ -30,6 +31,11 @@ def keep_freed_memory() -> None:
         return
     for parameter, value in _MALLOPT.items():
         mallopt(parameter, value)
+
+
+def freeze_imports() -> None:
+    """Exclude all existing objects from garbage collection, which would otherwise visit all modules again and again."""
+    gc.freeze()
 
 
 def raise_file_limit() -> None:

@@ -45,7 +45,7 @@ class ReloadedFiles:
     async def watch(self) -> None:
         """Check every second whether the files have changed, and reload them. Runs until the task is cancelled."""
         files = [file for file in (self.tls, self.keys, self.sampling) if file]
-        while True:
+        while files:
             await asyncio.sleep(INTERVAL_SECONDS)
             for file in files:
                 await asyncio.to_thread(file.refresh)

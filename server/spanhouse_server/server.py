@@ -42,7 +42,7 @@ from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from spanhouse_server.internal_telemetry.self_metrics import SelfMetrics
 from spanhouse_server.internal_telemetry.self_tracing import SelfTracing
 from spanhouse_server.logging_setup import configure_logging
-from spanhouse_server.process_tuning import keep_freed_memory, raise_file_limit
+from spanhouse_server.process_tuning import freeze_imports, keep_freed_memory, raise_file_limit
 from spanhouse_server.query_activity import QueryActivityInterceptor, QueryActivityMiddleware
 from spanhouse_server.reloaded_files import ReloadedFiles
 from spanhouse_server.shutdown import Shutdown, shutdown_on_signals
@@ -72,6 +72,7 @@ def run(role: Role, settings: Settings) -> None:
     """Run a server until SIGTERM or Ctrl-C. Raises ServerError if the server cannot start or continue."""
     configure_logging(settings.log_level, settings.log_format)
     keep_freed_memory()
+    freeze_imports()
     raise_file_limit()
     try:
         asyncio.run(_run(role, settings))
@@ -233,10 +234,11 @@ class Server:
                 settings=config,
                 metrics=metrics,
                 stops_within=self._shutdown.wait_for,
+                count_inserts=self._collector.count_inserts if self._collector and self._settings.embedded else None,
             )
             if self._collector is not None:
                 app = TestTraceMiddleware(app, self._collector.http_app)
-                app = QueryActivityMiddleware(app, self._collector.track_query)
+                app = QueryActivityMiddleware(app, self._collector.track_query, self._collector.track_page)
         else:
             assert self._collector is not None  # noqa: S101 - every role collects or answers
             app = self._collector.operations_app

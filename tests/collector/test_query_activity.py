@@ -95,3 +95,28 @@ def test_segments_never_collect_longer_if_other_processes_answer_queries(clock):
     activity = QueryActivity(do_nothing, None, clock)
     clock.now += 1000
     assert activity.segment_age(1.0) == 1.0
+
+
+def test_open_page_gets_steady_data_every_five_seconds_and_data_after_a_pause_soon(clock):
+    activity = QueryActivity(do_nothing, 10.0, clock)
+    with activity.track_page():
+        assert activity.segment_age(1.0) == 1.0
+        clock.now += 61
+        assert [activity.segment_age(1.0, pause) for pause in (0.0, 2.0, 30.0)] == [5.0, 3.0, 1.0]
+        assert activity.segment_age(20.0) == 20.0
+    assert activity.segment_age(1.0, 30.0) == 10.0
+
+
+@pytest.mark.slow
+async def test_open_page_determines_when_segments_are_stored(start, monkeypatch):
+    monkeypatch.setattr(query_activity, "_ACTIVE_SECONDS", 0.0)
+    monkeypatch.setattr(query_activity, "_PAGE_SECONDS", 0.0)
+    async with start(segment_age=0.05, unread_age=600) as running:
+        with running.collector.track_page():
+            await running.export(request_body("first"))
+            await running.wait_for_empty_log()
+            assert (running.count_new_spans(), running.collector.count_inserts()) == (1, 1)
+            monkeypatch.setattr(query_activity, "_PAGE_SECONDS", 600.0)
+            await running.export(request_body("second"))
+            await asyncio.sleep(0.5)  # ten times the age
+            assert running.count_new_spans() == 1

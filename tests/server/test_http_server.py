@@ -1,6 +1,7 @@
 import asyncio
 from contextlib import asynccontextmanager
 from socket import create_server
+from types import SimpleNamespace
 
 import pytest
 from spanhouse_server.http import protocol
@@ -211,3 +212,11 @@ async def test_trailers_are_not_added_to_the_headers():
         writer.write(b"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX-Scope-OrgID: other\r\n\r\n")
         await reader.readuntil(b"|")
     assert header_names == [b"transfer-encoding"]
+
+
+async def test_responses_have_the_current_date(monkeypatch):
+    async with connect() as (_, reader, writer):
+        for now, date in ((0.5e9, b"Tue, 05 Nov 1985 00:53:20"), (1e9, b"Sun, 09 Sep 2001 01:46:40")):
+            monkeypatch.setattr(protocol, "time", SimpleNamespace(time=lambda now=now: now))
+            writer.write(GET)
+            assert b"\r\ndate: %s GMT\r\n" % date in await reader.readuntil(b"|")

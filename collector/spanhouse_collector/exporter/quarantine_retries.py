@@ -33,7 +33,8 @@ class QuarantineRetries:
     async def run(self) -> None:
         while not self._stopping.is_set():
             try:
-                await self._queue_files()
+                if self._quarantine.has_retry_directory():  # costs much less than a worker thread
+                    await self._queue_files()
                 self._error = None
             except OSError as error:
                 if str(error) != self._error:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -35,6 +36,7 @@ class Quarantine:
 
     def __init__(self, directory: Path, on_add: Callable[[str, QuarantineKind, int], None] = lambda *_: None) -> None:
         self.directory = directory
+        self._retry_directory = directory / RETRY_DIRECTORY
         self._on_add = on_add
 
     def open(self) -> None:
@@ -67,10 +69,13 @@ class Quarantine:
             self._on_add(tenant, kind, count)
         return path
 
+    def has_retry_directory(self) -> bool:
+        """Return whether an operator has ever selected files to be stored again."""
+        return os.access(self._retry_directory, os.F_OK)
+
     def retry_paths(self) -> list[Path]:
         """Return the files that an operator has selected to be stored again, oldest first. Raises OSError."""
-        directory = self.directory / RETRY_DIRECTORY
-        paths = directory.iterdir() if directory.is_dir() else ()
+        paths = self._retry_directory.iterdir() if self._retry_directory.is_dir() else ()
         return sorted(path for path in paths if path.suffix in (".frame", ".frames"))
 
     def remove_metadata(self, path: Path) -> None:

@@ -11,6 +11,7 @@ from anyio import to_thread
 
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.errors import RetryableError, RetryCause
+from spanhouse_collector.export_activity import ExportActivity
 from spanhouse_collector.frame import Frame
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
 from spanhouse_collector.quarantine import Quarantine
@@ -51,6 +52,7 @@ class WriteAheadLog:
         self._segment_age = segment_age
         self._writer: SegmentWriter | None = None
         self.queue = SegmentQueue()
+        self.exports = ExportActivity()
         self._sealed_segments: set[Segment] = set()
         self._segment_replaced = asyncio.Event()
 
@@ -99,6 +101,12 @@ class WriteAheadLog:
         return self._writer.error if self._writer is not None else None
 
     @property
+    def pause(self) -> float:
+        """Seconds in which no request arrived before the open segment."""
+        writer = self._writer  # also read by the writer's thread
+        return writer.pause if writer is not None else 0.0
+
+    @property
     def waiting_segments(self) -> int:
         """Number of complete log files that are not exported to ClickHouse yet."""
         return len(self._sealed_segments)
@@ -130,6 +138,7 @@ class WriteAheadLog:
         self._capacity.replace_segment(segment.size, sum(replacement.size for replacement in replacements))
         self._sealed_segments.discard(segment)
         self._segment_replaced.set()
+        self.exports.record()
         for replacement in replacements:
             is_new_version = replacement.is_rewritten and replacement != segment
             self._put(replacement, Priority.FIRST if is_new_version else Priority.FAILED)

@@ -52,7 +52,7 @@ class SegmentWriter:
 
     on_written: function that gets the keys of requests once they are on disk, in the writer's thread, before their
     futures are done. on_sealed: function that gets closed segments, on the event loop. error: why the last write
-    failed, None after a success.
+    failed, None after a success. pause: seconds between the end of the last segment and the start of the current one.
     """
 
     def __init__(
@@ -77,6 +77,8 @@ class SegmentWriter:
         self._sync_interval = {"always": 0.0, "never": None}.get(config.log_sync, config.log_sync_interval)
         self._next_sync: float | None = None
         self.error: str | None = None
+        self.pause = 0.0
+        self._sealed_at = time.monotonic()
         self._loop = asyncio.get_running_loop()
         self._condition = threading.Condition()
         self._frames: list[PendingFrame] = []
@@ -144,6 +146,7 @@ class SegmentWriter:
         try:
             if self._segment is None:
                 self._segment = OpenSegment(self._directory, self._fsync)
+                self.pause = self._segment.creation_time - self._sealed_at
             buffers = [part for frame in frames for part in (frame.header, frame.body)]
             with self._metrics.shared.write_seconds.time():
                 self._segment.append(buffers, sum(frame.items for frame in frames), sync=self._sync_interval == 0.0)
@@ -203,7 +206,7 @@ class SegmentWriter:
         if self._next_sync is not None:
             self._sync()
         segment = self._segment.seal()
-        self._segment = None
+        self._segment, self._sealed_at = None, time.monotonic()
         if segment is not None:
             self._metrics.segment_bytes.observe(segment.size)
             self._metrics.sealed_age.observe(segment.age)

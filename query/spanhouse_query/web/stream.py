@@ -18,6 +18,8 @@ from spanhouse_query.http_api.parameters import Duration, Parameters
 
 # Waits for some seconds, and returns whether the service is stopping.
 StopsWithin = Callable[[float], Awaitable[bool]]
+# Returns a number that changes with each insert. It exists if only this process inserts.
+CountInserts = Callable[[], int]
 
 _INTERVAL = 1.0
 # Proxies close connections that are silent for a minute, or for less.
@@ -48,10 +50,11 @@ async def runs_on(seconds: float) -> bool:
 class FreshnessCache:
     """Times at which the newest data of each tenant arrived. They are read from the store at most twice a second."""
 
-    def __init__(self, store: Store) -> None:
+    def __init__(self, store: Store, count_inserts: CountInserts | None = None) -> None:
         self._store = store
+        self._count_inserts = count_inserts
         self._lock = anyio.Lock()
-        self._entries: OrderedDict[str, tuple[float, bytes]] = OrderedDict()
+        self._entries: OrderedDict[str, tuple[float, int | None, bytes]] = OrderedDict()
 
     async def get(self, tenant: str) -> bytes:
         """Return when the newest spans and metrics of a tenant arrived, in nanoseconds since 1970.
@@ -61,20 +64,24 @@ class FreshnessCache:
         StoreError.
         """
         async with self._lock:
-            read_at, content = self._entries.pop(tenant, (0.0, b""))
-            if not content or time.monotonic() - read_at >= _INTERVAL / 2:
+            read_at, known_inserts, content = self._entries.pop(tenant, (0.0, None, b""))
+            inserts = self._count_inserts() if self._count_inserts else None
+            may_have_changed = inserts is None or inserts != known_inserts
+            if not content or (may_have_changed and time.monotonic() - read_at >= _INTERVAL / 2):
                 (row,) = (await self._store.queries.rows(_NEWEST, {"tenant": tenant})).rows
                 content = orjson.dumps({name: str(ms * 1_000_000) if ms else None for name, ms in row.items()})
-                read_at = time.monotonic()
-            self._entries[tenant] = (read_at, content)
+                read_at, known_inserts = time.monotonic(), inserts
+            self._entries[tenant] = (read_at, known_inserts, content)
             if len(self._entries) > _MAX_TENANTS:
                 self._entries.popitem(last=False)
             return content
 
 
-def stream_endpoint(store: Store, stops_within: StopsWithin = runs_on) -> Endpoint:
+def stream_endpoint(
+    store: Store, stops_within: StopsWithin = runs_on, count_inserts: CountInserts | None = None
+) -> Endpoint:
     """Declare the endpoint that notifies web pages of new data. stops_within: tells if the service is stopping."""
-    freshness = FreshnessCache(store)
+    freshness = FreshnessCache(store, count_inserts)
 
     async def stream(context: RequestContext, parameters: StreamParameters) -> Response:
         seconds = min(parameters.lasting / 1e9, 86_400)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Collection
+from email.utils import formatdate
 from typing import cast
 
 import httptools
@@ -38,6 +40,13 @@ class ServerState(uvicorn.server.ServerState):
     """State of all connections of a server. is_draining: whether they are closed after their next response."""
 
     is_draining = False
+    _second = 0
+
+    def update_date(self) -> None:
+        """Set the header `Date` of the next responses."""
+        if (second := int(time.time())) != self._second:
+            self._second = second
+            self.default_headers = [(b"date", formatdate(second, usegmt=True).encode())]
 
 
 class _PipelineFlow(FlowControl):
@@ -141,6 +150,7 @@ class HttpProtocol(HttpToolsProtocol):
         if not self._requests_upgrade():  # otherwise a new parser gets these headers
             self._in_headers = False
             self._stop_timers()
+            self.server_state.update_date()
             super().on_headers_complete()
 
     def on_body(self, body: bytes) -> None:

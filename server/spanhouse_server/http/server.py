@@ -80,7 +80,7 @@ def bound_address(address: Address | UnixAddress, listener: socket.socket) -> Ad
 
 
 class _Server(uvicorn.Server):
-    """A uvicorn server that sets the event `is_started` after its start, and does not handle signals."""
+    """A uvicorn server that sets the event `is_started`, runs until `must_stop`, and does not handle signals."""
 
     server_state: ServerState
 
@@ -88,10 +88,15 @@ class _Server(uvicorn.Server):
         super().__init__(config)
         self.server_state = ServerState()
         self.is_started = asyncio.Event()
+        self.must_stop = asyncio.Event()
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         await super().startup(sockets)
         self.is_started.set()
+
+    async def main_loop(self) -> None:
+        """Wait for the end. Uvicorn's own loop wakes up ten times a second, to check for it and to update the date."""
+        await self.must_stop.wait()
 
     @contextlib.contextmanager
     def capture_signals(self) -> Generator[None]:
@@ -163,6 +168,6 @@ class HttpServers:
     async def stop(self) -> None:
         """Stop all HTTP servers. New connections are rejected, and running requests get about a second to finish."""
         for server in self._servers:
-            server.should_exit = True
+            server.must_stop.set()
         if self._tasks:
             await asyncio.wait(self._tasks)

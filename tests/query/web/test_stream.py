@@ -5,6 +5,9 @@ import json
 import signal
 from contextlib import ExitStack, closing
 
+import anyio
+from spanhouse_query.web import stream as stream_module
+
 from tests.support.command import running_server
 from tests.support.polling import eventually
 from tests.support.spans import request, span
@@ -43,3 +46,18 @@ def test_stream_reports_new_spans_and_ends_with_the_service(tmp_path):
         assert running.stop(signal.SIGTERM) == 0
         assert b"event" not in stream.read()  # the response ended regularly, without a broken connection
         assert "graceful" not in running.log
+
+
+def test_store_is_read_only_after_inserts_if_these_are_known(service, tenant, monkeypatch):
+    monkeypatch.setattr(stream_module, "_INTERVAL", 0.0)
+    inserts = 0
+    cache = stream_module.FreshnessCache(service.store, lambda: inserts)
+
+    def read_arrival():
+        return json.loads(anyio.run(cache.get, tenant))["spans"]
+
+    assert read_arrival() is None
+    service.feed([request({"web": [span("GET /")]})], tenant=tenant)
+    assert read_arrival() is None
+    inserts += 1
+    assert read_arrival() is not None

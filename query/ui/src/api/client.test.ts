@@ -23,3 +23,14 @@ test("an error response without details is described by its status", async () =>
   const error = new ApiError(502, "the service responded with status 502");
   await expect(fetchJson("/api/v1/services", {})).rejects.toStrictEqual(error);
 });
+
+test.each([
+  [false, null],
+  [true, "1"],
+])("only a refresh says that it is one: %j", async (isRefresh, header) => {
+  vi.stubGlobal("fetch", async (_: string, options: RequestInit) =>
+    Response.json(new Headers(options.headers).get("X-Spanhouse-Refresh")),
+  );
+
+  expect(await fetchJson("/api/v1/services", {}, undefined, isRefresh)).toBe(header);
+});

@@ -17,9 +17,18 @@ export class ApiError extends Error {
   }
 }
 
-/** Send a GET request and return the JSON of its response. Throws an ApiError for everything else. */
-export async function fetchJson<T>(path: string, parameters: QueryParameters, signal?: AbortSignal): Promise<T> {
-  const response = await sendRequest(requestUrl(path, parameters), signal);
+/**
+ * Send a GET request and return the JSON of its response. Throws an ApiError for everything else.
+ *
+ * `isRefresh`: whether the page loads the data again by itself. The service stores data less often while nobody waits.
+ */
+export async function fetchJson<T>(
+  path: string,
+  parameters: QueryParameters,
+  signal?: AbortSignal,
+  isRefresh = false,
+): Promise<T> {
+  const response = await sendRequest(requestUrl(path, parameters), signal, isRefresh);
   const body: unknown = await response.json().catch(() => undefined);
   signal?.throwIfAborted(); // a prefetched response arrives even after an abort
   if (response.ok) {
@@ -44,9 +53,10 @@ export function requestUrl(...[path, parameters]: ApiRequest): string {
   return `${path}?${query}`;
 }
 
-async function sendRequest(url: string, signal?: AbortSignal): Promise<Response> {
+async function sendRequest(url: string, signal: AbortSignal | undefined, isRefresh: boolean): Promise<Response> {
+  const options = { ...(signal && { signal }), ...(isRefresh && { headers: { "X-Spanhouse-Refresh": "1" } }) };
   try {
-    return await (takePrefetched(url) ?? fetch(url, signal ? { signal } : {}));
+    return await (takePrefetched(url) ?? fetch(url, options));
   } catch (error) {
     if (signal?.aborted) throw error;
     throw new ApiError(0, "the query service cannot be reached: it may be restarting");

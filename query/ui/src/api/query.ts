@@ -41,9 +41,11 @@ export function useQuery<T>(
   useEffect(() => {
     if (!key) return;
     const controller = new AbortController();
+    let isRefresh = false;
     const load = async () => {
       try {
-        const data = await fetchJson<T>(path, parameters, controller.signal);
+        const data = await fetchJson<T>(path, parameters, controller.signal, isRefresh);
+        isRefresh = true;
         setResult({ key, data });
         return refetchOnUpdate;
       } catch (error) {
