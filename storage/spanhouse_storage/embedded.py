@@ -46,6 +46,8 @@ class EmbeddedEngine:
             "primary_index_cache_size": str(config.memory // 16),
             "uncompressed_cache_size": "0",
             "mmap_cache_size": "0",
+            # Each table would look for streaming queries, which Spanhouse does not use, about once a second at first.
+            "background_streaming_processing_pool_thread_sleep_seconds_if_nothing_to_do": "600",
         }
         try:
             forget_missing_parts(self._path)

@@ -188,8 +188,8 @@ class Settings:
         types.duration(0.01, 60.0),
         1.0,
         "Age at which a log segment with spans is inserted into the store, unless another segment waits. Determines "
-        "how soon queries find new spans. With the embedded engine, it is ten seconds while there are no queries, and "
-        "the next query inserts the data at once.",
+        "how soon queries find new spans. With the embedded engine, it is ten seconds while there are no queries, "
+        "five while an open page only refreshes itself, and the next query inserts the data at once.",
     )
     metrics_segment_age: float = INGEST.option(
         types.duration(0.01, 60.0),
