@@ -9,6 +9,7 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.support.command import RunningServer, running_server
+from tests.support.spans import request, span
 from tests.web_page.browsing import BrowserSession
 
 
@@ -37,6 +38,16 @@ def test_empty_page_guides_to_first_trace(session: BrowserSession, server: Runni
 
     session.open(address)
     expect(page.get_by_role("row", name="test-service GET /hello")).to_be_visible()
+
+
+def test_missing_trace_appears_when_it_arrives(session: BrowserSession, server: RunningServer) -> None:
+    late_span = span("GET /late")
+    page = session.open(f"/traces/{late_span.trace_id.hex()}")
+    expect(page.get_by_role("alert")).to_contain_text("there is no trace")
+
+    server.export(request({"late-service": [late_span]}))
+
+    expect(page.get_by_role("row", name="late-service GET /late")).to_be_visible()
 
 
 def test_other_sites_cannot_send_test_trace(server: RunningServer, browser: Browser) -> None:

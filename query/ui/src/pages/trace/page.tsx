@@ -15,7 +15,7 @@ export function TracePage({ id }: { id: string }) {
       {error.status === 404 && (
         <p>
           The trace may not be stored yet, may have expired, or may have been dropped by sampling. If you copied the id
-          by hand, check that it is complete.
+          by hand, check that it is complete. This page shows the trace as soon as it arrives.
         </p>
       )}
       <p class="tools">

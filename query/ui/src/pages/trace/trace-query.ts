@@ -2,6 +2,8 @@ import { useEffect, useState } from "preact/hooks";
 
 import { useQuery } from "../../api/query";
 import { ApiError, fetchJson } from "../../api/client";
+import { liveUpdates } from "../../api/live-updates";
+import { createRefreshScheduler } from "../../api/refresh-scheduler";
 import { isCompleteTraceId, traceSpansRequest } from "../../api/requests";
 import type { Traces } from "../../api/types";
 import { navigate } from "../../state/location";
@@ -11,14 +13,14 @@ import { type Columns, type Trace, isOrphan, readTrace } from "./trace";
 interface TraceResult {
   trace: Trace | undefined;
   error: ApiError | undefined;
-  /** Load the trace reload, with the spans that arrived since. */
+  /** Load the trace again, with the spans that arrived since. */
   reload: () => void;
 }
 
 /** The pause before a retry while the service or its store is unavailable. */
 const RETRY_MS = 5000;
 
-/** Load a trace by its id. Traces can be large, so this repeats only after spans arrived for an incomplete trace. */
+/** Load a trace by its id. Traces can be large, so new data repeats this only while the trace is missing or incomplete. */
 export function useTrace(id: string): TraceResult {
   const [stored, setStored] = useState<{ id: string; trace?: Trace; error?: ApiError }>({ id });
   const [attempt, setAttempt] = useState(0);
@@ -28,14 +30,24 @@ export function useTrace(id: string): TraceResult {
       if (!isCompleteTraceId(id)) return redirectToFullId(id, controller.signal);
       setStored({ id, trace: readTrace(await fetchJson<Columns>(...traceSpansRequest(id), controller.signal)) });
     };
-    load().catch((error: unknown) => {
-      if (controller.signal.aborted) return;
-      setStored({
-        id,
-        error: error instanceof ApiError ? error : new ApiError(0, "the response is incomplete: try again"),
-      });
-    });
-    return () => controller.abort();
+    const loadUntilFound = async () => {
+      try {
+        await load();
+        scheduler.stop();
+      } catch (cause) {
+        const error = cause instanceof ApiError ? cause : new ApiError(0, "the response is incomplete: try again");
+        if (error.status !== 404) scheduler.stop();
+        if (!controller.signal.aborted) setStored({ id, error });
+      }
+      return false;
+    };
+    const scheduler = createRefreshScheduler(loadUntilFound, 0);
+    const unsubscribe = liveUpdates.subscribe(scheduler.requestRefresh);
+    return () => {
+      unsubscribe();
+      scheduler.stop();
+      controller.abort();
+    };
   }, [id, attempt]);
   const { trace, error } = stored.id === id ? stored : {};
   const reload = () => setAttempt((last) => last + 1);
