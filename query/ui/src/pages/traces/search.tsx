@@ -21,7 +21,7 @@ const EXAMPLES = [
   ["slow requests to a service", 'service = "cart" and kind = server and duration > 250ms'],
   ["failed requests", "http.response.status_code >= 500 or status = error"],
   ["requests to a route", 'http.route =~ "^/items"'],
-  ["database queries", 'db.system.name exists and not operation =~ "^SELECT"'],
+  ["database queries other than SELECT", 'db.system.name exists and not operation =~ "^SELECT"'],
   ["errors below a service", '{service = "checkout"} >> {status = error}'],
 ] as const;
 
