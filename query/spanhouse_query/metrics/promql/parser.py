@@ -10,6 +10,7 @@ from typing import Any
 import promql_parser as nodes
 
 from spanhouse_query.metrics.promql.errors import BadExpression
+from spanhouse_query.metrics.promql.regex import check_parentheses
 from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Selector, Steps
 from spanhouse_query.metrics.series.prometheus_names import unescape_name
 from spanhouse_query.metrics.series.selector import POINT_LABELS, MatchOperator
@@ -83,8 +84,8 @@ def milliseconds(duration: timedelta | None) -> int:
 def selector_of(node: nodes.VectorSelector) -> Selector:
     """Return the label matchers of a PromQL selector, including one for the metric name.
 
-    Raises BadExpression for too many matchers, and for an `or` that selects different histogram buckets for different
-    series.
+    Raises BadExpression for too many matchers, for unbalanced regular expressions, and for an `or` that selects
+    different histogram buckets for different series.
     """
     name_matcher = (Matcher(METRIC_NAME, "=", unescape_name(node.name)),) if node.name else ()
     alternatives: list[Any] = node.matchers.or_matchers or [node.matchers.matchers]
@@ -99,6 +100,8 @@ def selector_of(node: nodes.VectorSelector) -> Selector:
 
 def _matcher(node: nodes.Matcher) -> Matcher:
     operator = _MATCH_OPERATORS[str(node.op).rpartition(".")[2]]
+    if operator in ("=~", "!~"):
+        check_parentheses(node.value)
     value = unescape_name(node.value) if node.name == METRIC_NAME and operator in ("=", "!=") else node.value
     return Matcher(unescape_name(node.name), operator, value)
 

@@ -47,3 +47,30 @@ def test_invalid_expression_is_rejected(service, tenant, query):
     response = service.response(f"{API}/query", {"query": query}, tenant=tenant)
 
     assert (response.status_code, response.json()["errorType"]) == (400, "bad_data")
+
+
+@pytest.mark.parametrize(
+    ("path", "parameter", "query"),
+    [
+        ("query", "query", 'g{op=~"GET)|(b"}'),
+        ("query", "query", 'g{op!~"GET)|(b"}'),
+        ("query", "query", '{__name__=~"g)|(b"}'),
+        ("query", "query", 'label_replace(g, "to", "x", "op", "GET)|(b")'),
+        ("series", "match[]", 'g{op=~"GET)|(b"}'),
+    ],
+)
+def test_expression_cannot_close_the_group_that_anchors_it(service, tenant, path, parameter, query):
+    response = service.response(f"{API}/{path}", {parameter: query}, tenant=tenant)
+
+    assert response.status_code == 400
+    assert "unexpected )" in response.json()["error"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("expression", [r"a\)", "a[)]", "a[])]", "a[^](]", "[[:alpha:])]+", r"\Qa)\E", r"(?i)(A)(\))"])
+def test_parenthesis_as_plain_text_is_accepted(service, tenant, expression):
+    feed(service, tenant, {"web": [gauge("g", number(1, {"from": "a)"}, at=at(0)), unit="")]})
+
+    (series,) = query_instant(service, tenant, f'label_replace(g, "to", "x", "from", `{expression}`)', 60)
+
+    assert series["metric"]["to"] == "x"

@@ -6,8 +6,8 @@ import anyio
 import pytest
 from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
 from spanhouse_query.metrics.promql.errors import BadExpression
-from spanhouse_query.metrics.promql.functions.labels import group_names
 from spanhouse_query.metrics.promql.parser import parse, selectors_in
+from spanhouse_query.metrics.promql.regex import group_names
 from spanhouse_query.metrics.promql.worker_thread import WorkerCancelled, run_in_worker
 from spanhouse_query.metrics.series.limits import Budget, TooManySamples
 

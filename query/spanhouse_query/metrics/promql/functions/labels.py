@@ -7,12 +7,11 @@ from collections.abc import Mapping, Sequence
 
 from spanhouse_query.metrics.promql.errors import BadExpression
 from spanhouse_query.metrics.promql.evaluator import FunctionCall
+from spanhouse_query.metrics.promql.regex import check_parentheses, group_names
 from spanhouse_query.metrics.promql.values import Value
 from spanhouse_query.metrics.series import Labels
 from spanhouse_query.metrics.series.relabel import relabel
 
-# The start of a group, or what only looks like one: escapes and character classes, even without an end.
-_GROUP = re.compile(r"\\.|\[\^?\]?(?:\\.|[^\]\\])*\]?|\(\?P?<(\w+)>|\(\?|\(", re.DOTALL)
 _REFERENCE = re.compile(r"\$(?:(\$)|(\w+)|\{(\w+)\})", re.ASCII)
 
 
@@ -24,6 +23,7 @@ def label_replace(call: FunctionCall) -> Value:
     target, replacement, source, expression = (call.string(place) for place in range(1, 5))
     if not target:
         raise BadExpression("invalid destination label name in label_replace(): ")
+    check_parentheses(expression)
     matrix = call.vector()
     values = sorted({labels.get(source, "") for labels in matrix.labels})
     groups_by_value = call.evaluator.selectors.match_groups(values, expression)
@@ -51,12 +51,6 @@ def label_join(call: FunctionCall) -> Value:
 def _set_label(labels: Labels, name: str, value: str) -> Labels:
     others = {other: text for other, text in labels.items() if other != name}
     return {**others, name: value} if value else others
-
-
-def group_names(expression: str) -> dict[str, int]:
-    """Return the names of the groups in a regular expression, with the number of each group."""
-    groups = [match for match in _GROUP.finditer(expression) if match[1] or match[0] == "("]
-    return {match[1]: number for number, match in enumerate(groups, 1) if match[1]}
 
 
 def _expand(replacement: str, groups: Sequence[str], names: Mapping[str, int]) -> str:
