@@ -54,7 +54,7 @@ async def node_condition(
         raise invalid_parameter("q", f"a query can have at most {_MAX_CONDITIONS} conditions")
     if sum(isinstance(part, HasRelative) for part in walk(node)) > _MAX_RELATIVES:
         detail = f"a query can have at most {_MAX_RELATIVES} relations between spans, such as > or parent.x"
-        raise invalid_parameter("q", f"{detail}; one with & repeats those that it combines")
+        raise invalid_parameter("q", f"{detail}; a relation with & counts the relations in its operands twice")
     for leaf in leaves(node):
         if isinstance(leaf, Compare) and leaf.operator in PATTERNS:
             # The group between the anchors can balance the parentheses of an invalid pattern, such as `a)|(b`.

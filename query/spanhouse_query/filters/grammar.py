@@ -125,12 +125,12 @@ class FilterGrammar:
         if token.kind == "attribute":
             return self._attribute(token)
         if token.kind != "name" or token.text.lower() in KEYWORDS:
-            hint = "a filter stands without braces" if token.text == "{" else ""
-            raise token.error("a field, an attribute's name", self._subject.scoped_name, "(", "not", hint=hint)
+            hint = "write this filter without braces" if token.text == "{" else ""
+            raise token.error("a field", "an attribute", self._subject.scoped_name, "(", "not", hint=hint)
         if token.text in self._subject.fields:
             return Field(token.text)
         if hint := synonym_hint(token.text, self._subject):
-            raise token.error("a field, an attribute's name", hint=hint)
+            raise token.error("a field", "an attribute with its key in quotes", hint=hint)
         return Attribute("any", token.text)
 
     def _attribute(self, token: Token) -> Attribute:

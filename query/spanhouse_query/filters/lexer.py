@@ -57,8 +57,8 @@ class Dialect:
 
 _STRING = r'"(?:[^"\\]|\\.)*"'
 _DURATION = rf"(?:\d+(?:\.\d+)?\s?(?:{DURATION_UNIT})\s?)*\d+(?:\.\d+)?\s?(?:{DURATION_UNIT})"
-_SINGLE_QUOTES = ("'", "\u2018", "\u2019", "\u201a", "\u201b")
-_QUOTE_HINTS = dict.fromkeys(_SINGLE_QUOTES, "text stands in double quotes")
+_SINGLE_QUOTES = "'\u2018\u2019\u201a\u201b"
+_SINGLE_QUOTED = re.compile(rf"[{_SINGLE_QUOTES}](?:[^{_SINGLE_QUOTES}]*[{_SINGLE_QUOTES}]|\S*)")
 
 
 def _pattern(*, string: str = _STRING, number_sign: str = "", attribute: str, name: str) -> re.Pattern[str]:
@@ -84,7 +84,6 @@ FILTER = Dialect(
         name=r"[A-Za-z_][\w./:@-]*",
     ),
     {
-        **_QUOTE_HINTS,
         "&&": "write and",
         "||": "write or",
         "==": "write =",
@@ -98,7 +97,7 @@ TRACEQL = Dialect(
         attribute=rf'(?:span|resource|event|link|instrumentation|parent|trace)?\.(?:{_STRING}|[^\s"{{}}()=~!<>&|^,])+',
         name=r"[A-Za-z_]\w*(?::[A-Za-z]\w*)?",
     ),
-    {**_QUOTE_HINTS, "and": "write &&", "or": "write ||", "not": "write !", "==": "write ="},
+    {"and": "write &&", "or": "write ||", "not": "write !", "==": "write ="},
 )
 
 
@@ -109,18 +108,23 @@ def tokenize(text: str, dialect: Dialect) -> list[Token]:
     text, position, tokens = straighten(text), 0, []
     while position < len(text):
         match = dialect.pattern.match(text, position)
-        if match is None and text[position] == '"':
-            raise FilterError(position, "a string that does not end", ["a closing double quote"])
         if match is None:
-            hint = dialect.hints.get(text[position], "")
-            raise FilterError(
-                position, repr(text[position : position + 10]), ["a name, a value or an operator"], hint=hint
-            )
+            raise _invalid_token_error(text, position, dialect)
         if match.lastgroup != "space":
             kind = cast("TokenKind", match.lastgroup)
             tokens.append(Token(kind, match[0], position, dialect.hints.get(match[0], "")))
         position = match.end()
     return [*tokens, Token("end", "", position)]
+
+
+def _invalid_token_error(text: str, position: int, dialect: Dialect) -> FilterError:
+    if text[position] == '"':
+        return FilterError(position, "an unterminated string", ["a closing double quote"])
+    if quoted := _SINGLE_QUOTED.match(text, position):
+        return FilterError(position, quoted[0], ["a string in double quotes"], hint="single quotes are not supported")
+    word = text[position:].partition(" ")[0]
+    hint = dialect.hints.get(text[position], "")
+    return FilterError(position, repr(word), ["a name, a value or an operator"], hint=hint)
 
 
 _DOUBLE_QUOTES = "\u201c\u201d\u201e\u201f"

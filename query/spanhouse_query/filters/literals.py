@@ -60,7 +60,7 @@ def parse_string(token: Token) -> str:
     try:
         return str(orjson.loads(token.text.translate(_CONTROL_ESCAPES)))
     except ValueError:
-        raise token.error("a string with the escapes of JSON") from None
+        raise token.error("a string with valid JSON escapes", hint=r"write \\ for a backslash") from None
 
 
 def _number(token: Token) -> float:

@@ -56,13 +56,13 @@ def synonym_hint(name: str, subject: Subject) -> str:
     attribute = f'{scope}."{key}"' if is_scoped else f'span."{name}"'
     if subject is SERIES:
         if name == "resource.service.name":
-            return f"write service, or {attribute} for the attribute"
+            return f"write service for the field, or {attribute} for the attribute"
         if is_scoped and scope == "span":
-            return f'a series has no spans; write point."{key}"'
+            return f'metrics have no span attributes; write point."{key}"'
     elif name in _SYNONYMS:
-        return f"write {_SYNONYMS[name]}, or {attribute} for the attribute"
+        return f"write {_SYNONYMS[name]} for the field, or {attribute} for the attribute"
     elif name in _ROOT_FIELDS:
-        return f"a filter is about any one span, not about the root; write {attribute} for the attribute"
+        return f"to match root spans, write kind = root with service or operation; write {attribute} for the attribute"
     elif name in _TRACE_FIELDS:
-        return "a filter is about one span; min_duration and max_duration are parameters of their own, about the trace"
+        return "write duration for spans; for whole traces, use the request parameters min_duration and max_duration"
     return f"write {attribute}" if is_scoped and (scope == "resource" or scope == subject.scopes[0]) else ""

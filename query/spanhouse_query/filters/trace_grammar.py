@@ -80,7 +80,7 @@ class _TraceGrammar:
         if self._tokens.next.text == "(":
             return self._tokens.parse_parentheses(self.traces)
         if not self._tokens.accept("{"):
-            raise self._tokens.next.error("spans in braces", *_FIELDS, "(", "not")
+            raise self._tokens.next.error("a span filter in braces", *_FIELDS, "(", "not")
         if self._tokens.accept("}"):
             return Everything()
         node = self._spans.filter()

@@ -67,7 +67,7 @@ def test_parses_filters(text, node):
 @pytest.mark.parametrize(
     ("text", "position", "expected"),
     [
-        ("", 0, "a field, an attribute's name"),
+        ("", 0, "a field"),
         ("service", 7, "="),
         ("service = cart", 10, "a string in double quotes"),
         ('service > "a"', 8, "="),
@@ -79,21 +79,21 @@ def test_parses_filters(text, node):
         ("x < true", 4, "a number"),
         ("x =~ 5", 5, "a regular expression (RE2) in double quotes"),
         ("x = 1 y = 2", 6, "and"),
-        ("x = 1 and", 9, "a field, an attribute's name"),
+        ("x = 1 and", 9, "a field"),
         ("(x = 1", 6, ")"),
         ("x in ()", 6, "a number"),
         ("x in (1, 2", 10, ")"),
         ("x = 1)", 5, "the end"),
-        ("x = 'a'", 4, "a name, a value or an operator"),
+        ("x = 'a'", 4, "a string in double quotes"),
         ('x = "a', 4, "a closing double quote"),
         ('span."a = 1', 5, "a closing double quote"),
         ("duration > 99999999999d", 11, "a duration of at most 292 years"),
-        ("And = 1", 0, "a field, an attribute's name"),
-        ('x = "\\q"', 4, "a string with the escapes of JSON"),
-        ('x = "\\ud800"', 4, "a string with the escapes of JSON"),
+        ("And = 1", 0, "a field"),
+        ('x = "\\q"', 4, "a string with valid JSON escapes"),
+        ('x = "\\ud800"', 4, "a string with valid JSON escapes"),
         ("x = 1e999", 4, "a number of at most 1.7e308"),
         ("Duration", 8, "="),
-        ("x = \u2018a\u2019", 4, "a name, a value or an operator"),
+        ("x = \u2018a\u2019", 4, "a string in double quotes"),
         ("x ! 1", 2, "!="),
         ("(" * 50 + "x = 1", 40, "at most 40 nested levels"),
         ("x" * 9000, 8192, "at most 8192"),
@@ -113,14 +113,22 @@ def test_error_names_position_and_expected_tokens(text, position, expected):
     [
         ("x = 1 y = 2", "at position 6: found y, expected 'and', 'or' or the end"),
         ("(x = 1", "at position 6: found the end, expected ')'"),
-        ('x = "a', "at position 4: found a string that does not end, expected a closing double quote"),
+        ('x = "a', "at position 4: found an unterminated string, expected a closing double quote"),
         (
-            "x = 'a'",
-            "at position 4: found \"'a'\", expected a name, a value or an operator (text stands in double quotes)",
+            "service = 'my web-service' and x = 1",
+            "at position 10: found 'my web-service', expected a string in double quotes "
+            "(single quotes are not supported)",
+        ),
+        ("x = $long_variable or y", "at position 4: found '$long_variable', expected a name, a value or an operator"),
+        (
+            'name = "x"',
+            "at position 0: found name, expected a field or an attribute with its key in quotes "
+            '(write operation for the field, or span."name" for the attribute)',
         ),
         (
             'span.http.route = "/"',
-            'at position 0: found span.http.route, expected a field, an attribute\'s name (write span."http.route")',
+            "at position 0: found span.http.route, expected a field or an attribute with its key in quotes "
+            '(write span."http.route")',
         ),
     ],
 )
@@ -138,7 +146,7 @@ def test_error_message(text, message):
         ('resource.service.name = "web"', "write service"),
         ('resource.k8s.pod.name = "a"', 'write resource."k8s.pod.name"'),
         ('span:name = "a"', "write operation"),
-        ('root_service = "web"', "not about the root"),
+        ('root_service = "web"', "kind = root"),
         ("traceDuration > 1s", "min_duration"),
         ('x = "a" && y = "b"', "write and"),
         ('x = "a" || y = "b"', "write or"),

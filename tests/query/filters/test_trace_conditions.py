@@ -158,7 +158,7 @@ def test_length_of_the_statement_is_linear_in_the_number_of_relations(sign):
         ("trace.spans > 1.5", 14, "a whole number"),
         ("trace.spans > 9900719925474099300", 14, "a whole number"),
         ("{} foo", 3, "a relation such as >>"),
-        ("{} and status = error", 7, "spans in braces"),
+        ("{} and status = error", 7, "a span filter in braces"),
         ('trace.services has "a"', 19, "'('"),
         (">>".join(["{}"] * 10), 34, "at most 8 relations"),
     ],

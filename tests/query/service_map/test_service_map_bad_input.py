@@ -72,7 +72,7 @@ def test_invalid_parameter_returns_its_name_and_the_reason(service, parameter, p
         ('kind = "serve"', 7, "expected"),
         ('x =~ "("', 5, "RE2"),
         ("(" * 5000, 40, "at most 40 nested levels"),
-        ("';", 0, "text stands in double quotes"),
+        ("';", 0, "single quotes are not supported"),
     ],
 )
 def test_invalid_filter_returns_the_position(service, path, q, position, message):

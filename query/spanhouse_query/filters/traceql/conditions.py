@@ -103,7 +103,9 @@ class Conditions:
             self._tokens.take()
             condition = _condition(self._comparison_with(attribute), start)
             if isinstance(condition, CompareTerms):
-                raise unsupported_error(start, f"{start.text} beside another name", "a comparison with a value")
+                raise unsupported_error(
+                    start, f"{start.text} compared with a field or attribute", "a comparison with a value"
+                )
             return HasRelative("parent", condition)
         return self._comparison_with(self._arithmetic())
 
@@ -198,7 +200,7 @@ def _constant(left: Literal, operator: Token, right: Literal) -> Literal:
     except (ArithmeticError, ValueError):
         value = math.nan
     if not math.isfinite(value):
-        raise operator.error("operands that have a result")
+        raise operator.error("a calculation with a finite result")
     return Literal("duration" if "duration" in (left.type, right.type) else "number", value)
 
 
@@ -211,8 +213,8 @@ def _term(operand: Operand, operator: Token) -> Term:
         return float(operand.value)
     if isinstance(operand, Calculation) or (isinstance(operand, Field | Attribute) and is_single(operand)):
         return operand
-    name = format_name(operand) if isinstance(operand, Field | Attribute) else "this"
-    alternatives = "numbers, durations, and what a span or its resource has once"
+    name = format_name(operand) if isinstance(operand, Field | Attribute) else "a value that is not a number"
+    alternatives = "a number, a duration, or a field or attribute with one value per span"
     raise unsupported_error(operator, f"{operator.text} with {name}", alternatives)
 
 
@@ -226,7 +228,7 @@ def compare(left: Operand, token: Token, right: Operand) -> Node:
     if isinstance(left, Field | Attribute) and isinstance(right, Literal):
         return _compare_value(left, operator, right, token)
     if operator in PATTERNS:
-        raise unsupported_error(token, f"{operator} between these two", "a name on one side, a value on the other")
+        raise unsupported_error(token, f"{operator} with unsupported operands", "a field or attribute and a string")
     return CompareTerms(_term(left, token), operator, _term(right, token))
 
 
@@ -235,7 +237,7 @@ def _compare_constants(left: Literal, token: Token, right: Literal) -> Node:
     if "nil" in (left.type, right.type):
         return Not(Everything())
     if left.type != right.type and not (left.is_number and right.is_number):
-        raise token.error("values of one type on both sides")
+        raise token.error("values of the same type on both sides")
     return Everything() if _COMPARISONS[cast("Operator", token.text)](left.value, right.value) else Not(Everything())
 
 

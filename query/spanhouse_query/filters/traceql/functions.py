@@ -75,7 +75,7 @@ def parse_value_name(tokens: Tokens) -> Field | Attribute:
     if name is None:
         raise token.error("a field", "an attribute such as span.http.route")
     if isinstance(name, Field) and not has_value(name):
-        raise unsupported_error(token, f"{format_name(name)} outside of braces", "what a span itself has")
+        raise unsupported_error(token, f"{format_name(name)} outside of braces", "a field or attribute of the span")
     return name
 
 
@@ -109,7 +109,9 @@ def parse_number(tokens: Tokens) -> float:
     token = tokens.take()
     literal = parse_literal(token) if token.kind == "number" else None
     if literal is None:
-        raise token.error("a number", hint="arithmetic takes no durations" if token.kind == "duration" else "")
+        raise token.error(
+            "a number", hint="durations are not supported in this calculation" if token.kind == "duration" else ""
+        )
     return sign * (int(literal.value) if token.text.isdecimal() else float(literal.value))
 
 
@@ -122,5 +124,5 @@ def calculate(left: float, operator: Token, right: float) -> float:
     else:
         value = ARITHMETIC_FUNCTIONS[operator.text](left, right)
     if abs(value) > sys.float_info.max:
-        raise operator.error("operands that have a result")
+        raise operator.error("a calculation with a finite result")
     return value

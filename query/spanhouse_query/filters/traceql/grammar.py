@@ -140,7 +140,7 @@ class _Pipeline:
         if self._tokens.next.text in ("{", "("):
             self._spans = _Spansets(self._tokens).expression()
         elif self._tokens.next.text == "coalesce":
-            raise self._tokens.next.error("{", hint="coalesce() undoes the by() before it")
+            raise self._tokens.next.error("{", hint="coalesce() needs a by() before it")
         else:
             self._stage()
         while self._continues("|"):
@@ -191,7 +191,7 @@ class _Pipeline:
             self._spans = And((self._spans, Conditions(self._tokens).braces()))
             return
         if token.text == "(":
-            raise unsupported_error(token, "( after |", "one { … }")
+            raise unsupported_error(token, "( after |", "a single spanset { … }")
         if function := self._tokens.accept(*_AGGREGATES):
             self._aggregate(function)
         elif self._tokens.accept("by"):

@@ -52,13 +52,15 @@ def parse_name(token: Token) -> Field | Attribute | None:
     if token.text in INTRINSICS:
         return Field(INTRINSICS[token.text])
     if token.kind == "name" and token.text.startswith("nestedSet") and token.text != NESTED_PARENT:
-        raise unsupported_error(token, token.text, "a field that spans have")
+        raise unsupported_error(token, token.text, "a field such as name or duration")
     if token.kind != "attribute":
         return None
     scope, _, key = token.text.partition(".")
     if scope in ("parent", "trace"):
         raise unsupported_error(
-            token, f"{token.text} here", "an attribute of the span itself; the parent's stands first"
+            token,
+            f"{token.text} here",
+            "an attribute of the span, or an attribute of the parent on the left of a comparison",
         )
     return _attribute(token, scope, key)
 

@@ -21,7 +21,7 @@ def parse_go_string(token: Token) -> str:
     try:
         return parse_string(replace(token, text=_ESCAPE.sub(_json_escape, token.text)))
     except ValueError:
-        raise token.error("a string with the escapes of Go", hint=r"write \\ for a backslash") from None
+        raise token.error("a string with valid Go escapes", hint=r"write \\ for a backslash") from None
 
 
 def _json_escape(escape: re.Match[str]) -> str:

@@ -51,7 +51,7 @@ def parse_attribute(text: str) -> Attribute:
     """Parse the name of a metric attribute, such as `resource.host.name`. Raises FilterError."""
     names: Sequence[Field | Attribute] = parse_names(text, SERIES)
     if len(names) != 1 or not isinstance(names[0], Attribute):
-        raise FilterError(0, text, ["one attribute's name"])
+        raise FilterError(0, text, ["a single attribute name"])
     return names[0]
 
 
