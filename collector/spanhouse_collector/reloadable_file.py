@@ -28,14 +28,17 @@ class ReloadableFile:
         if self._fingerprints == previous:
             return
         try:
-            self._load()
+            log_fields = self._load()
         except Exception as error:  # of any kind: the process works with the previous content
             logger.error("cannot reload %s, the previous values stay in use: %s", self._option, error)
         else:
-            logger.info("reloaded %s", self._option)
+            logger.info("reloaded %s", self._option, extra=log_fields)
 
-    def _load(self) -> None:
-        """Read the files and replace the content. After an exception, the content must be unchanged."""
+    def _load(self) -> dict[str, object]:
+        """Read the files, replace the content, and return log fields that describe it.
+
+        After an exception, the content must be unchanged.
+        """
         raise NotImplementedError
 
 

@@ -103,7 +103,7 @@ class SamplingFile(ReloadableFile):
         """Return the sampling strategy of a service in JSON, the default one if the file does not list the service."""
         return self._responses.get(service, self._default_response)
 
-    def _load(self) -> None:
+    def _load(self) -> dict[str, object]:
         (path,) = self._paths
         try:
             strategies = _Strategies.model_validate(yaml.safe_load(path.read_text("utf-8")))
@@ -115,6 +115,7 @@ class SamplingFile(ReloadableFile):
             raise SamplingFileError(f"cannot read {path}: {' '.join(str(error).split())}") from error
         self._default_response = _encode(strategies.default_strategy)
         self._responses = {strategy.service: _encode(strategy) for strategy in strategies.service_strategies}
+        return {"services": len(self._responses)}
 
 
 def _encode(strategy: _Strategy) -> bytes:

@@ -23,10 +23,11 @@ class Tls(ReloadableFile):
         self._cert, self._key, self._client_ca = cert, key, client_ca
         super().__init__("tls_cert", [path for path in (cert, key, client_ca) if path])
 
-    def _load(self) -> None:
+    def _load(self) -> dict[str, object]:
         contexts = {require: self._create_context(require_certificate=require) for require in (False, True)}
         self._certificate = self._read_certificate()
         self._contexts = contexts
+        return {"tls_cert": str(self._cert)}
 
     def http_context(self, *, require_certificate: bool) -> ssl.SSLContext:
         """Return the TLS configuration for an HTTP server. require_certificate: if `tls_client_ca` is set."""

@@ -1,3 +1,5 @@
+import re
+
 import grpc
 import pytest
 from opentelemetry.exporter.otlp.proto.grpc.trace_exporter import OTLPSpanExporter as GrpcExporter
@@ -75,7 +77,7 @@ def test_running_server_reloads_changed_keys(tmp_path, keys_file):
         eventually(lambda: post(server, Authorization=f"Bearer {second}") == 200)
         assert invoke_command("keys", "revoke", f"--keys-file={keys_file}", "second").returncode == 0
         eventually(lambda: post(server, Authorization=f"Bearer {second}") == 401)
-        assert server.log.count("reloaded keys_file") == 2
+        assert re.findall(r"reloaded keys_file +keys=(\d+)", server.log) == ["2", "1"]
 
 
 def test_keys_are_listed_by_name_and_stored_as_hashes(keys_file):

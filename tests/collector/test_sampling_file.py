@@ -130,3 +130,13 @@ def test_example_in_the_documentation_is_valid(path):
     text = (Path(__file__).parents[2] / "docs/instrumentation.md").read_text("utf-8")
     path.write_text(text.partition("```yaml\n")[2].partition("```")[0])
     assert json.loads(SamplingFile(path).response("search"))["rateLimitingSampling"] == {"maxTracesPerSecond": 20}
+
+
+def test_reload_logs_number_of_services(path, caplog):
+    file = SamplingFile(path)
+    path.write_text(FILE + "\n")
+
+    with caplog.at_level("INFO", "spanhouse"):
+        file.refresh()
+
+    assert [(record.message, record.services) for record in caplog.records] == [("reloaded sampling_file", 2)]

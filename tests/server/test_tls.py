@@ -1,4 +1,5 @@
 import http.client
+import re
 import socket
 import ssl
 from contextlib import ExitStack
@@ -150,7 +151,7 @@ def test_changed_files_are_reloaded_if_they_are_valid(tmp_path, files):
         eventually(lambda: "cannot reload tls_cert" in server.log)
         assert export(server, files, client=client) == (True, True)
         files.write_server_certificate(OTHER_CA, client_ca=OTHER_CA)
-        eventually(lambda: "reloaded tls_cert" in server.log)
+        eventually(lambda: re.search(r"reloaded tls_cert +tls_cert=\S+\.pem", server.log))
         assert export(server, files, "other-ca", client=client, timeout=1) == (False, False)
         new_client = files.write_client_certificate(OTHER_CA)
         assert export(server, files, "other-ca", client=new_client) == (True, True)

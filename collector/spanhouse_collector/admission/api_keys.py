@@ -52,13 +52,14 @@ class ApiKeyFile(ReloadableFile):
     def __init__(self, path: Path) -> None:
         super().__init__("keys_file", [path])
 
-    def _load(self) -> None:
+    def _load(self) -> dict[str, object]:
         # By the first two bytes of their hash, for a fast search. Senders cannot choose these bytes, so the duration of
         # a search reveals nothing about valid keys.
         keys: dict[bytes, list[ApiKey]] = defaultdict(list)
         for key in read_keys(self._paths[0]):
             keys[key.digest[:2]].append(key)
         self._keys = dict(keys)
+        return {"keys": sum(map(len, keys.values()))}
 
     def find_tenant(self, key: str) -> str | None:
         digest = _hash(key)
