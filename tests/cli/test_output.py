@@ -1,6 +1,7 @@
 import http.server
 import json
 import threading
+import time
 
 import pytest
 from spanhouse_cli.errors import CommandError
@@ -40,7 +41,8 @@ def server():
         def do_GET(self):
             self.send_response(200)
             self.end_headers()
-            self.wfile.write(json.dumps({"ingest": {"last_refusal": {"message": HOSTILE}}}).encode())
+            refusal = {"at": str(time.time_ns() - 9000 * 10**9), "message": HOSTILE}
+            self.wfile.write(json.dumps({"ingest": {"last_refusal": refusal}}).encode())
 
         def log_message(self, *_):
             pass
@@ -60,6 +62,11 @@ def test_status_command_escapes_text_of_clients(server, flags):
     assert all(
         line == escape_control_characters(line) and not line.startswith("INFO forged") for line in output.split("\n")
     )
+
+
+def test_status_command_shows_age_of_last_refusal(server):
+    lines = invoke_command("status", f"--http={server}").stdout.splitlines()
+    assert ["ingest.last_refusal.at", "2 h ago"] in [line.split(maxsplit=1) for line in lines]
 
 
 @pytest.mark.parametrize(

@@ -131,8 +131,14 @@ def _format_value(name: str, value: Any) -> str:
     if name.endswith((".bytes", ".bytes_on_disk")):
         text = humanize_size(value)
     if name == "store.newest_span":
-        text = f"started {humanize_age(time.time() - int(value) / 1e9)}"
+        text = f"started {_format_age(value)}"
+    if name == "ingest.last_refusal.at":
+        text = _format_age(value)
     return f"{text} (all tenants)" if name in _ALL_TENANTS else text
+
+
+def _format_age(unix_nanoseconds: str) -> str:
+    return humanize_age(time.time() - int(unix_nanoseconds) / 1e9)
 
 
 def _flatten(document: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
