@@ -170,7 +170,9 @@ class Collector:
         for pipeline in self._pipelines:
             pipeline.close()
         if segments := self._waiting_segments():
-            logger.info("%d segments stay in the log until the next start", segments)
+            logger.info(
+                "the remaining data in the log will be stored after the next start", extra={"segments": segments}
+            )
 
     def status(self) -> dict[str, Any]:
         """Return the state and counters of the collector for the HTTP endpoint `/api/v1/status`."""

@@ -180,10 +180,16 @@ class Server:
         if not self._role.collects:
             check_schema(self._store)
             return
-        for migration in migrate(self._store):
-            logger.info("applied migration %d (%s)", migration.version, migration.name)
-        if tables := apply_retention(self._store, retention(self._settings)):
-            logger.info("changed the retention of %d tables", len(tables), extra={"tables": ", ".join(tables)})
+        migrations = migrate(self._store)
+        is_new_database = bool(migrations) and migrations[0].version == 1
+        if is_new_database:
+            logger.info("created the database schema (version %d)", migrations[-1].version)
+        else:
+            for migration in migrations:
+                logger.info("applied migration %d (%s)", migration.version, migration.name)
+        tables = apply_retention(self._store, retention(self._settings))
+        if tables and not is_new_database:
+            logger.info("changed the retention", extra={"tables": ", ".join(tables)})
 
     async def _start_collector(self) -> None:
         settings, tls = self._settings, self._files.tls

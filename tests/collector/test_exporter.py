@@ -81,7 +81,8 @@ async def test_impossible_duration_counts_as_thirty_days(start, store):
 
 
 @pytest.mark.slow
-async def test_stop_waits_for_the_current_insert(start, store, data, spans_table):
+async def test_stop_waits_for_the_current_insert(start, store, data, spans_table, caplog):
+    caplog.set_level("INFO", "spanhouse_collector")
     store.command("CREATE TABLE IF NOT EXISTS waits (waited UInt8) ENGINE = Null")
     store.command(f"CREATE MATERIALIZED VIEW waits_mv TO waits AS SELECT sleep(1) AS waited FROM {spans_table}")
     try:
@@ -93,6 +94,7 @@ async def test_stop_waits_for_the_current_insert(start, store, data, spans_table
             assert remaining > 0
             assert running.count_new_spans() + remaining == 12
             assert running.status["log"]["segments"] == remaining
+            assert [record.segments for record in caplog.records if "next start" in record.message] == [remaining]
     finally:
         store.command("DROP TABLE waits_mv")
     async with start() as running:
