@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from typing import Any
 
 from prometheus_client import CollectorRegistry
@@ -126,7 +127,7 @@ def create_app(
             Middleware(DisconnectMiddleware),
             Middleware(GZipMiddleware, compresslevel=4),
         ],
-        exception_handlers={HTTPException: handle_http_exception},
+        exception_handlers={HTTPException: partial(handle_http_exception, otlp_http=settings.otlp_http)},
     )
     application.router.redirect_slashes = False  # servers drop slashes at the end of paths
     return application

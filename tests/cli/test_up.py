@@ -240,3 +240,17 @@ def test_request_with_too_many_spans_is_rejected(tmp_path):
         responses = [server.post("/v1/traces", body, PROTOBUF) for body in bodies]
     assert [status for status, _ in responses] == [200, 413]
     assert b"2" in responses[1][1]
+
+
+def test_first_start_logs_one_line_about_the_schema(server):
+    assert server.log.count("created the database schema") == 1
+    assert "applied migration" not in server.log
+    assert "changed the retention" not in server.log
+
+
+@pytest.mark.parametrize("path", ["/v1/traces", "/v1/metrics"])
+def test_query_port_names_the_otlp_address(server, path):
+    status, body = server.post(path, b"", PROTOBUF, "http")
+
+    assert status == 404
+    assert json.loads(body)["detail"].endswith(f"send OTLP/HTTP to http://{server.addresses['otlp_http']}")

@@ -137,6 +137,7 @@ async def test_error_for_unknown_path_lists_the_endpoints(start, method, path, s
         response = await running.http.request(method, path)
         assert response.status_code == status
         assert "POST /v1/traces, /v1/metrics, /api/v2/spans" in response.json()["message"]
+        assert ("logs are not supported" in response.json()["message"]) == (path == "/v1/logs")
 
 
 @pytest.mark.slow

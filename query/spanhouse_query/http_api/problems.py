@@ -134,11 +134,16 @@ def store_problem(error: StoreError, hint: str) -> Problem:
             return Problem(500, "store-error", "The store failed", "the query failed; see the log of the service")
 
 
-async def handle_http_exception(request: Request, error: Exception) -> Response:
-    """Convert an exception of Starlette, such as for an unknown path or method, into an error response."""
+async def handle_http_exception(request: Request, error: Exception, *, otlp_http: str = "") -> Response:
+    """Convert an exception of Starlette, such as for an unknown path or method, into an error response.
+
+    otlp_http: URL of the receiver in this process, if there is one.
+    """
     status, headers = (error.status_code, error.headers or {}) if isinstance(error, HTTPException) else (500, {})
     if status == 404:
-        problem = not_found(f"there is nothing at {request.url.path}; see /openapi.json")
+        problem = not_found(
+            f"there is nothing at {request.url.path}; {_unknown_path_hint(request.url.path, otlp_http)}"
+        )
     elif status == 405:
         methods = sorted(headers.get("Allow", "GET").split(", "))
         detail = f"this path supports {' and '.join(methods)}"
@@ -148,6 +153,15 @@ async def handle_http_exception(request: Request, error: Exception) -> Response:
     response = problem.response(request.url.path)
     response.headers.update(headers)
     return response
+
+
+def _unknown_path_hint(path: str, otlp_http: str) -> str:
+    if path == "/v1/logs":
+        return "logs are not supported"
+    if path in ("/v1/traces", "/v1/metrics"):
+        receiver = otlp_http or "the collector (port 4318 by default)"
+        return f"this port answers queries, send OTLP/HTTP to {receiver}"
+    return "see /openapi.json"
 
 
 def _internal_error() -> Problem:

@@ -98,6 +98,16 @@ def test_unknown_path_is_not_found(service):
     assert problem(service, "/api/v2/services", status=404)["type"] == "not-found"
 
 
+@pytest.mark.parametrize(
+    ("path", "hint"), [("/v1/traces", "send OTLP/HTTP to"), ("/v1/logs", "logs are not supported")]
+)
+def test_export_to_query_port_is_explained(service, path, hint):
+    response = service.client.post(path)
+
+    assert response.status_code == 404
+    assert hint in response.json()["detail"]
+
+
 def test_unsupported_method_is_rejected(service):
     response = service.client.post("/api/v1/services")
 
