@@ -72,8 +72,8 @@ class _NearestSamples:
     cumulative_counts: number of samples up to the end of the minute.
     """
 
-    before: NDArray[np.integer]
-    after: NDArray[np.integer]
+    before: NDArray[np.int32]
+    after: NDArray[np.int32]
     first_value: Floats
     last_value: Floats
     counts: NDArray[np.uint16]
@@ -95,22 +95,31 @@ def increases(rollup: MinuteRollup, windows: MinuteWindows) -> tuple[Floats, Boo
 
 
 def _find_nearest_samples(rollup: MinuteRollup, block: slice) -> _NearestSamples:
-    counts, first_at, last_at = rollup.counts[block], rollup.first_at[block], rollup.last_at[block]
+    counts = rollup.counts[block]
     cumulative_counts = np.cumsum(counts, axis=1, dtype=np.int32)
-    if counts.all():
-        first_value, last_value = rollup.first_value[block], rollup.last_value[block]
-        return _NearestSamples(first_at, MINUTE - last_at, first_value, last_value, counts, cumulative_counts)
-    minute = np.arange(counts.shape[1])
-    last = np.maximum.accumulate(np.where(counts, minute, 0), axis=1)
-    first = np.minimum.accumulate(np.where(counts, minute, minute[-1])[:, ::-1], axis=1)[:, ::-1]
-    return _NearestSamples(
-        np.take_along_axis(first_at, first, axis=1) + (first - minute) * MINUTE,
-        (minute - last + 1) * MINUTE - np.take_along_axis(last_at, last, axis=1),
-        np.take_along_axis(rollup.first_value[block], first, axis=1),
-        np.take_along_axis(rollup.last_value[block], last, axis=1),
-        counts,
-        cumulative_counts,
-    )
+    before, after = rollup.first_at[block].astype(np.int32), MINUTE - rollup.last_at[block].astype(np.int32)
+    first_value, last_value = rollup.first_value[block], rollup.last_value[block]
+    if not counts.all():
+        empty, earlier, later = _find_gaps(counts)
+        first_value, last_value = first_value.copy(), last_value.copy()
+        before.put(empty, before.take(later) + (later - empty) * MINUTE)
+        after.put(empty, after.take(earlier) + (empty - earlier) * MINUTE)
+        first_value.put(empty, first_value.take(later))
+        last_value.put(empty, last_value.take(earlier))
+    return _NearestSamples(before, after, first_value, last_value, counts, cumulative_counts)
+
+
+def _find_gaps(counts: NDArray[np.uint16]) -> tuple[Integers, Integers, Integers]:
+    """Return the minutes without samples, and the nearest earlier and later minute with samples for each of them.
+
+    All are positions in the flattened matrix. The first and last minute of a series stand in where there is none.
+    """
+    empty, width = np.flatnonzero(counts == 0), counts.shape[1]
+    starts = np.flatnonzero((np.diff(empty, prepend=-2) != 1) | (empty % width == 0))
+    lengths = np.diff(starts, append=empty.size)
+    first, last = empty[starts], empty[starts] + lengths - 1
+    earlier, later = first - (first % width > 0), last + (last % width < width - 1)
+    return empty, np.repeat(earlier, lengths), np.repeat(later, lengths)
 
 
 def _increases(
@@ -152,7 +161,7 @@ def _increases(
 
 
 def _are_all_sampled_to_ends(
-    before: NDArray[np.integer], after: NDArray[np.integer], count: NDArray[np.int32], length: int
+    before: NDArray[np.int32], after: NDArray[np.int32], count: NDArray[np.int32], length: int
 ) -> bool:
     """Return whether every time window has two samples, and no gap between a sample and the window's ends.
 

@@ -46,8 +46,8 @@ ARRAY JOIN lost_in, restarted_in, lost
 """
 # The cost of a reset grows with the number of windows that contain it.
 _MAX_RESETS = 100
-# Large blocks need fewer copies.
-_SETTINGS = {"preferred_block_size_bytes": 0, "max_threads": 1}
+# Blocks of 3 MB need few copies, and the engine reuses their memory.
+_SETTINGS = {"max_block_size": 2048, "preferred_block_size_bytes": 0, "max_threads": 1}
 
 
 @dataclass(frozen=True, slots=True)
