@@ -15,7 +15,7 @@ use histograms::{ExponentialHistogram, Histogram};
 pub use limits::SeriesLimits;
 use metric::{Kind, Metric, read_metrics};
 use numbers::Number;
-use point::points_block;
+use point::{Values, add_points};
 use series::SeriesIndex;
 use summaries::Summary;
 
@@ -41,22 +41,25 @@ pub fn convert(segment: &[u8], limits: &SeriesLimits) -> Result<Vec<Block>> {
         return Err(Error::TooLarge);
     }
     let mut index = SeriesIndex::new(limits);
-    let (mut numbers, mut histograms, mut exponential_histograms, mut summaries) = (vec![], vec![], vec![], vec![]);
+    let [mut numbers, mut histograms, mut exponential_histograms, mut summaries] =
+        [Number::TABLE, Histogram::TABLE, ExponentialHistogram::TABLE, Summary::TABLE]
+            .map(|table| Block::new(table, 0));
+    // The rows of one metric at a time stay in the processor's cache while their columns are written.
     for ((_, _, kind), group) in group_by(&metrics, |metric| (metric.tenant(), metric.name, metric.kind)) {
         match kind {
-            Kind::Gauge | Kind::Sum => index.read_points::<Number>(&group, &mut numbers)?,
-            Kind::Histogram => index.read_points::<Histogram>(&group, &mut histograms)?,
+            Kind::Gauge | Kind::Sum => add_points(&mut numbers, &index.read_points::<Number>(&group)?),
+            Kind::Histogram => add_points(&mut histograms, &index.read_points::<Histogram>(&group)?),
             Kind::ExponentialHistogram => {
-                index.read_points::<ExponentialHistogram>(&group, &mut exponential_histograms)?
+                add_points(&mut exponential_histograms, &index.read_points::<ExponentialHistogram>(&group)?)
             }
-            Kind::Summary => index.read_points::<Summary>(&group, &mut summaries)?,
+            Kind::Summary => add_points(&mut summaries, &index.read_points::<Summary>(&group)?),
         }
     }
     Ok(vec![
-        points_block(&numbers),
-        points_block(&histograms),
-        points_block(&exponential_histograms),
-        points_block(&summaries),
+        numbers,
+        histograms,
+        exponential_histograms,
+        summaries,
         resources_block(&resources),
         index.series_block()?,
         index.refused_block(),

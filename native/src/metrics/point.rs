@@ -129,20 +129,19 @@ pub fn to_milliseconds(time: u64) -> i64 {
     (time / MILLISECOND as u64) as i64
 }
 
-pub fn points_block<'a, V: Values<'a>>(rows: &[Row<'a, V>]) -> Block {
+pub fn add_points<'a, V: Values<'a>>(block: &mut Block, rows: &[Row<'a, V>]) {
     let points = || rows.iter().map(|row| &row.point);
-    let mut block = Block::new(V::TABLE, rows.len());
+    block.add_rows(rows.len());
     block.column("tenant", TEXT).dictionary(rows.iter().map(|row| row.metric.tenant()));
     block.column("metric", TEXT).dictionary(rows.iter().map(|row| row.metric.name));
     block.column("series", "UInt64").fixed(rows.iter().map(|row| row.series));
     block.column("ts", MILLISECONDS).fixed(points().map(|point| to_milliseconds(point.time)));
     block.column("started", MILLISECONDS).fixed(points().map(|point| to_milliseconds(point.start)));
-    V::add_columns(&mut block, rows);
+    V::add_columns(block, rows);
     block.column("flags", "UInt32").fixed(points().map(|point| point.flags));
     if V::EXEMPLARS_FIELD.is_some() {
-        add_exemplars(&mut block, rows);
+        add_exemplars(block, rows);
     }
-    block
 }
 
 fn add_exemplars<V>(block: &mut Block, rows: &[Row<V>]) {

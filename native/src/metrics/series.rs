@@ -40,17 +40,16 @@ impl<'a> SeriesIndex<'a> {
         Self { limits, series: Vec::new(), refused_points: BTreeMap::new(), hours: BTreeMap::new() }
     }
 
-    /// Appends the accepted points of metrics with the same tenant, name and kind, in the order of their table.
-    pub fn read_points<V: Values<'a>>(&mut self, metrics: &[&'a Metric<'a>], rows: &mut Vec<Row<'a, V>>) -> Result<()> {
-        let (first_row, first_series) = (rows.len(), self.series.len());
-        let mut ids = HashSet::default();
-        rows.reserve(metrics.iter().map(|metric| metric.points.len()).sum());
+    /// Returns the accepted points of metrics with the same tenant, name and kind, in the order of their table.
+    pub fn read_points<V: Values<'a>>(&mut self, metrics: &[&'a Metric<'a>]) -> Result<Vec<Row<'a, V>>> {
+        let mut rows = Vec::with_capacity(metrics.iter().map(|metric| metric.points.len()).sum());
+        let (first_series, mut ids) = (self.series.len(), HashSet::default());
         for metric in metrics {
-            self.read_metric(metric, rows, &mut ids)?;
+            self.read_metric(metric, &mut rows, &mut ids)?;
         }
-        rows[first_row..].sort_by_cached_key(|row| (row.point.time / HOUR as u64, row.series, row.point.time));
+        rows.sort_by_cached_key(|row| (row.point.time / HOUR as u64, row.series, row.point.time));
         self.series[first_series..].sort_unstable_by_key(|series| series.id);
-        Ok(())
+        Ok(rows)
     }
 
     fn read_metric<V: Values<'a>>(
