@@ -25,7 +25,7 @@ def convert_traces(segment: bytes, shards: int = 1) -> list[list[tuple[str, byte
     """Return for each shard the tables and blocks of a log segment, in the order in which they must be inserted.
 
     A trace belongs to the shard `jumpConsistentHash(cityHash64(trace_id), shards)`. Raises MemoryError if the
-    scopes and the names of services, which are stored for each span, take more than 256 MiB.
+    scopes and the names of services, which are stored for each span, take more than 64 MiB.
     """
 
 @final
@@ -47,5 +47,5 @@ def convert_metrics(
 
     full_metrics: tenants and names of metrics that only accept `known_series`, which are little-endian ids of eight
     bytes each. Their other points are counted for `inserter` in `metric_refused`. Raises MemoryError if texts that
-    are stored for each series or point, such as descriptions, take more than 256 MiB.
+    are stored for each series or point, such as descriptions, take more than 64 MiB.
     """

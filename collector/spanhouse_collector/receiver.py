@@ -162,11 +162,12 @@ class Receiver:
         pipeline = self._pipelines[request.signal]
         is_duplicate = True
         write: Write | None = None
-        for body, part in valid_request.parts:
+        # Each part gets another nanosecond, because the arrival of its first frame identifies a segment.
+        for arrival, (body, part) in enumerate(valid_request.parts, received_at):
             if write is not None:
                 await pipeline.wait_for(write)
             is_empty = part.body is not None and part.rejected == part.items
-            is_known, write = (False, None) if is_empty else pipeline.append(request.tenant, body, received_at, part)
+            is_known, write = (False, None) if is_empty else pipeline.append(request.tenant, body, arrival, part)
             is_duplicate &= is_known
         if write is not None:
             try:

@@ -25,7 +25,7 @@ use crate::block::Block;
 use crate::error::Error;
 use crate::validation::Validator;
 
-/// For less input, getting the interpreter lock back can take longer than the work.
+/// For a smaller request, getting the interpreter lock back can take longer than its validation.
 const MIN_BYTES_WITHOUT_LOCK: usize = 1 << 20;
 
 type Shards<'py> = Vec<Vec<(&'static str, Bound<'py, PyBytes>)>>;
@@ -41,7 +41,7 @@ struct TraceCounts {
 
 #[pyfunction]
 fn check_traces(py: Python, body: &[u8], too_old_start: u64, too_old_end: u64) -> PyResult<TraceCounts> {
-    run(py, body, || {
+    run_check(py, body, || {
         let mut validator = Validator::default();
         let counts = traces::check(&mut validator, body, too_old_start..too_old_end)?;
         let Validator { messages, values } = validator;
@@ -58,7 +58,7 @@ fn check_traces(py: Python, body: &[u8], too_old_start: u64, too_old_end: u64) -
 #[pyfunction]
 #[pyo3(signature = (segment, shards = NonZeroU32::MIN))]
 fn convert_traces<'py>(py: Python<'py>, segment: &[u8], shards: NonZeroU32) -> PyResult<Shards<'py>> {
-    let shards = run(py, segment, || traces::convert(segment, shards.get()))?;
+    let shards = py.detach(|| run(|| traces::convert(segment, shards.get())))?;
     shards.into_iter().map(|blocks| encode_blocks(py, blocks)).collect()
 }
 
@@ -72,7 +72,7 @@ struct MetricCounts {
 
 #[pyfunction]
 fn check_metrics(py: Python, body: &[u8], valid_start: u64, valid_end: u64) -> PyResult<MetricCounts> {
-    run(py, body, || {
+    run_check(py, body, || {
         let mut validator = Validator::default();
         let counts = metrics::check(&mut validator, body, valid_start..valid_end)?;
         let Validator { messages, values } = validator;
@@ -89,21 +89,20 @@ fn convert_metrics<'py>(
     inserter: &str,
 ) -> PyResult<Vec<(&'static str, Bound<'py, PyBytes>)>> {
     let convert = || metrics::convert(segment, &metrics::SeriesLimits::new(&full_metrics, known_series, inserter));
-    encode_blocks(py, run(py, segment, convert)?)
+    encode_blocks(py, py.detach(|| run(convert))?)
+}
+
+fn run_check<T: Send>(
+    py: Python,
+    body: &[u8],
+    check: impl FnOnce() -> error::Result<T> + Send + UnwindSafe,
+) -> PyResult<T> {
+    if body.len() < MIN_BYTES_WITHOUT_LOCK { run(check) } else { py.detach(|| run(check)) }
 }
 
 /// Runs a function on untrusted input. A panic refuses this input, instead of ending the caller's task.
-fn run<T: Send>(
-    py: Python,
-    input: &[u8],
-    function: impl FnOnce() -> error::Result<T> + Send + UnwindSafe,
-) -> PyResult<T> {
-    let result = if input.len() < MIN_BYTES_WITHOUT_LOCK {
-        catch_unwind(function)
-    } else {
-        py.detach(|| catch_unwind(function))
-    };
-    match result {
+fn run<T>(function: impl FnOnce() -> error::Result<T> + UnwindSafe) -> PyResult<T> {
+    match catch_unwind(function) {
         Ok(Ok(value)) => Ok(value),
         Ok(Err(Error::Malformed(reason))) => Err(PyValueError::new_err(reason)),
         Ok(Err(Error::TooLarge)) => Err(PyMemoryError::new_err("its rows would be far larger than its requests")),

@@ -8,6 +8,8 @@ import pytest
 from spanhouse_collector.write_ahead_log.segment import create_token
 from spanhouse_storage import Store, StoreUnavailable
 
+from tests.collector.conftest import wait_until
+from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import write_segment
 from tests.native.trace_tables import assert_same_rows
 from tests.support.native import remove_native, require_native
@@ -109,3 +111,24 @@ async def test_partly_stored_block_is_quarantined_without_the_module(start, stor
     assert store.rows("SELECT count() AS n FROM all_spans WHERE tenant = {tenant:String}", {"tenant": tenant}) == [
         {"n": 2}
     ]
+
+
+@pytest.mark.slow
+async def test_parts_of_a_large_request_are_told_apart_without_the_module(start, store, monkeypatch):
+    spans = [span(attributes={"text": "x" * 60_000}) for _ in range(200)]
+    tenant, insert_segment = secrets.token_hex(8), Store.insert_segment
+
+    def insert_only_one(*arguments, **options):
+        insert_segment(*arguments, **options)
+        fail_calls(patch, Store, "insert_segment", error=StoreUnavailable("down"))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Store, "insert_segment", insert_only_one)
+        async with start(segment_bytes=1, segment_age=60) as running:
+            await running.post(request({"web": spans}).SerializeToString(), x_scope_orgid=tenant)
+            await wait_until(lambda: running.status["log"]["trouble"])
+            assert 0 < running.count_new_spans() < len(spans)
+    remove_native(monkeypatch)
+    assert (await export(start))["quarantined"] == 0
+    for sql in ("SELECT count() AS n FROM all_spans", "SELECT sum(spans) AS n FROM trace_index"):
+        assert store.rows(f"{sql} WHERE tenant = '{tenant}'") == [{"n": len(spans)}]

@@ -106,3 +106,10 @@ def test_check_leaves_deeply_nested_values_to_protobuf(depth):
     is_accepted = TRACES.validate_natively(body, ARRIVALS[0]) is not None
     assert is_accepted == (depth <= 28)
     assert is_parsed(body) or not is_accepted
+
+
+def test_small_request_with_huge_rows_is_refused():
+    message = request({"web": [span(start=START) for _ in range(1100)]})
+    message.resource_spans[0].scope_spans[0].scope.attributes.add(key="long").value.string_value = "x" * 65_000
+    with pytest.raises(MemoryError):
+        convert(message.SerializeToString())

@@ -3,6 +3,7 @@
 import secrets
 import time
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 
 import anyio
 import pytest
@@ -68,7 +69,9 @@ def read_call_spans(store, tenant):
         return await store.queries.raw(sql, {"tenant": tenant, **parameters}, output="Native")
 
     names = Names("")
-    spans = anyio.run(SpanReader(read, Part(range(0, 2**32 - 120, 60)), names, lookback=0).spans)
+    reader = SpanReader(read, Part(range(0, 2**32 - 120, 60)), names, lookback=0)
+    with ThreadPoolExecutor() as executor:  # asynchronous tests have an event loop in this thread
+        spans = executor.submit(anyio.run, reader.spans).result()
     columns, texts = {name: getattr(spans, name).tolist() for name in HALF_COLUMNS}, list(names)
     columns |= {name: [texts[index] for index in columns[name]] for name in ("service", "peer")}
     return Counter(zip(*columns.values(), strict=True))

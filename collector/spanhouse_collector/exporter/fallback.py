@@ -12,7 +12,7 @@ from pathlib import Path
 from tempfile import NamedTemporaryFile
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
-from spanhouse_storage import Store
+from spanhouse_storage import SchemaError, Store
 from spanhouse_storage.engine import LOAD_SETTINGS
 from spanhouse_storage.sql import settings_clause
 
@@ -54,7 +54,10 @@ def insert_other_tables(store: Store, token: str, data: memoryview, frames: Sequ
 
 def _summary_query(store: Store, table: str) -> str:
     (row,) = store.rows(_VIEW_QUERY, {"view": f"{table}_mv"})
-    return _VIEW_SOURCE.sub(_SEGMENT_SPANS, row["as_select"])
+    sql, sources = _VIEW_SOURCE.subn(_SEGMENT_SPANS, row["as_select"])
+    if not sources:  # the query would count all stored spans again
+        raise SchemaError(f"the view {table}_mv does not read the table spans")
+    return sql
 
 
 def _without_spans(data: memoryview, frame: Frame) -> bytes:

@@ -171,4 +171,4 @@ def _log_recovery(recovered_segments: Sequence[RecoveredSegment]) -> None:
                 damage.reason,
             )
     if requests := sum(recovered_segment.frames for recovered_segment in recovered_segments):
-        logger.info("recovered %d requests from %d segments", requests, len(recovered_segments))
+        logger.info("recovered the log of the previous run requests=%d segments=%d", requests, len(recovered_segments))
