@@ -22,7 +22,6 @@ from benchmarks.queries.generated_data import (
     SPANS_PER_TRACE,
     add_history,
     add_mesh_minute,
-    add_mesh_resources,
 )
 from benchmarks.queries.timed_store import TimedPool, wait_for_merges
 from benchmarks.reporting import log_progress
@@ -94,7 +93,6 @@ async def _generate(
 ) -> Dataset:
     now = int(time.time()) // MINUTE * MINUTE
     dataset = Dataset(mesh_start=now - HOUR_MINUTES * MINUTE, history_end=now, days=days, edges=edges)
-    add_mesh_resources(store, MESH)
     for number in range(1, HOUR_MINUTES + 1):
         dataset.add_minute(store, traces_per_minute)
         dataset.mesh_traces.append(traces_per_minute)

@@ -1,5 +1,7 @@
 """Generate spans and rollups inside the engine, from row numbers only, so that the data is the same every time.
 
+The engine writes spans as log segments, which are inserted like those of a collector.
+
 `mesh_*.sql`: traces of 60 services with eight spans and five calls. A user's request reaches a gateway, which calls a
 backend, which queries a database and sends a message to a worker. Durations are log-normal; one span in 97 failed.
 
@@ -9,18 +11,23 @@ have 20 buckets a minute and 100 in total.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from functools import cache
 from importlib.resources import files
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from spanhouse_storage import Store
+from spanhouse_storage.sql import literal, settings_clause
 
 MINUTE = 60
 SPANS_PER_TRACE = 8
 CALLS_PER_TRACE = 5
 CALLS_PER_ROW = 50
 _SERVICES = 60
-_TRACES_PER_INSERT = 30_000
+# As many spans as in a full segment.
+TRACES_PER_SEGMENT = 6_000
 _ROWS_PER_INSERT = 100_000
 
 
@@ -29,16 +36,26 @@ def load_sql(name: str) -> str:
     return (files(__package__) / f"sql/{name}.sql").read_text("utf-8")
 
 
-def add_mesh_resources(store: Store, tenant: str) -> None:
-    store.command(load_sql("mesh_resources"), {"tenant": tenant})
+def add_segment(store: Store, name: str, tenant: str, *, earliest: int, **parameters: int | str) -> None:
+    """Insert the spans of the SQL file `name`. They arrive now, or at `earliest` (unix seconds) if that is later."""
+    received_at = max(time.time_ns(), earliest * 10**9)
+    frames = load_sql("frames").replace("$spans", load_sql(name))
+    settings = settings_clause({**store.protobuf("Frame"), "max_threads": 1})
+    with TemporaryDirectory() as directory:
+        segment = Path(directory) / f"{tenant}-{time.time_ns()}"
+        store.command(
+            f"{frames} INTO OUTFILE {literal(str(segment))} {settings} FORMAT Protobuf",
+            {"tenant": tenant, "received_at": received_at, **parameters},
+        )
+        store.insert_segment(segment, segment.name)
 
 
 def add_mesh_minute(store: Store, tenant: str, minute: int, *, offset: int, traces: int) -> None:
     """Insert whole traces that start within a minute (unix seconds). offset: number of traces inserted so far."""
-    for first in range(offset, offset + traces, _TRACES_PER_INSERT):
-        count = min(_TRACES_PER_INSERT, offset + traces - first)
+    for first in range(offset, offset + traces, TRACES_PER_SEGMENT):
+        count = min(TRACES_PER_SEGMENT, offset + traces - first)
         numbers = {"minute": minute, "offset": offset, "traces": traces, "first": first, "count": count}
-        store.command(load_sql("mesh_spans"), {"tenant": tenant, **numbers})
+        add_segment(store, "mesh_spans", tenant, earliest=minute, **numbers)
 
 
 def select_trace_ids(store: Store, traces: int, count: int) -> list[str]:

@@ -11,7 +11,7 @@ from spanhouse_query import create_app
 from spanhouse_storage import Store
 
 from benchmarks.queries.client import read_memory_mb, reset_peak_memory
-from benchmarks.queries.generated_data import load_sql
+from benchmarks.queries.generated_data import add_segment
 
 _TENANT = "large"
 _SIZES = (50_000, 100_000)
@@ -24,7 +24,8 @@ async def measure_large_traces(store: Store) -> list[dict[str, Any]]:
     for spans in _SIZES:
         trace_id = f"{spans:032x}"
         if not store.rows(f"SELECT 1 FROM trace_index WHERE tenant = '{_TENANT}' AND trace_id = unhex('{trace_id}')"):
-            store.command(load_sql("large_trace"), {"tenant": _TENANT, "trace": trace_id, "spans": spans})
+            tomorrow = int(time.time()) + 86_400  # so that no rollup reads the spans
+            add_segment(store, "large_trace", _TENANT, earliest=tomorrow, trace=trace_id, spans=spans)
         for name, media_type in _MEDIA_TYPES.items():
             figures = await _read(store, f"/api/v1/traces/{trace_id}", media_type)
             rows.append({"spans": spans, "form": name, **figures})

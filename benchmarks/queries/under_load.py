@@ -15,13 +15,11 @@ from anyio import to_thread
 from spanhouse_storage import Store
 
 from benchmarks.queries.client import Query, QueryClient
-from benchmarks.queries.generated_data import MINUTE, SPANS_PER_TRACE, add_mesh_minute
+from benchmarks.queries.generated_data import MINUTE, SPANS_PER_TRACE, TRACES_PER_SEGMENT, add_mesh_minute
 from benchmarks.queries.timed_store import wait_for_merges
 
 _ALLOWED_SLOWDOWN = 3
 _TENANT = "arriving"
-# As many spans as in a segment.
-_TRACES_PER_INSERT = 6_000
 _DAY = 86_400
 _YEAR = 365 * _DAY
 _FIELDS = ("operation", "http.route", "url.path", "user_agent.original")
@@ -79,10 +77,10 @@ async def _insert_spans(store: Store, totals: dict[str, Any]) -> AsyncIterator[N
         while True:
             minute, start = int(time.time()) // MINUTE * MINUTE + _DAY, time.perf_counter()
             offset = totals["spans"] // SPANS_PER_TRACE
-            add = partial(add_mesh_minute, store, _TENANT, minute, offset=offset, traces=_TRACES_PER_INSERT)
+            add = partial(add_mesh_minute, store, _TENANT, minute, offset=offset, traces=TRACES_PER_SEGMENT)
             await to_thread.run_sync(add)
             seconds = time.perf_counter() - start
-            totals["spans"] += _TRACES_PER_INSERT * SPANS_PER_TRACE
+            totals["spans"] += TRACES_PER_SEGMENT * SPANS_PER_TRACE
             totals["seconds"] = round(totals["seconds"] + 2 * seconds, 1)
             await anyio.sleep(seconds)
 

@@ -1,10 +1,11 @@
-INSERT INTO spans (tenant, ts, trace_id, span_id, parent_span_id, service, name, kind, duration, status, resource_id, scope_name,
-    attributes, attribute_types, flags)
 SELECT
-    {tenant:String}, ts, trace_id, reinterpretAsFixedString(cityHash64(number, 1)),
-    if(span_index = 0, toFixedString('', 8), reinterpretAsFixedString(cityHash64(number - span_index + [0, 0, 1, 2, 3, 2, 5, 6][span_index + 1], 1))),
-    service, name, kind, duration, if(failed, 'error', 'unset'), cityHash64(service, instance), 'mesh',
-    CAST((
+    (['service.name', 'service.namespace', 'service.version', 'service.instance.id', 'host.name', 'cloud.region'],
+     [service, concat('team-', toString(cityHash64(service) % 5)), '1.4.2', concat(service, '-', toString(instance)),
+      concat('host-', toString(cityHash64(service) % 12)), if(instance = 2, 'region-b', 'region-a')]) AS resource,
+    'mesh' AS scope, start, trace_id, reinterpretAsFixedString(cityHash64(number, 1)) AS span_id,
+    if(span_index = 0, toFixedString('', 8), reinterpretAsFixedString(cityHash64(number - span_index + [0, 0, 1, 2, 3, 2, 5, 6][span_index + 1], 1))) AS parent_span_id,
+    name, kind, duration, failed,
+    (
         [['http.request.method', 'http.route', 'url.path', 'http.response.status_code', 'server.address', 'client.address', 'user_agent.original'],
          ['http.request.method', 'url.full', 'http.response.status_code', 'server.address', 'server.port'],
          ['code.function.name', 'item.id', 'item.count', 'cache.hit'],
@@ -15,8 +16,7 @@ SELECT
          ['render', item, toString(span_hash % 7), if(span_hash % 3 = 0, 'true', 'false')],
          ['postgresql', 'shop', 'SELECT', 'SELECT name, price FROM items WHERE id = $1', 'db.internal'],
          ['kafka', 'orders', if(span_index = 5, 'send', 'process'), item, 'kafka.internal']][shape]
-    ), 'Map(LowCardinality(String), String)') AS attributes,
-    repeat('s', length(attributes)), 257
+    ) AS attributes
 FROM
 (
     SELECT *,
@@ -28,7 +28,7 @@ FROM
     FROM
     (
         SELECT
-            number, span_index, span_hash, trace_id, ts,
+            number, span_index, span_hash, trace_id, start,
             concat('gateway-', leftPad(toString(gateway_index), 2, '0')) AS gateway,
             concat('backend-', leftPad(toString((gateway_index * 3 + intDiv(trace_hash, 12) % 6) % 36), 2, '0')) AS backend,
             concat('worker-', leftPad(toString((gateway_index * 3 + intDiv(trace_hash, 12) % 6) % 12), 2, '0')) AS worker,
@@ -44,11 +44,9 @@ FROM
         (
             SELECT number, number % 8 AS span_index, intDiv(number, 8) AS trace, cityHash64(number) AS span_hash, cityHash64(trace, 2) AS trace_hash,
                 trace_hash % 12 AS gateway_index, sipHash128(trace)::FixedString(16) AS trace_id,
-                fromUnixTimestamp64Nano({minute:Int64} * 1000000000
-                    + intDiv((trace - {offset:UInt64})::Int64 * 59000000000, {traces:Int64}) + span_index::Int64 * 1000000, 'UTC') AS ts
+                ({minute:Int64} * 1000000000
+                    + intDiv((trace - {offset:UInt64})::Int64 * 59000000000, {traces:Int64}) + span_index::Int64 * 1000000)::UInt64 AS start
             FROM numbers({first:UInt64} * 8, {count:UInt64} * 8)
         )
     )
 )
-SETTINGS max_threads = 1, max_insert_threads = 1, max_block_size = 262144, min_insert_block_size_rows = 262144,
-    min_insert_block_size_bytes = 1073741824
