@@ -103,15 +103,15 @@ class Status(BaseModel):
     store: StoreStatus
 
 
-# Answered from the catalogue of parts, without reading a column.
+# Answered from the catalogue of parts, without reading a column. Through `all_spans`, it would read all spans.
 STATUS_SQL = """
 SELECT
     version() AS engine,
     (SELECT max(version) FROM schema_migrations) AS schema_version,
-    (SELECT count() FROM all_spans) AS spans,
+    (SELECT count() FROM spans) + (SELECT count() FROM spans_v2) AS spans,
     (SELECT count() FROM trace_index) AS traces,
     (SELECT sum(bytes_on_disk) FROM system.parts WHERE active AND database = currentDatabase()) AS bytes_on_disk,
-    (SELECT toUnixTimestamp64Nano(max(ts)) FROM all_spans) AS newest
+    toUnixTimestamp64Nano(greatest((SELECT max(ts) FROM spans), (SELECT max(ts) FROM spans_v2))) AS newest
 """
 
 
