@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Annotated, Any, Literal
 
@@ -26,6 +27,7 @@ from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.services.percentiles import (
     SKETCH_ERROR,
     SKETCH_FUNCTIONS,
+    estimate_percentiles,
     exact_percentiles_sql,
     percentile_name,
     sketch_percentiles_sql,
@@ -123,24 +125,14 @@ class LatencyAnswer(BaseModel):
     meta: Meta
 
 
-def sketch_sql(parameters: LatencyParameters, quantiles: Sequence[float], red: str) -> str:
-    """Build the SQL query that estimates latency percentiles from the rollups, with a row for each series.
-
-    The column `steps` has a tuple (number, n, requests, errors, max, percentiles) for each time step.
+def histograms_sql(parameters: LatencyParameters, red: str) -> str:
+    """Build the SQL query that merges the histograms of the rollups, with a row for each series and time step.
 
     red: subquery that selects rows of the rollup tables.
     """
-    keys = [f"{name}::String" for name in parameters.group_by]
-    percentiles = sketch_percentiles_sql(
-        quantiles, buckets="histogram", n="requests", smallest="smallest", largest="largest"
-    )
-    inner = f"""
-    WITH {SKETCH_FUNCTIONS}
-    SELECT keys, step, n, requests, errors, largest, {percentiles} AS percentiles
-    FROM
-    (
+    return f"""
         SELECT
-            {_array(keys)} AS keys,
+            {_array([f"{name}::String" for name in parameters.group_by])} AS keys,
             {ROLLUP_STEP} AS step,
             sum(r.spans) AS n,
             sum(r.requests) AS requests,
@@ -151,7 +143,24 @@ def sketch_sql(parameters: LatencyParameters, quantiles: Sequence[float], red: s
         FROM ({red}
         ) AS r
         WHERE {parameters.rollup_condition}
-        GROUP BY keys, step
+        GROUP BY keys, step"""
+
+
+def sketch_sql(parameters: LatencyParameters, quantiles: Sequence[float], red: str) -> str:
+    """Build the SQL query that estimates latency percentiles from the rollups, with a row for each series.
+
+    The column `steps` has a tuple (number, n, requests, errors, max, percentiles) for each time step.
+
+    red: subquery that selects rows of the rollup tables.
+    """
+    percentiles = sketch_percentiles_sql(
+        quantiles, buckets="histogram", n="requests", smallest="smallest", largest="largest"
+    )
+    inner = f"""
+    WITH {SKETCH_FUNCTIONS}
+    SELECT keys, step, n, requests, errors, largest, {percentiles} AS percentiles
+    FROM
+    ({histograms_sql(parameters, red)}
     )"""
     return _group_by_series(inner)
 
@@ -193,7 +202,9 @@ def exact_sql(
 
 
 async def latency(context: RequestContext, parameters: LatencyParameters) -> LatencyAnswer:
-    if parameters.use_rollups:
+    if parameters.use_rollups and not parameters.group_by:
+        query = _read_single_series(context, parameters)
+    elif parameters.use_rollups:
         sql = partial(sketch_sql, parameters, _quantiles(parameters))
         query = read_rollups(context, parameters, parameters.step, sql, series=parameters.limit + 1)
     else:
@@ -212,6 +223,20 @@ async def latency(context: RequestContext, parameters: LatencyParameters) -> Lat
         error=SKETCH_ERROR if parameters.use_rollups else 0.0,
         meta=await context.reader.meta(truncated=len(result.rows) > len(rows), **result.meta),
     )
+
+
+async def _read_single_series(context: RequestContext, parameters: LatencyParameters) -> SpanSeries:
+    """Return the rows of `sketch_sql` for one series. Planning that query takes longer than computing them here."""
+    result = await read_rollups(context, parameters, parameters.step, partial(histograms_sql, parameters))
+    if not (rows := result.rows):
+        return result
+    percentiles = await to_thread.run_sync(estimate_percentiles, rows, _quantiles(parameters))
+    steps = [
+        (row["step"], row["n"], row["requests"], row["errors"], row["largest"], values)
+        for row, values in zip(rows, percentiles, strict=True)
+    ]
+    totals = {"spans": sum(row["n"] for row in rows), "requests": sum(row["requests"] for row in rows)}
+    return replace(result, rows=[{"keys": [], "steps": steps, **totals}])
 
 
 async def _read_spans(context: RequestContext, parameters: LatencyParameters) -> SpanSeries:
