@@ -30,6 +30,7 @@ from spanhouse_query.filters.related_spans import has_ancestor, has_relative, in
 from spanhouse_query.filters.values import Bindings, number_of, value_of
 
 _FALSE = "false"
+SERVICE_NAME = Attribute("resource", "service.name")
 # Maps and their types, for attributes of something that a span has, possibly several times.
 ATTRIBUTE_MAPS = {
     "event": ("events.attributes", "events.attribute_types"),
@@ -53,11 +54,13 @@ class StoredAttributes:
     resource_keys: keys of the attributes of resources.
     nested_attributes: attributes that have lists or maps among their values.
     absent_attributes: attributes that no event, link or instrumentation scope has.
+    is_service_copied: whether the column `service` repeats SERVICE_NAME of all resources that have a name.
     """
 
     resource_keys: Set[str] = frozenset()
     nested_attributes: Set[Attribute] = frozenset()
     absent_attributes: Set[Attribute] = frozenset()
+    is_service_copied: bool = False
 
 
 def compile_filter(
@@ -110,6 +113,8 @@ class _Compiler:
                 )
             case In(Field(name), values):
                 return self._compare.field_in(name, values)
+            case Compare(Attribute() as attribute, "=", str(value)) if self._is_service(attribute, value):
+                return self._compare.field("service", "=", value)
             case Compare(Attribute() as attribute, operator, value):
                 return self._attribute(
                     attribute,
@@ -156,6 +161,10 @@ class _Compiler:
         aggregate = "count()" if of is None else f"{function}({number_of(of, self._bind)})"
         condition = operation(aggregate, node.operator, self._bind(node.value, "Float64"))
         return f"(trace_id, span_id) IN ({members} GROUP BY {keys} HAVING {condition})"
+
+    def _is_service(self, attribute: Attribute, value: str) -> bool:
+        """Return whether the column `service` can replace a subquery on resources. Unnamed ones have a default."""
+        return self._attributes.is_service_copied and attribute == SERVICE_NAME and value not in ("", "unknown_service")
 
     def _column(self, attribute: Attribute, operator: Operator, value: Value) -> str:
         """Return an SQL condition that reads an attribute from its own column, which is faster.

@@ -8,7 +8,7 @@ from itertools import islice, pairwise
 from spanhouse_storage import QueryCancelled, QueryTimeout, StoreError, StoreUnavailable
 
 from spanhouse_query.filters.ast import Attribute, Compare, HasRelative, Node, leaves, names_in, walk
-from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, Condition, StoredAttributes, compile_filter
+from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, SERVICE_NAME, Condition, StoredAttributes, compile_filter
 from spanhouse_query.filters.grammar import parse
 from spanhouse_query.filters.lexer import FILTER, FilterError, tokenize
 from spanhouse_query.filters.literals import PATTERNS, parse_literal
@@ -61,10 +61,10 @@ async def node_condition(
             if leaf.written_pattern is not None:
                 await _check_pattern(reader, text, leaf.written_pattern)
             await _check_pattern(reader, text, str(leaf.value))
-    return compile_filter(node, await _stored_attributes(reader, node), subject.columns, prefix=prefix)
+    return compile_filter(node, await _stored_attributes(reader, node, subject), subject.columns, prefix=prefix)
 
 
-async def _stored_attributes(reader: Reader, node: Node) -> StoredAttributes:
+async def _stored_attributes(reader: Reader, node: Node, subject: Subject) -> StoredAttributes:
     attributes = {name for name in names_in(node) if isinstance(name, Attribute)}
     if not attributes:
         return StoredAttributes()
@@ -76,10 +76,12 @@ async def _stored_attributes(reader: Reader, node: Node) -> StoredAttributes:
         (Attribute("resource", key), letter in NESTED_TYPES) for key, letter in row.get("resource_keys", [])
     }
     names = {attribute for attribute, _ in attribute_types}
+    service_types = {letter for key, letter in row.get("resource_keys", []) if key == SERVICE_NAME.key}
     return StoredAttributes(
         resource_keys={attribute.key for attribute in names if attribute.scope == "resource"},
         nested_attributes={attribute for attribute, is_nested in attribute_types if is_nested},
         absent_attributes={attribute for attribute in attributes - names if attribute.scope in ATTRIBUTE_MAPS},
+        is_service_copied=subject is SPAN and service_types == {"s"},
     )
 
 

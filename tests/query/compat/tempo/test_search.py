@@ -145,3 +145,18 @@ def test_trace_has_at_most_a_hundred_groups(service, tenant):
     (trace,) = service.get("/tempo/api/search", {"q": "{} | by(span:id)"}, tenant=tenant)["traces"]
 
     assert len(trace["spanSets"]) == 100
+
+
+def test_service_name_only_matches_resources_that_have_it(service, tenant):
+    unnamed, numbered = request({"": [span("unnamed")]}), request({"": [span("numbered")]})
+    unnamed.resource_spans[0].resource.ClearField("attributes")
+    numbered.resource_spans[0].resource.attributes[0].value.int_value = 7
+    service.feed([request({"web": [span("named")]}), unnamed], tenant=tenant)
+
+    def root_names(name):
+        answer = service.get("/tempo/api/search", {"q": f'{{resource.service.name = "{name}"}}'}, tenant=tenant)
+        return [trace["rootTraceName"] for trace in answer["traces"]]
+
+    assert (root_names("web"), root_names("unknown_service")) == (["named"], [])
+    service.feed([numbered], tenant=tenant)
+    assert root_names("7") == ["numbered"]
