@@ -211,3 +211,17 @@ def test_service_name_may_have_any_characters(observed_service):
         assert observed_service.get("/api/v1/traces", {"service": name})["total"] == 1
         assert observed_service.get("/api/v1/traces", {"q": f"service in ({json.dumps(name)})"})["total"] == 1
         assert [series["n"] for series in observed_service.get("/api/v1/latency", {"service": name})["series"]] == [1]
+
+
+@pytest.mark.slow
+def test_ids_with_any_bytes_may_exceed_the_length_of_a_parameter(observed_service):
+    start = time.time_ns() - 60 * SECOND
+    trace_ids = [bytes([number % 256]) * 13 + (number + 1).to_bytes(3, "little") for number in range(1_200)]
+    spans = [span(trace_id=trace_id, start=start - age * 1000) for age, trace_id in enumerate(trace_ids)]
+    observed_service.feed([request({"web": spans})], tenant="default")
+
+    complete = observed_service.get("/api/traces", {"service": "web", "limit": 1000})["data"]
+    summaries = observed_service.get("/api/v1/traces", {"limit": 1000})["traces"]
+
+    expected = [trace_id.hex() for trace_id in trace_ids[:1000]]
+    assert [trace["traceID"] for trace in complete] == [trace["trace_id"] for trace in summaries] == expected

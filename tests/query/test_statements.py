@@ -69,7 +69,7 @@ RELATED = parse_traceql(
 STATEMENTS = {
     "jaeger_operations": OPERATIONS_SQL,
     "jaeger_services": SERVICES_SQL,
-    "jaeger_summaries": counts_sql(TraceExtent(("01" * 16,), 1, 0, 1)),
+    "jaeger_summaries": counts_sql(TraceExtent({"01" * 16: 1}, 0, 1)),
     "filter_related": compile_filter(RELATED.spans, STORED).sql,
     "traceql_spansets": spansets_sql(FILTERED, [value_of(Attribute("resource", "zone"), Bindings())], ["name"], 3),
     "traceql_rate": metric_sql(Metric("rate", by=(Field("kind"),)), FILTERED, Bindings()),
@@ -104,11 +104,11 @@ STATEMENTS = {
     "traces_latest": latest_sql(FILTERED, 42),
     "traces_page": page_sql(FILTERED, "duration", 21),
     "traces_summaries": SUMMARIES_SQL,
-    "trace_extents": EXTENTS_SQL % TRACE_ID_IN,
+    "trace_extents": EXTENTS_SQL,
     "trace_beginning": ID_PREFIX_SQL,
     "trace_next_page": NEXT_PAGE_SQL % f"{TRACE_ID_IN} AND {IN_RANGE}",
     "trace_parts": RANGES_SQL % TRACE_ID_IN,
-    "trace_spans": SPANS_SQL % TRACE_ID_IN,
+    "trace_spans": SPANS_SQL % ("all_spans", TRACE_ID_IN),
 }
 
 

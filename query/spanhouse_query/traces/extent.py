@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -22,20 +22,16 @@ TRUNCATED_SPANS = (
 _IN_EXTENT = (
     "ts >= fromUnixTimestamp64Nano({first:Int64}, 'UTC') AND ts <= fromUnixTimestamp64Nano({last:Int64}, 'UTC')"
 )
-_TRACE_ID_IS = "trace_id = toFixedString(unhex({trace_ids:Array(String)}[1]), 16)"
-TRACE_ID_IN = "trace_id IN (SELECT toFixedString(unhex(arrayJoin({trace_ids:Array(String)})), 16))"
+TRACE_ID_IN = "trace_id IN {trace_ids:Array(FixedString(16))}"
+"""SQL condition that selects traces. `bind_trace_ids` returns the value of its parameter."""
 
-EXTENTS_SQL = """
+# A trace has several rows until they are merged. Adding them up here takes less time than ClickHouse needs to plan it.
+EXTENTS_SQL = f"""
 SELECT
-    lower(hex(trace_id)) AS id,
-    toUnixTimestamp64Nano(min(i.first)) AS first,
-    toUnixTimestamp64Nano(max(i.last)) AS last,
-    sum(i.spans)::Int64 AS spans,
-    sum(i.corrected)::Int64 AS corrected,
-    sum(i.truncated)::Int64 AS truncated
-FROM trace_index AS i
-WHERE tenant = {tenant:String} AND %s
-GROUP BY trace_id
+    trace_id, spans, toUnixTimestamp64Nano(first) AS first_ns, toUnixTimestamp64Nano(last) AS last_ns, corrected,
+    truncated, (SELECT count() FROM spans) AS spans_of_views
+FROM trace_index
+PREWHERE tenant = {{tenant:String}} AND {TRACE_ID_IN}
 """
 _ID_DIGITS = 32
 _MAX_CANDIDATES = 10
@@ -54,55 +50,78 @@ LIMIT {most:UInt32}
 class TraceExtent:
     """Time range in which all spans of one or more traces start.
 
-    spans: number of spans.
+    sizes: number of spans of each trace, by trace id.
     first, last: start of the first and the last span, in nanoseconds since 1970.
     corrected: number of spans whose times were corrected, see CORRECTED_SPANS.
     truncated: number of spans of which a part was dropped, see TRUNCATED_SPANS.
+    is_native: whether all spans are known to be in the table `spans_v2`.
     """
 
-    trace_ids: tuple[str, ...]
-    spans: int
+    sizes: Mapping[str, int]
     first: int
     last: int
     corrected: int = 0
     truncated: int = 0
+    is_native: bool = False
+
+    @property
+    def trace_ids(self) -> tuple[str, ...]:
+        return tuple(self.sizes)
+
+    @property
+    def spans(self) -> int:
+        return sum(self.sizes.values())
+
+    @property
+    def table(self) -> str:
+        """Table with the spans. Reading a small trace through the Merge table takes a fifth more CPU time."""
+        return "spans_v2" if self.is_native else "all_spans"
 
     @property
     def where(self) -> str:
         """SQL condition that selects the spans of the traces. It needs the query parameters in `parameters`."""
-        return f"tenant = {{tenant:String}} AND {_trace_id_condition(self.trace_ids)} AND {_IN_EXTENT}"
+        return f"tenant = {{tenant:String}} AND {TRACE_ID_IN} AND {_IN_EXTENT}"
 
     @property
     def parameters(self) -> dict[str, Any]:
-        return {"trace_ids": list(self.trace_ids), "first": self.first, "last": self.last}
+        return {"trace_ids": bind_trace_ids(self.sizes), "first": self.first, "last": self.last}
 
     def __add__(self, other: TraceExtent) -> TraceExtent:
+        added_sizes = {trace_id: self.sizes.get(trace_id, 0) + spans for trace_id, spans in other.sizes.items()}
         return TraceExtent(
-            self.trace_ids + other.trace_ids,
-            self.spans + other.spans,
+            {**self.sizes, **added_sizes},
             min(self.first, other.first),
             max(self.last, other.last),
             self.corrected + other.corrected,
             self.truncated + other.truncated,
+            self.is_native and other.is_native,
         )
 
 
-NO_TRACES = TraceExtent((), 0, MAX_INT64, 0)
+NO_TRACES = TraceExtent({}, MAX_INT64, 0, is_native=True)
 """Start value to add up the extents of several traces with `sum`."""
 
 
-def _trace_id_condition(trace_ids: Sequence[str]) -> str:
-    # The simpler condition halves the time of a query for a single trace.
-    return _TRACE_ID_IS if len(trace_ids) == 1 else TRACE_ID_IN
+def bind_trace_ids(trace_ids: Iterable[str]) -> list[bytes]:
+    return [bytes.fromhex(trace_id) for trace_id in trace_ids]
+
+
+async def read_extents(reader: Reader, trace_ids: Sequence[str]) -> dict[str, TraceExtent]:
+    """Return the time range of each stored trace by its id."""
+    extents: dict[str, TraceExtent] = {}
+    for row in await reader.rows(EXTENTS_SQL, trace_ids=bind_trace_ids(trace_ids)) if trace_ids else []:
+        trace_id, is_native = row["trace_id"].hex(), row["spans_of_views"] == 0
+        part = TraceExtent(
+            {trace_id: row["spans"]}, row["first_ns"], row["last_ns"], row["corrected"], row["truncated"], is_native
+        )
+        extents[trace_id] = extents.get(trace_id, NO_TRACES) + part
+    return extents
 
 
 async def locate_traces(reader: Reader, trace_ids: Sequence[str]) -> list[TraceExtent]:
     """Return the time range of each trace, in the order of the ids. Traces that are not stored are skipped."""
-    if not trace_ids:
-        return []
-    rows = await reader.rows(EXTENTS_SQL % _trace_id_condition(trace_ids), trace_ids=list(trace_ids))
-    extents = {row.pop("id"): row for row in rows}
-    return [TraceExtent((trace_id,), **extents[trace_id]) for trace_id in trace_ids if trace_id in extents]
+    extents = await read_extents(reader, trace_ids)
+    return [extents[trace_id] for trace_id in trace_ids if trace_id in extents]
 
 
 async def locate_trace(reader: Reader, trace_id: str, parameter: str = "trace_id") -> TraceExtent:

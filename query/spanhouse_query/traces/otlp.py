@@ -11,11 +11,11 @@ from spanhouse_query.traces.extent import TraceExtent
 from spanhouse_query.traces.otlp_json import encode_json
 from spanhouse_query.traces.otlp_protobuf import encode_protobuf
 from spanhouse_query.traces.resources import ResourceGroup, group_by_resource, read_resources
-from spanhouse_query.traces.span_ranges import RANGE_BYTES, SpanRange, split_spans
+from spanhouse_query.traces.span_ranges import RANGE_BYTES, SMALL_TRACE, SpanRange, split_spans
 from spanhouse_query.traces.stored_spans import read_spans
 
 # So many spans are encoded on the event loop, which takes one or two milliseconds. More are encoded in a thread.
-_MAX_ON_EVENT_LOOP = 100
+MAX_ON_EVENT_LOOP = 100
 
 
 async def stream_json(
@@ -41,6 +41,12 @@ async def stream_protobuf(
 
     Each chunk is a valid TracesData message, and so are all chunks together.
     """
+    if part_bytes < RANGE_BYTES and extent.spans <= SMALL_TRACE:
+        # Few spans rarely exceed the limit, and the query for their sizes takes longer than reading them.
+        message = await _encode(encode_protobuf, context, extent, page)
+        if len(message) <= part_bytes:
+            yield message
+            return
     async for span_range in split_spans(context.reader, extent, page, part_bytes):
         yield await _encode(encode_protobuf, context, extent, span_range)
 
@@ -51,8 +57,8 @@ async def _encode(
     extent: TraceExtent,
     span_range: SpanRange | None,
 ) -> bytes:
-    spans = await read_spans(context.reader, extent, span_range)
+    spans = await read_spans(context, extent, span_range)
     resources = await read_resources(context, {span.resource_id for span in spans})
-    if len(spans) <= _MAX_ON_EVENT_LOOP:
+    if len(spans) <= MAX_ON_EVENT_LOOP:
         return encoder(group_by_resource(spans, resources))
     return await to_thread.run_sync(lambda: encoder(group_by_resource(spans, resources)))

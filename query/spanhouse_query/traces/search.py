@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import sys
 from difflib import get_close_matches
+from functools import partial
+from operator import attrgetter
 from typing import Literal
 
 from pydantic import BaseModel, Field, model_validator
@@ -20,8 +22,16 @@ from spanhouse_query.store_access.span_filter import SpanFilter, SpanKind, SpanS
 from spanhouse_query.store_access.time_range import MAX_INT64, TimeRange
 from spanhouse_query.traces.attributes import AttributesParameters, span_attributes
 from spanhouse_query.traces.cursor import TracePosition, hash_parameters, read_cursor, write_cursor
-from spanhouse_query.traces.recent_traces import find_newest_traces
-from spanhouse_query.traces.summaries import DurationRange, Sort, TracePage, TraceSummary, find_ranked_traces
+from spanhouse_query.traces.extent import TraceExtent, locate_traces, read_extents
+from spanhouse_query.traces.recent_traces import TraceLookup, find_newest_traces
+from spanhouse_query.traces.summaries import (
+    DurationRange,
+    Sort,
+    TracePage,
+    TraceSummary,
+    find_ranked_traces,
+    read_summaries,
+)
 
 _FIRST_POSITION = TracePosition(-MAX_INT64, "0" * 32)
 PATTERN_HINT = "=~ and !~ match anywhere in a value, unlike in TraceQL; for the whole value write ^(?:…)$"
@@ -105,7 +115,7 @@ async def search(context: RequestContext, parameters: SearchParameters) -> Trace
     positions = page.positions[: parameters.limit]
     has_more = len(page.positions) > parameters.limit
     return TracesAnswer(
-        traces=[page.summaries[position.trace_id] for position in positions],
+        traces=[page.traces[position.trace_id] for position in positions],
         total=page.total,
         total_exact=page.is_exact,
         cursor=write_cursor(time_range, positions[-1], parameters.digest) if has_more else None,
@@ -114,7 +124,7 @@ async def search(context: RequestContext, parameters: SearchParameters) -> Trace
     )
 
 
-async def find_traces(reader: Reader, parameters: SearchParameters) -> tuple[TracePage, TimeRange]:
+async def find_traces(reader: Reader, parameters: SearchParameters) -> tuple[TracePage[TraceSummary], TimeRange]:
     """Return a page of traces that match the search parameters, and the time range of the search."""
     time_range, after = parameters.range, _FIRST_POSITION
     if parameters.cursor is not None:
@@ -127,19 +137,41 @@ async def find_traces(reader: Reader, parameters: SearchParameters) -> tuple[Tra
     where = await build_span_filter(reader, time_range, condition, q=parameters.q, **values, error=parameters.has_error)
     max_duration = MAX_INT64 if parameters.max_duration is None else parameters.max_duration
     durations = DurationRange(parameters.min_duration or 0, max_duration)
-    query = (reader, where, time_range, durations, after, parameters.limit)
-    reads_part = parameters.sort == "recent" and parameters.total == "bound"
-    page = await find_newest_traces(*query) if reads_part else None
-    return page or await find_ranked_traces(*query, parameters.sort), time_range
+    limit, page = parameters.limit, None
+    if parameters.sort == "recent" and parameters.total == "bound":
+        lookup = _summary_lookup(reader, time_range, durations)
+        page = await find_newest_traces(reader, where, time_range, lookup, after, limit)
+    page = page or await find_ranked_traces(reader, where, time_range, durations, after, limit, parameters.sort)
+    return page, time_range
 
 
 async def find_recent_traces(
     reader: Reader, time_range: TimeRange, where: SpanFilter, limit: int
 ) -> list[TraceSummary]:
     """Return the latest traces with a span that matches the filter."""
-    query = (reader, where, time_range, DurationRange(), _FIRST_POSITION, limit)
-    page = await find_newest_traces(*query) or await find_ranked_traces(*query)
-    return [page.summaries[position.trace_id] for position in page.positions[:limit]]
+    lookup = _summary_lookup(reader, time_range, DurationRange())
+    page = await find_newest_traces(reader, where, time_range, lookup, _FIRST_POSITION, limit)
+    page = page or await find_ranked_traces(reader, where, time_range, DurationRange(), _FIRST_POSITION, limit)
+    return [page.traces[position.trace_id] for position in page.positions[:limit]]
+
+
+async def locate_recent_traces(
+    reader: Reader, time_range: TimeRange, where: SpanFilter, limit: int
+) -> list[TraceExtent]:
+    """Return where the latest traces with a matching span are stored. This is cheaper than their summaries."""
+    lookup = TraceLookup(partial(read_extents, reader), attrgetter("first"))
+    if page := await find_newest_traces(reader, where, time_range, lookup, _FIRST_POSITION, limit):
+        return [page.traces[position.trace_id] for position in page.positions[:limit]]
+    ranked = await find_ranked_traces(reader, where, time_range, DurationRange(), _FIRST_POSITION, limit)
+    return await locate_traces(reader, [position.trace_id for position in ranked.positions[:limit]])
+
+
+def _summary_lookup(reader: Reader, time_range: TimeRange, durations: DurationRange) -> TraceLookup[TraceSummary]:
+    return TraceLookup(
+        read=lambda trace_ids: read_summaries(reader, time_range, trace_ids, durations),
+        start=lambda summary: int(summary.start),
+        is_selective=durations != DurationRange(),
+    )
 
 
 async def _hints(context: RequestContext, parameters: SearchParameters, *, is_empty: bool) -> list[str]:

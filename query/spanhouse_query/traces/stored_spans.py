@@ -1,17 +1,19 @@
 """Reading of complete spans from the store.
 
 The SQL query hardly uses functions, because ClickHouse needs more time to analyse them than to read the spans of most
-traces.
+traces. For the same reason, it names the PREWHERE condition instead of leaving that to the optimizer.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
+from dataclasses import dataclass, replace
 from operator import attrgetter
 from typing import Any, NamedTuple
 
 import orjson
 
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.traces.extent import TraceExtent
 from spanhouse_query.traces.span_ranges import SpanRange, range_condition
 
@@ -27,6 +29,11 @@ class TypedAttributes(NamedTuple):
 
     pairs: Pairs
     types: str
+
+    def typed_value(self, key: str) -> str:
+        """Return the first value of a key after the letter of its type, or an empty text if there is none."""
+        values = (letter + text for (other, text), letter in zip(self.pairs, self.types, strict=True) if other == key)
+        return next(values, "")
 
 
 class Event(NamedTuple):
@@ -101,18 +108,56 @@ SELECT
         l -> (hex(l.1), hex(l.2), l.trace_state, l.attributes, l.attribute_types, l.dropped_attributes, l.flags),
         links),
     trace_state, flags, dropped_attributes, dropped_events, dropped_links
-FROM all_spans
-WHERE %s
+FROM %s
+PREWHERE %s
 """
+_TRACE_ID = slice(2, 34)  # in a line of the result, after ["
 _NO_PARENT = "0" * 16
 _WRAP = 1 << 64
 
 
-async def read_spans(reader: Reader, extent: TraceExtent, span_range: SpanRange | None = None) -> list[StoredSpan]:
+@dataclass(frozen=True, slots=True)
+class _CachedTrace:
+    """All spans of a trace, as lines of the query result."""
+
+    lines: list[bytes]
+
+    @property
+    def nbytes(self) -> int:
+        return sum(50 + len(line) for line in self.lines)
+
+
+async def read_spans(
+    context: RequestContext, extent: TraceExtent, span_range: SpanRange | None = None
+) -> list[StoredSpan]:
     """Return the spans of some traces, or a range of them, sorted by start and id."""
+    lines = await (_read_lines(context, extent, span_range) if span_range else _read_whole_traces(context, extent))
+    return sorted((_span(*orjson.loads(line)) for line in lines), key=attrgetter("start", "span_id"))
+
+
+async def _read_lines(context: RequestContext, extent: TraceExtent, span_range: SpanRange | None) -> list[bytes]:
     where, parameters = range_condition(extent, span_range)
-    spans = [_span(*orjson.loads(line)) for line in await reader.json_lines(SPANS_SQL % where, **parameters)]
-    return sorted(spans, key=attrgetter("start", "span_id"))
+    return await context.reader.json_lines(SPANS_SQL % (extent.table, where), **parameters)
+
+
+async def _read_whole_traces(context: RequestContext, extent: TraceExtent) -> list[bytes]:
+    """Read the traces that are not cached, because users open the results of a search, and dashboards repeat it.
+
+    Spans never change and are stored before the index counts them, so that this number is the version of a trace.
+    """
+
+    def key(trace_id: str, spans: int) -> tuple[str, str, str, int]:
+        return "trace", context.reader.tenant, trace_id, spans
+
+    cached = {trace_id: context.cache.get(key(trace_id, size), _CachedTrace) for trace_id, size in extent.sizes.items()}
+    traces = defaultdict(list, {trace_id: trace.lines for trace_id, trace in cached.items() if trace})
+    if missing := {trace_id: size for trace_id, size in extent.sizes.items() if trace_id not in traces}:
+        for line in await _read_lines(context, replace(extent, sizes=missing), None):
+            traces[line[_TRACE_ID].decode().lower()].append(line)
+        for trace_id, size in missing.items():
+            if len(traces[trace_id]) == size:
+                context.cache.put(key(trace_id, size), _CachedTrace(traces[trace_id]))
+    return [line for trace_id in extent.sizes for line in traces[trace_id]]
 
 
 def _span(*row: Any) -> StoredSpan:

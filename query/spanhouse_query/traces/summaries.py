@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal
+from typing import Any, Generic, Literal, TypeVar
 
 from pydantic import BaseModel, Field
 
@@ -12,8 +12,9 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.span_filter import SpanFilter
 from spanhouse_query.store_access.time_range import DAY, MAX_INT64, TimeRange
 from spanhouse_query.traces.cursor import TracePosition
-from spanhouse_query.traces.extent import CORRECTED_SPANS, TRACE_ID_IN, TRUNCATED_SPANS
+from spanhouse_query.traces.extent import CORRECTED_SPANS, TRACE_ID_IN, TRUNCATED_SPANS, bind_trace_ids
 
+T = TypeVar("T")
 Sort = Literal["recent", "duration", "errors", "spans"]
 _SORT_COLUMNS = {"recent": "start", "duration": "duration_ns", "errors": "errors", "spans": "spans"}
 _MAX_DAY = 65_535
@@ -35,15 +36,13 @@ _HAVING = "duration_ns >= {min_duration:Int64} AND duration_ns <= {max_duration:
 
 SUMMARIES_SQL = f"""
 SELECT {_MEASURES},
-    lower(hex(trace_id)) AS id,
+    trace_id,
     sum(i.corrected)::Int64 AS corrected_spans,
     sum(i.truncated)::Int64 AS truncated_spans,
-    min(i.root).missing AS root_missing,
-    min(i.root).service AS root_service,
-    min(i.root).operation AS root_operation,
-    arraySort(groupUniqArrayArray(services)) AS services
+    min(i.root) AS root,
+    groupUniqArrayArray(i.services) AS services
 FROM trace_index AS i
-WHERE {_IN_DAYS} AND {TRACE_ID_IN}
+PREWHERE {_IN_DAYS} AND {TRACE_ID_IN}
 GROUP BY trace_id
 HAVING {_HAVING}
 """
@@ -77,17 +76,17 @@ class DurationRange:
 
 
 @dataclass(frozen=True, slots=True)
-class TracePage:
+class TracePage(Generic[T]):
     """Search results for one page of traces.
 
     positions: sorted positions of the traces. They include at least one more trace than the page if there is a next
         page.
-    summaries: summaries of the traces by trace id.
+    traces: what the search read about each trace, by trace id.
     total: number of traces on all pages, or a lower bound if `is_exact` is false.
     """
 
     positions: Sequence[TracePosition]
-    summaries: Mapping[str, TraceSummary]
+    traces: Mapping[str, T]
     total: int
     is_exact: bool
 
@@ -107,8 +106,19 @@ async def read_summaries(
     """Return the summaries of traces by trace id. Traces whose duration is out of range are left out."""
     if not ids:
         return {}
-    rows = await reader.rows(SUMMARIES_SQL, _index_parameters(time_range, durations), trace_ids=list(ids))
-    return {row["id"]: TraceSummary(trace_id=row["id"], **row) for row in rows}
+    rows = await reader.rows(SUMMARIES_SQL, _index_parameters(time_range, durations), trace_ids=bind_trace_ids(ids))
+    return {summary.trace_id: summary for summary in (_summary(**row) for row in rows)}
+
+
+def _summary(trace_id: bytes, root: Mapping[str, Any], services: list[str], **measures: Any) -> TraceSummary:
+    return TraceSummary(
+        trace_id=trace_id.hex(),
+        root_service=root["service"],
+        root_operation=root["operation"],
+        root_missing=root["missing"],
+        services=sorted(services),
+        **measures,
+    )
 
 
 def page_sql(where: SpanFilter, sort: Sort, limit: int) -> str:
@@ -137,7 +147,7 @@ async def find_ranked_traces(
     after: TracePosition,
     limit: int,
     sort: Sort = "recent",
-) -> TracePage:
+) -> TracePage[TraceSummary]:
     """Find the traces after a position, sorted by `sort`, descending. This reads the whole time range."""
     parameters = {**where.parameters, **_index_parameters(time_range, durations)}
     (row,) = await reader.rows(page_sql(where, sort, limit + 1), parameters, key=after.key, id=after.trace_id)

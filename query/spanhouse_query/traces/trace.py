@@ -98,8 +98,8 @@ SELECT
     status::Int8 AS status,
     toString({START}) AS start,
     duration AS duration_ns
-FROM all_spans
-WHERE %s
+FROM %s
+PREWHERE %s
 ORDER BY {START}, span_id
 """
 
@@ -125,7 +125,8 @@ COLUMNS_SCHEMA = {
 async def read_columns(reader: Reader, extent: TraceExtent, page: SpanRange | None = None) -> bytes:
     """Return the spans of a trace as JSON, with an array for each column such as `service`."""
     where, parameters = range_condition(extent, page)
-    return await reader.raw(COLUMNS_SQL % where, output="JSONColumns", settings=_SETTINGS, **parameters)
+    sql = COLUMNS_SQL % (extent.table, where)
+    return await reader.raw(sql, output="JSONColumns", settings=_SETTINGS, **parameters)
 
 
 ENDPOINTS = [

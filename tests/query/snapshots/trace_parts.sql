@@ -10,7 +10,7 @@ FROM
     (
         SELECT ((toUnixTimestamp64Nano(ts) + clock_offset)::UInt64, span_id) AS place, byteSize(name, status_message, attributes, events, links) AS bytes
         FROM all_spans
-        WHERE trace_id IN (SELECT toFixedString(unhex(arrayJoin({trace_ids:Array(String)})), 16))
+        WHERE trace_id IN {trace_ids:Array(FixedString(16))}
     )
 )
 GROUP BY part

@@ -8,4 +8,4 @@ SELECT
         links),
     trace_state, flags, dropped_attributes, dropped_events, dropped_links
 FROM all_spans
-WHERE trace_id IN (SELECT toFixedString(unhex(arrayJoin({trace_ids:Array(String)})), 16))
+PREWHERE trace_id IN {trace_ids:Array(FixedString(16))}

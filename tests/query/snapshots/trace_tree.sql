@@ -4,4 +4,4 @@ SELECT
     (arrayFirst(e -> e.name = 'exception', events).attributes AS thrown)['exception.type'],
     thrown['exception.message']
 FROM all_spans
-WHERE trace_id IN (SELECT toFixedString(unhex(arrayJoin({trace_ids:Array(String)})), 16))
+WHERE trace_id IN {trace_ids:Array(FixedString(16))}

@@ -10,11 +10,10 @@ from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.literals import KINDS
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import invalid_parameter
-from spanhouse_query.store_access.span_filter import build_span_filter
+from spanhouse_query.store_access.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 from spanhouse_query.traces.extent import NO_TRACES, TraceExtent, locate_traces
-from spanhouse_query.traces.search import find_recent_traces
-from spanhouse_query.traces.summaries import TraceSummary
+from spanhouse_query.traces.search import find_recent_traces, locate_recent_traces
 
 # Tags that Jaeger derives from fields of OTLP.
 _FIELD_TAGS = {
@@ -39,10 +38,11 @@ def _tag_condition(key: str, value: str) -> str:
 
 async def find_extents(context: RequestContext, query: FindTracesParameters) -> list[TraceExtent]:
     """Search for traces, and return where each trace is stored, the most recent trace first."""
-    return await locate_traces(context.reader, [trace.trace_id for trace in await _find(context, query)])
+    time_range, where = await _build_filter(context, query)
+    return await locate_recent_traces(context.reader, time_range, where, query.limit)
 
 
-async def _find(context: RequestContext, query: FindTracesParameters) -> list[TraceSummary]:
+async def _build_filter(context: RequestContext, query: FindTracesParameters) -> tuple[TimeRange, SpanFilter]:
     if query.start >= query.end:
         raise invalid_parameter("start", "the start of the time range must be earlier than its end")
     time_range = TimeRange(query.start, min(query.end, MAX_STORED_TIME))
@@ -56,7 +56,7 @@ async def _find(context: RequestContext, query: FindTracesParameters) -> list[Tr
         service=query.service or None,
         operation=query.operation,
     )
-    return await find_recent_traces(context.reader, time_range, where, query.limit)
+    return time_range, where
 
 
 def counts_sql(extent: TraceExtent) -> str:
@@ -69,9 +69,9 @@ SELECT
     countIf(status = 'error')::Int64 AS errors,
     countIf(
         parent_span_id != toFixedString('', 8)
-        AND (trace_id, parent_span_id) NOT IN (SELECT trace_id, span_id FROM all_spans WHERE {extent.where})
+        AND (trace_id, parent_span_id) NOT IN (SELECT trace_id, span_id FROM {extent.table} WHERE {extent.where})
     )::Int64 AS orphans
-FROM all_spans
+FROM {extent.table}
 WHERE {extent.where}
 GROUP BY id, name
 ORDER BY id, name
@@ -80,7 +80,8 @@ ORDER BY id, name
 
 async def find_summaries(context: RequestContext, query: FindTracesParameters) -> list[JaegerTraceSummary]:
     """Search for traces, and return a summary of each trace without its spans, the most recent trace first."""
-    traces = await _find(context, query)
+    time_range, where = await _build_filter(context, query)
+    traces = await find_recent_traces(context.reader, time_range, where, query.limit)
     extent = sum(await locate_traces(context.reader, [trace.trace_id for trace in traces]), NO_TRACES)
     services: dict[str, list[JaegerServiceSummary]] = {trace.trace_id: [] for trace in traces}
     orphans = dict.fromkeys(services, 0)

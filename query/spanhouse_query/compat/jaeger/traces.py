@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
+from operator import attrgetter
 from typing import Any
 
 import orjson
@@ -17,6 +18,7 @@ from spanhouse_query.filters.literals import KINDS, STATUSES
 from spanhouse_query.filters.nested_values import nested_message, plain_value
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.traces.extent import TraceExtent
+from spanhouse_query.traces.otlp import MAX_ON_EVENT_LOOP
 from spanhouse_query.traces.otlp_json import json_double
 from spanhouse_query.traces.resources import StoredResource, read_resources
 from spanhouse_query.traces.span_ranges import SMALL_TRACE, split_spans
@@ -35,31 +37,45 @@ _WARNINGS = {
 
 async def traces_json(context: RequestContext, traces: Sequence[TraceExtent]) -> AsyncIterator[bytes]:
     """Yield traces in the JSON of Jaeger's API, in the given order and separated by commas."""
-    current_id = ""
-    resource_ids: set[int] = set()
-    async for trace_id, spans in _spans_by_trace(context, traces):
-        if trace_id != current_id:
-            previous_end = await _trace_end(context, resource_ids) + b"," if current_id else b""
-            yield previous_end + b'{"traceID":"%b","spans":[' % trace_id.encode()
-            resource_ids = set()
-        yield (b"," if resource_ids else b"") + await to_thread.run_sync(_spans_json, spans)
-        current_id = trace_id
-        resource_ids.update(span.resource_id for span in spans)
-    if current_id:
-        yield await _trace_end(context, resource_ids)
-
-
-async def _spans_by_trace(
-    context: RequestContext, traces: Sequence[TraceExtent]
-) -> AsyncIterator[tuple[str, list[StoredSpan]]]:
-    """Yield the spans of several traces with the id of their trace. A large trace is yielded in several parts."""
+    writer = _TraceWriter()
     for batch in _batches(traces):
         order = {trace_id: place for place, trace_id in enumerate(batch.trace_ids)}
         async for part in split_spans(context.reader, batch):
-            spans = await read_spans(context.reader, batch, part)
-            spans = sorted(spans, key=lambda span: order[span.trace_id])
-            for trace_id, trace_spans in groupby(spans, lambda span: span.trace_id):
-                yield trace_id, list(trace_spans)
+            spans = sorted(await read_spans(context, batch, part), key=lambda span: order[span.trace_id])
+            resources = await read_resources(context, {span.resource_id for span in spans})
+            if len(spans) <= MAX_ON_EVENT_LOOP:
+                yield writer.write(spans, resources)
+            else:
+                yield await to_thread.run_sync(writer.write, spans, resources)
+    yield writer.end_trace()
+
+
+class _TraceWriter:
+    """Encoder for spans that are sorted by trace. A large trace may continue in the next call."""
+
+    def __init__(self) -> None:
+        self._trace_id = ""
+        self._resources: dict[int, StoredResource] = {}
+
+    def write(self, spans: Sequence[StoredSpan], resources: Mapping[int, StoredResource]) -> bytes:
+        chunks = []
+        for trace_id, group in groupby(spans, attrgetter("trace_id")):
+            if trace_id == self._trace_id:
+                chunks.append(b",")
+            else:
+                chunks.append(self.end_trace() + b"," if self._trace_id else b"")
+                chunks.append(b'{"traceID":"%b","spans":[' % trace_id.encode())
+                self._trace_id, self._resources = trace_id, {}
+            trace_spans = list(group)
+            self._resources |= {span.resource_id: resources[span.resource_id] for span in trace_spans}
+            chunks.append(orjson.dumps([_span(span) for span in trace_spans])[1:-1])
+        return b"".join(chunks)
+
+    def end_trace(self) -> bytes:
+        if not self._trace_id:
+            return b""
+        processes = {f"p{number}": _process(self._resources[number]) for number in sorted(self._resources)}
+        return b'],"processes":%b,"warnings":null}' % orjson.dumps(processes)
 
 
 def _batches(traces: Iterable[TraceExtent]) -> Iterator[TraceExtent]:
@@ -72,16 +88,6 @@ def _batches(traces: Iterable[TraceExtent]) -> Iterator[TraceExtent]:
         batch = trace if batch is None else batch + trace
     if batch is not None:
         yield batch
-
-
-def _spans_json(spans: list[StoredSpan]) -> bytes:
-    return orjson.dumps([_span(span) for span in spans])[1:-1]
-
-
-async def _trace_end(context: RequestContext, resource_ids: set[int]) -> bytes:
-    resources = await read_resources(context, sorted(resource_ids))
-    processes = {f"p{resource_id}": _process(resource) for resource_id, resource in resources.items()}
-    return b'],"processes":%b,"warnings":null}' % orjson.dumps(processes)
 
 
 def _process(resource: StoredResource) -> Json:

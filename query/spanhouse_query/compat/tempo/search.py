@@ -6,7 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, TypeGuard
 
 from spanhouse_query.compat.tempo.answers import (
     Inspected,
@@ -30,7 +30,8 @@ from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.traces.analysis.tree import SpanTree, read_trees
-from spanhouse_query.traces.extent import NO_TRACES, locate_traces
+from spanhouse_query.traces.extent import NO_TRACES, TRACE_ID_IN, bind_trace_ids, locate_traces
+from spanhouse_query.traces.resources import StoredResource, read_resources
 from spanhouse_query.traces.search import find_recent_traces
 from spanhouse_query.traces.summaries import TraceSummary
 
@@ -111,22 +112,22 @@ def _in_traces(where: SpanFilter, traces: Sequence[TraceSummary]) -> SpanFilter:
 
 
 def spansets_sql(where: SpanFilter, by: Sequence[str], values: Sequence[str], spans: int) -> str:
-    """Return an SQL query for the matching spans of some traces, whose ids are the parameter {ids}.
+    """Return an SQL query for the matching spans of some traces, whose ids are the parameter {trace_ids}.
 
-    Each row has a group of spans in a trace, with the earliest spans as (start, id, name, duration, values).
+    Each row has a group of spans in a trace, with the earliest spans as (start, id, name, duration, values, resource).
     by: SQL expressions by which spans are grouped. values: SQL expressions for the attributes to return.
     spans: greatest number of spans to return for each group.
     """
     return f"""
 SELECT
-    lower(hex(trace_id)) AS trace,
+    trace_id,
     [{", ".join(by)}]::Array(String) AS keys,
     count() AS matched,
     groupArraySorted({spans})((
-        toUnixTimestamp64Nano(ts), lower(hex(span_id)), name::String, duration, [{", ".join(values)}]::Array(String)
+        toUnixTimestamp64Nano(ts), span_id, name, duration, [{", ".join(values)}]::Array(String), resource_id
     )) AS spans
 FROM all_spans
-WHERE {where.sql} AND trace_id IN (SELECT toFixedString(unhex(arrayJoin({{ids:Array(String)}})), 16))
+WHERE {where.sql} AND {TRACE_ID_IN}
 GROUP BY trace_id, keys
 ORDER BY keys
 LIMIT {_MAX_SPANSETS} BY trace_id
@@ -141,17 +142,21 @@ async def _spansets(
     if not traces:
         return spansets
     names = list(dict.fromkeys([*_names_to_show(query.spans), *query.select]))
-    keys = [name.key if isinstance(name, Attribute) else format_name(name) for name in names]
     bind = Bindings()
-    by, values = ([value_of(name, bind) for name in group] for group in (query.by, names))
+    by = [value_of(name, bind) for name in query.by]
+    # Attributes of resources are read from the cache, because each needs a subquery.
+    values = ["''" if _is_of_resource(name) else value_of(name, bind) for name in names]
     if query.by:
         spans = min(spans, max(1, _MAX_SPANS_IN_ANSWER // (_MAX_SPANSETS * len(traces))))
     sql = spansets_sql(where, by, values, spans)
-    ids = [trace.trace_id for trace in traces]
-    for row in await context.reader.rows(sql, {**where.parameters, **bind.parameters}, ids=ids):
-        spansets[row["trace"]].append(
+    trace_ids = bind_trace_ids(trace.trace_id for trace in traces)
+    rows = await context.reader.rows(sql, {**where.parameters, **bind.parameters}, trace_ids=trace_ids)
+    resource_ids = {span[-1] for row in rows for span in row["spans"]} if any(map(_is_of_resource, names)) else set()
+    resources = await read_resources(context, resource_ids)
+    for row in rows:
+        spansets[row["trace_id"].hex()].append(
             TempoSpanSet(
-                spans=[_span(span, keys) for span in row["spans"]],
+                spans=[_span(span, names, resources) for span in row["spans"]],
                 matched=row["matched"],
                 attributes=_attributes([f"by({format_name(name)})" for name in query.by], row["keys"]),
             )
@@ -166,10 +171,19 @@ def _names_to_show(node: Node) -> list[Field | Attribute]:
     ]
 
 
-def _span(row: Sequence[Any], keys: Sequence[str]) -> TempoSpan:
-    start, span_id, name, duration, values = row
+def _is_of_resource(name: Field | Attribute) -> TypeGuard[Attribute]:
+    return isinstance(name, Attribute) and name.scope == "resource"
+
+
+def _span(row: Sequence[Any], names: Sequence[Field | Attribute], resources: Mapping[int, StoredResource]) -> TempoSpan:
+    start, span_id, name, duration, own_values, resource_id = row
+    keys = [shown.key if isinstance(shown, Attribute) else format_name(shown) for shown in names]
+    values = [
+        resources[resource_id].attributes.typed_value(shown.key) if _is_of_resource(shown) else value
+        for shown, value in zip(names, own_values, strict=True)
+    ]
     return TempoSpan(
-        spanID=span_id,
+        spanID=span_id.hex(),
         name=name,
         startTimeUnixNano=str(start),
         durationNanos=str(duration),

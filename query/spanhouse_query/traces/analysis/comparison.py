@@ -20,8 +20,8 @@ from spanhouse_query.store_access.span_filter import build_span_filter
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.critical_path import compute_self_times
 from spanhouse_query.traces.analysis.tree import MAX_SPANS, Span, SpanTree, read_tree, read_trees
-from spanhouse_query.traces.extent import NO_TRACES, TraceExtent, locate_trace, locate_traces
-from spanhouse_query.traces.search import find_recent_traces
+from spanhouse_query.traces.extent import NO_TRACES, TraceExtent, locate_trace
+from spanhouse_query.traces.search import locate_recent_traces
 
 _MAX_BASE_TRACES = 50
 _MAX_DIFFERENCES = 500
@@ -107,8 +107,7 @@ async def _find_similar_traces(
     where = await build_span_filter(
         context.reader, parameters.range, is_other_root, service=root.service, operation=root.operation
     )
-    traces = await find_recent_traces(context.reader, parameters.range, where, _MAX_BASE_TRACES)
-    return await locate_traces(context.reader, [trace.trace_id for trace in traces])
+    return await locate_recent_traces(context.reader, parameters.range, where, _MAX_BASE_TRACES)
 
 
 def _root(tree: SpanTree) -> Span:

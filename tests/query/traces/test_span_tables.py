@@ -1,0 +1,78 @@
+"""Traces in the table of native blocks, in the table of the views, and in the cache."""
+
+from __future__ import annotations
+
+import time
+
+from spanhouse_query.internal_telemetry.endpoints import STATUS_SQL
+
+from tests.support.spans import SECOND, SERVER, request, span
+
+START = time.time_ns() - 60 * SECOND
+
+
+def span_names(service, tenant, trace_id):
+    """Return the names of a trace's spans, which must be the same in all formats."""
+    otlp = service.get(f"/api/v1/traces/{trace_id.hex()}", tenant=tenant)
+    columns = service.get(f"/api/v1/traces/{trace_id.hex()}", {"view": "columns"}, tenant=tenant)
+    (jaeger,) = service.get(f"/api/traces/{trace_id.hex()}", tenant=tenant)["data"]
+    scopes = [scope for resource in otlp["resourceSpans"] for scope in resource["scopeSpans"]]
+    assert [item["name"] for scope in scopes for item in scope["spans"]] == columns["name"]
+    assert [item["operationName"] for item in jaeger["spans"]] == columns["name"]
+    return columns["name"]
+
+
+def test_trace_grows_when_spans_arrive_in_either_table(service, tenant):
+    root = span("root", kind=SERVER, start=START)
+    early, late = (span(name, parent=root, start=START + n * SECOND) for n, name in ((1, "early"), (30, "late")))
+
+    service.feed([request({"web": [root]})], tenant=tenant)
+    assert span_names(service, tenant, root.trace_id) == ["root"]
+    service.feed([request({"web": [late]})], tenant=tenant)
+    assert span_names(service, tenant, root.trace_id) == ["root", "late"]
+    service.feed([request({"web": [early]})], tenant=tenant, use_views=True)
+
+    assert span_names(service, tenant, root.trace_id) == ["root", "early", "late"]
+
+
+def test_search_relates_spans_of_both_tables(service, tenant):
+    root = span("root", kind=SERVER, start=START)
+    child = span("child", parent=root, start=START + SECOND, error=True)
+    service.feed([request({"web": [root]})], tenant=tenant, use_views=True)
+    service.feed([request({"cart": [child]})], tenant=tenant)
+
+    for q in ('service = "web"', 'service = "cart"', '{service = "web"} > {status = error}'):
+        (summary,) = service.get("/api/v1/traces", {"q": q}, tenant=tenant)["traces"]
+        assert (summary["spans"], summary["services"]) == (2, ["cart", "web"])
+
+
+def test_search_combines_cached_and_new_traces(service, tenant):
+    first, second = span("first", start=START), span("second", start=START + SECOND)
+    service.feed([request({"web": [first]})], tenant=tenant)
+    span_names(service, tenant, first.trace_id)
+    service.feed([request({"web": [second]})], tenant=tenant)
+
+    traces = service.get("/api/traces", {"service": "web"}, tenant=tenant)["data"]
+
+    assert [[item["operationName"] for item in trace["spans"]] for trace in traces] == [["second"], ["first"]]
+
+
+def test_tenants_do_not_share_cached_traces(service, tenant):
+    own = span("own", start=START)
+    service.feed([request({"web": [own]})], tenant=tenant)
+    service.feed([request({"web": [span("other", trace_id=own.trace_id, start=START)]})], tenant=f"{tenant}-2")
+
+    assert span_names(service, tenant, own.trace_id) == ["own"]
+    assert span_names(service, f"{tenant}-2", own.trace_id) == ["other"]
+
+
+def test_status_counts_both_tables_without_reading_spans(service, tenant):
+    (before,) = service.store.rows(STATUS_SQL)
+    for use_views in (False, True):
+        spans = [span(trace_id=b"\1" * 16, start=START + 50 * SECOND + use_views) for _ in range(500)]
+        service.feed([request({"web": spans})], tenant=tenant, use_views=use_views)
+
+    result = service.client.portal.call(service.store.queries.rows, STATUS_SQL)
+
+    assert (result.rows[0]["spans"], result.rows[0]["newest"]) == (before["spans"] + 1000, START + 50 * SECOND + 1)
+    assert result.rows_read < 500
