@@ -5,12 +5,12 @@ to the query service in this process: once with empty caches, then for some roun
 spans arrives; the map is queried with this live minute, and the minute is rolled up. Searches and traces are also
 measured under load, and traces of up to 100,000 spans are read. The query condition cache of the engine is off.
 
-    python -m benchmarks.bench_queries --data-dir DIRECTORY            # generates data in 10 minutes, later runs reuse
-    it python -m benchmarks.bench_queries --spans 1000000 --days 3        # small data set in a temporary directory
+    python -m benchmarks.bench_queries --data-dir DIRECTORY            # generates data in 10 minutes, or reuses it
+    python -m benchmarks.bench_queries --spans 1000000 --days 3        # small data set in a temporary directory
     python -m benchmarks.bench_queries --data-dir DIRECTORY --profile  # with the duration of each SQL statement
 
 "planning" in the profile is the duration of a statement for a tenant without data. Exit status 1: a map contains a
-wrong number of calls. Missed goals are no failure.
+wrong number of calls, or a search finds nothing. Missed goals are no failure.
 """
 
 from __future__ import annotations
@@ -124,10 +124,16 @@ def _create_queries(store: Store, dataset: Dataset) -> list[Query]:
     edge = ["/api/v1/edges/service-07/service-08"]
     traces = [f"/api/v1/traces/{trace_id}" for trace_id in select_trace_ids(store, sum(dataset.mesh_traces), 200)]
     search = {"service": "backend-07", "q": "duration > 40ms and http.response.status_code >= 500"}
+    # The same condition in three APIs. Jaeger's times are microseconds.
+    slow_errors = {"service": "backend-07", "status": "error", "q": "duration >= 4ms"}
+    traceql = '{resource.service.name = "backend-07" && duration >= 4ms && status = error}'
+    jaeger: Parameters = {"service": "backend-07", "minDuration": "4ms", "tags": '{"error":"true"}', "limit": 20}
+    jaeger = {**jaeger, "start": f"{hour['from']}000000", "end": f"{hour['to']}000000"}
     mesh, rollups = partial(Query, tenant=MESH), partial(Query, tenant=HISTORY)
     mesh_map = partial(
         mesh, paths=[_MAP], parameters=hour, goal=100, check=_expect_calls(dataset.mesh_calls(HOUR_MINUTES))
     )
+    complete_traces = partial(mesh, paths=["/api/traces"], parameters=jaeger, goal=50, check=_expect_traces("data"))
     history_map = partial(
         rollups, paths=[_MAP], parameters=history, goal=300, check=_expect_calls(dataset.history_calls())
     )
@@ -158,6 +164,20 @@ def _create_queries(store: Store, dataset: Dataset) -> list[Query]:
         ),
         mesh(name="trace by id", paths=traces, goal=20, statistic="p99"),
         mesh(name="search, 1 hour", paths=["/api/v1/traces"], parameters={**hour, **search}, goal=150),
+        complete_traces(name="newest 20 complete traces, Jaeger"),
+        complete_traces(name="newest 20 complete traces, Jaeger, uncached", is_uncached=True),
+        mesh(
+            name="newest 20 summaries",
+            paths=["/api/v1/traces"],
+            parameters={**hour, **slow_errors},
+            check=_expect_traces("traces"),
+        ),
+        mesh(
+            name="newest 20 summaries, Tempo",
+            paths=["/tempo/api/search"],
+            parameters={"start": hour["from"], "end": hour["to"], "q": traceql, "limit": 20},
+            check=_expect_traces("traces"),
+        ),
     ]
 
 
@@ -179,6 +199,11 @@ def _expect_calls(expected: int) -> Callable[[Any], str]:
         return "" if calls == expected else f"{calls} calls instead of {expected}"
 
     return check
+
+
+def _expect_traces(member: str) -> Callable[[Any], str]:
+    """Return a check that a search finds traces. A small data set has fewer than 20 matches."""
+    return lambda answer: "" if answer[member] else "no traces"
 
 
 async def _measure_rollup(store: Store, pool: TimedPool, dataset: Dataset, directory: Path) -> dict[str, Any]:

@@ -83,6 +83,11 @@ class QueryClient:
     async def get(self, path: str, parameters: Parameters, tenant: str) -> TimedResponse:
         return await _get(self._client, path, parameters, tenant)
 
+    async def restart(self) -> None:
+        """Continue with a new service, which has no cached traces."""
+        await self.close()
+        self._client = self._create_client()
+
     async def close(self) -> None:
         await self._client.aclose()
 

@@ -59,6 +59,7 @@ async def _repeat(
     condition: str,
 ) -> list[Row]:
     rows = []
+    await client.restart()
     async with load:
         for query, idle in queries:
             goal = round(_ALLOWED_SLOWDOWN * idle[f"{query.statistic}_ms"], 1)
