@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, aclosing, nullcontext
 from dataclasses import dataclass, field, replace
@@ -42,12 +43,14 @@ class MatchedCalls:
     names: names of clients and servers, to which `calls` refers by index.
     waiting: number of recent calls that are left out because the spans of the called service may still arrive.
     depends_on_time: whether the same spans give another result later, because calls wait now or will wait then.
+    native_spans: number of spans that were read from `spans_v2`, by the start of their minute in unix seconds.
     """
 
     calls: Calls
     names: list[str]
     waiting: int
     depends_on_time: bool = False
+    native_spans: Counter[int] = field(default_factory=Counter)
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,11 +59,13 @@ class MatchedEdges:
 
     waiting: number of recent calls that are left out because the spans of the called service may still arrive.
     depends_on_time: whether the same spans give another result later, because calls wait now or will wait then.
+    native_spans: number of spans that were read from `spans_v2`, by the start of their minute in unix seconds.
     """
 
     edges: Sequence[EdgeTable]
     waiting: int
     depends_on_time: bool = False
+    native_spans: Counter[int] = field(default_factory=Counter)
 
     @property
     def nbytes(self) -> int:
@@ -110,6 +115,7 @@ class Matching:
         renamed: function that changes the calls before they are added up, for example the names of clients and servers.
         """
         tables, waiting, depends_on_time = [], 0, False
+        native_spans: Counter[int] = Counter()
         async with aclosing(self.calls(minutes)) as parts:
             async for part in parts:
                 if renamed:
@@ -118,7 +124,8 @@ class Matching:
                 tables.append(edges if by_minute else await to_thread.run_sync(edges.merge, *EDGE))
                 waiting += part.waiting
                 depends_on_time |= part.depends_on_time
-        return MatchedEdges(tables, waiting, depends_on_time)
+                native_spans += part.native_spans
+        return MatchedEdges(tables, waiting, depends_on_time, native_spans)
 
     async def calls(self, minutes: Sequence[int]) -> AsyncGenerator[MatchedCalls]:
         """Find the calls between services in some minutes, and yield them in one or more parts.
@@ -161,7 +168,7 @@ class Matching:
         to_peers = await self._callers_of_peers(reader, part, pairs, later)
         calls, waiting = await to_thread.run_sync(self._recognize, reader.part, pairs, parents, later_callees, to_peers)
         depends_on_time = bool(_calls_hosts_after(to_peers, self.ended[0]).any())
-        return MatchedCalls(calls, list(reader.names), waiting, depends_on_time)
+        return MatchedCalls(calls, list(reader.names), waiting, depends_on_time, reader.native_spans)
 
     async def _callers_of_peers(self, reader: SpanReader, part: _PartSpans, pairs: Pairs, later: Pairs) -> CallSpans:
         """Return the spans that call databases, queues or hosts without spans, one for each call."""

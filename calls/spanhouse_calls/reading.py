@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from base64 import b64encode
+from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -102,6 +103,7 @@ class SpanReader:
     traces: SQL query for the ids of the traces to read; None for all traces.
     parameters: values of the parameters in `traces`.
     has_halves: whether `call_halves` must be read too. It has no new rows if all collectors use spanhouse-native.
+    native_spans: for each minute, how many spans `spans` has read from `spans_v2`. Each span counts in one slice.
     """
 
     read: Read
@@ -111,6 +113,7 @@ class SpanReader:
     traces: str | None = None
     parameters: Mapping[str, Any] = field(default_factory=dict)
     has_halves: bool = True
+    native_spans: Counter[int] = field(default_factory=Counter, init=False)
 
     async def find_halves(self) -> bool:
         """Return whether `call_halves` has rows in any minute that this reader may read."""
@@ -128,6 +131,8 @@ class SpanReader:
         links = NATIVE_SOURCES[Side.LINK]
         columns = await self._columns(NATIVE_SPANS.select(NATIVE_COLUMNS) + where(NATIVE_SPANS, "own_key"), bounds)
         tables = [await _in_roles(columns, Side.CALLER, Side.CALLEE)]
+        if columns:
+            self.native_spans.update(await to_thread.run_sync(self._count, columns))
         if is_sliced or _has_links(columns):
             columns = await self._columns(links.select(NATIVE_COLUMNS) + where(links, "own_key"), bounds)
             tables.append(await _in_roles(columns, Side.LINK))
@@ -221,6 +226,11 @@ class SpanReader:
     async def _columns(self, sql: str, bounds: Mapping[str, Any]) -> Columns:
         answer = await self.read(sql, bounds)
         return await to_thread.run_sync(columns_of, answer, self.names) if answer else {}
+
+    def _count(self, columns: Columns) -> dict[int, int]:
+        times = columns["ts"][self.part.contains(columns["own_key"])] if self.part.slices > 1 else columns["ts"]
+        minutes, counts = np.unique(times // (MINUTE * 10**9) * MINUTE, return_counts=True)
+        return dict(zip(minutes.tolist(), counts.tolist(), strict=True))
 
     def _conditions(self, source: Source, other_key: str) -> Iterator[str]:
         """Yield the SQL conditions for rows of this part. other_key: the column that `related` is taken from."""

@@ -1,6 +1,7 @@
 """Tables that store service map edges by minute, hour and day, and SQL that adds up their rows (docs/adr/0008).
 
-Each minute, hour or day is written with a version. Its rows are valid once the table of versions has that version.
+Each minute, hour or day is written with a version. Its rows are valid once the row that activates this version is
+stored, which is the last row of the same insert (schema/0011_edge_versions.sql).
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from numpy.typing import NDArray
 from spanhouse_storage.columns import native, native_text
 
 from spanhouse_calls.calls import CONNECTIONS
-from spanhouse_calls.edges import EDGE, LATENCIES, EdgeTable
+from spanhouse_calls.edges import COUNTS, EDGE, EXEMPLARS, LATENCIES, EdgeTable
 from spanhouse_calls.exemplars import Exemplars
 from spanhouse_calls.sketches import BUCKETS_PER_OCTAVE, RELATIVE_MIDPOINT, ZERO_BUCKET, Sketches
 from spanhouse_calls.spans import NODE_TYPES
@@ -28,8 +29,9 @@ class EdgeTier:
     """Description of the tables that store service map edges by minute, by hour or by day.
 
     column: `minute`, `hour` or `day`, which is also the column with the start of this period.
-    seconds: length of the period. edges: name of the table of edges. versions: name of the table of versions.
-    stamp: SQL expression for a row `v` of `versions`. The row with the greatest stamp is valid.
+    seconds: length of the period. edges: name of the table of edges.
+    versions: name of the view of activated versions. The one with the greatest stamp is valid.
+    copies: name of the table in which processes of schema 5 look for versions.
     first, last: SQL expressions for a row `e` of `edges`, which return a trace from its first and last minute.
     """
 
@@ -37,7 +39,7 @@ class EdgeTier:
     seconds: int
     edges: str
     versions: str
-    stamp: str = "v.stamp"
+    copies: str
     first: str = "e.first"
     last: str = "e.last"
 
@@ -72,10 +74,10 @@ DURATION_SUMS = {
 
 _TRACE_OF_MINUTE = "(toUnixTimestamp(e.minute), e.typical.2)"
 MINUTES = EdgeTier(
-    "minute", 60, "service_edges_1m", "edge_minutes", "v.version", first=_TRACE_OF_MINUTE, last=_TRACE_OF_MINUTE
+    "minute", 60, "service_edges_1m", "edge_versions_1m", "edge_minutes", first=_TRACE_OF_MINUTE, last=_TRACE_OF_MINUTE
 )
-HOURS = EdgeTier("hour", 3600, "service_edges_1h", "edge_hours")
-DAYS = EdgeTier("day", 86_400, "service_edges_1d", "edge_days")
+HOURS = EdgeTier("hour", 3600, "service_edges_1h", "edge_versions_1h", "edge_hours")
+DAYS = EdgeTier("day", 86_400, "service_edges_1d", "edge_versions_1d", "edge_days")
 
 EDGE_COLUMNS = {
     "minute": "UInt32",
@@ -89,15 +91,51 @@ EDGE_COLUMNS = {
 """Types of the columns that describe edges by minute."""
 MINUTE_COLUMNS = ("tenant", "version", *EDGE_COLUMNS)
 """The columns of service_edges_1m in the order of `encode_minutes`."""
+ACTIVATED_MINUTE_COLUMNS = (*MINUTE_COLUMNS, "stamp", "announced")
 
 
 def encode_minutes(edges: EdgeTable, tenant: str, version: int) -> bytes:
     """Encode service map edges as rows of the table service_edges_1m, in ClickHouse's format `Native`."""
-    columns = {
-        "tenant": ("String", native_text(tenant) * len(edges)),
-        "version": ("UInt64", version.to_bytes(8, "little") * len(edges)),
+    return native(len(edges), _encode_version(tenant, version, len(edges)) | encode_columns(edges, EDGE_COLUMNS))
+
+
+def encode_activated_minutes(tables: Sequence[EdgeTable], minutes: Sequence[int], tenant: str, version: int) -> bytes:
+    """Encode the edges of some minutes, followed by the row that activates each minute, as one block.
+
+    The columns are ACTIVATED_MINUTE_COLUMNS. minutes: their starts in unix seconds.
+    """
+    edges = EdgeTable.concatenate(tables)
+    edges = edges[np.isin(edges.start, minutes)]
+    announced = [0] * len(edges) + [np.count_nonzero(edges.start == minute) for minute in minutes]
+    rows = EdgeTable.concatenate([edges, _without_edges(minutes)])
+    activation = {
+        "stamp": ("UInt64", np.repeat(np.array([0, version], "<u8"), [len(edges), len(minutes)]).tobytes()),
+        "announced": ("UInt32", np.array(announced, "<u4").tobytes()),
     }
-    return native(len(edges), columns | encode_columns(edges, EDGE_COLUMNS))
+    return native(
+        len(rows), _encode_version(tenant, version, len(rows)) | encode_columns(rows, EDGE_COLUMNS) | activation
+    )
+
+
+def _without_edges(minutes: Sequence[int]) -> EdgeTable:
+    """Return a row for each minute that has no client, no server and no calls."""
+    count = len(minutes)
+    zeros, nothing = np.zeros(count, np.int64), np.zeros(0, np.int64)
+    return EdgeTable(
+        [""],
+        np.array(minutes),
+        **dict.fromkeys(EDGE, zeros),
+        counts=dict.fromkeys(COUNTS, np.zeros(count)),
+        latencies=dict.fromkeys(LATENCIES, Sketches.build(nothing, np.zeros(0), nothing, count)),
+        exemplars=dict.fromkeys(EXEMPLARS, Exemplars(np.zeros(count, np.uint64), np.zeros(count, "V16"))),
+    )
+
+
+def _encode_version(tenant: str, version: int, rows: int) -> dict[str, tuple[str, bytes]]:
+    return {
+        "tenant": ("String", native_text(tenant) * rows),
+        "version": ("UInt64", version.to_bytes(8, "little") * rows),
+    }
 
 
 def encode_columns(edges: EdgeTable, types: Mapping[str, str]) -> dict[str, tuple[str, bytes]]:

@@ -31,6 +31,7 @@ SELECT client, server, sum(e.calls) AS calls, sum(e.client_ns.n) AS client_spans
     count() AS rows
 FROM service_edges_1m AS e
 WHERE (tenant, minute, version) IN (SELECT tenant, minute, max(version) FROM edge_minutes GROUP BY tenant, minute)
+    AND stamp = 0
 GROUP BY client, server ORDER BY client, server
 """
 

@@ -19,7 +19,8 @@ def insert_old_span(store, directory, days):
 
 def count_rows(store):
     """Return the number of rows of tables with daily partitions, whose parts can expire as a whole."""
-    tables = ("all_spans", "trace_index", "call_spans")
+    calls = "(SELECT 1 FROM call_halves UNION ALL SELECT 1 FROM spans_v2 WHERE sides != 0)"
+    tables = ("all_spans", "trace_index", calls)
     return {table: store.rows(f"SELECT count() AS n FROM {table}")[0]["n"] for table in tables}
 
 

@@ -15,7 +15,7 @@ FROM service_edges_1m
 _ORDER = "ORDER BY at, client, client_type, server, server_type, connection"
 MINUTE_ROWS = f"""
 {_COLUMNS}
-WHERE tenant = {{tenant:String}}
+WHERE tenant = {{tenant:String}} AND stamp = 0
     AND (tenant, minute, version) IN (SELECT tenant, minute, max(version) FROM edge_minutes GROUP BY tenant, minute)
 {_ORDER}
 """
@@ -47,7 +47,7 @@ class CoarseTier(NamedTuple):
     def stored_rows(self):
         return f"""
 SELECT {SUMS} FROM {self.edges} AS e
-WHERE tenant = {{tenant:String}} AND ({self.name}, version) IN (
+WHERE tenant = {{tenant:String}} AND stamp = 0 AND ({self.name}, version) IN (
     SELECT {self.name}, argMax(version, (stamp, version)) FROM {self.versions}
     WHERE tenant = {{tenant:String}} GROUP BY {self.name})
 GROUP BY client, client_type, server, server_type, connection, toUnixTimestamp({self.name}) AS at
@@ -59,7 +59,7 @@ ORDER BY at, client, client_type, server, server_type, connection
         settled = "(SELECT toUnixTimestamp(max(settled)) FROM edge_progress)"
         return f"""
 SELECT {SUMS} FROM service_edges_1m AS e
-WHERE tenant = {{tenant:String}}
+WHERE tenant = {{tenant:String}} AND stamp = 0
     AND (minute, version) IN (
         SELECT minute, max(version) FROM edge_minutes WHERE tenant = {{tenant:String}} GROUP BY minute)
     AND toUnixTimestamp(minute) < intDiv({settled}, {self.seconds}) * {self.seconds}

@@ -35,7 +35,7 @@ GROUP BY tenant, start
 _OF_TENANTS = "s.tenant IN {tenants:Array(String)}"
 _IN_RANGE = "minute >= toDateTime({since:Int64}, 'UTC') AND minute < toDateTime({until:Int64}, 'UTC')"
 _PUBLISHED = f"""
-SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM edge_minutes AS s WHERE {_OF_TENANTS} AND {_IN_RANGE}
+SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM edge_versions_1m AS s WHERE {_OF_TENANTS} AND {_IN_RANGE}
 """
 _HAS_HALVES = f"SELECT 1 FROM call_halves AS s WHERE {_OF_TENANTS} AND {_IN_RANGE} LIMIT 1"
 

@@ -14,11 +14,12 @@ from typing import Any
 
 from anyio import CapacityLimiter
 from spanhouse_calls import Matching
-from spanhouse_calls.rollup_tables import MINUTE_COLUMNS, encode_minutes
+from spanhouse_calls.rollup_tables import ACTIVATED_MINUTE_COLUMNS, encode_activated_minutes
 from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.config import RollupConfig
+from spanhouse_collector.edges.announced_spans import AnnouncedSpans
 from spanhouse_collector.edges.changed_minutes import ChangedMinutes
 from spanhouse_collector.edges.tiers import DAY, HOUR, EdgeTiers
 from spanhouse_collector.edges.units import MINUTE, IncompleteMinutes, Unit, Window, split_into_windows
@@ -31,6 +32,8 @@ _MAX_WINDOW = 30 * MINUTE
 _SWEEP_INTERVAL_MS = 3_600_000
 _TIER_INTERVAL_MS = 60_000
 _VERSIONS_PER_MS = 1000
+# Collectors of schema 5 do not read `spans_v2`. So their versions of a minute must lose, even if they are later.
+_MINUTE_VERSION_OFFSET = 1 << 48
 # A search for changed minutes reads all spans of `lookback`, however few are new. While more spans than this arrive
 # between two steps, it waits until a minute is due.
 _MANY_SPANS = 5000
@@ -39,32 +42,37 @@ _MANY_SPANS = 5000
 # arrivals in unix milliseconds. Versions are microseconds whose last three digits belong to this process, so that two
 # collectors never write the same version. All times are from the clock of the database.
 _NOW = "SELECT toUnixTimestamp64Milli(now64(3)) AS now"
-_WATERMARK = "SELECT toUnixTimestamp64Milli(watermark) AS watermark FROM edge_progress FINAL WHERE id = 1"
+# Collectors of schema 5 save their progress with the id 1. It does not cover `arrivals`.
+_WATERMARK = """
+SELECT id, toUnixTimestamp64Milli(watermark) AS watermark FROM edge_progress FINAL ORDER BY id DESC LIMIT 1
+"""
+_FIRST_ARRIVAL = "SELECT toUnixTimestamp64Milli(stored) AS watermark FROM arrivals ORDER BY stored LIMIT 1"
 _INCOMPLETE = """
 SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM service_edges_1m
 WHERE missing > 0 AND minute >= toDateTime({since:Int64}, 'UTC')
     AND (tenant, minute, version) IN (
-        SELECT tenant, minute, max(version) FROM edge_minutes
+        SELECT tenant, minute, max(version) FROM edge_versions_1m
         WHERE minute >= toDateTime({since:Int64}, 'UTC') GROUP BY tenant, minute)
 """
 _PUBLISHED_MINUTES = """
-SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM edge_minutes
+SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM edge_versions_1m
 WHERE toUnixTimestamp(minute) IN {minutes:Array(UInt32)}
 """
-_PUBLISH = """
-INSERT INTO edge_minutes (tenant, minute, version)
-SELECT {tenant:String}, toDateTime(arrayJoin({minutes:Array(UInt32)}), 'UTC'), {version:UInt64}
+_COPY_VERSIONS = """
+INSERT INTO edge_minutes (tenant, minute, version, is_copy)
+SELECT {tenant:String}, toDateTime(arrayJoin({minutes:Array(UInt32)}), 'UTC'), {version:UInt64}, true
 """
 _SAVE_PROGRESS = """
 INSERT INTO edge_progress (id, watermark, settled, version)
-SELECT 1, fromUnixTimestamp64Milli({watermark:Int64}, 'UTC'), toDateTime({settled:Int64}, 'UTC'), {version:UInt64}
+SELECT 2, fromUnixTimestamp64Milli({watermark:Int64}, 'UTC'), toDateTime({settled:Int64}, 'UTC'), {version:UInt64}
 """
 # A version is deleted an hour after a newer one replaced it, when no query can read it any more.
 _SWEEP = """
 DELETE FROM service_edges_1m
 WHERE version < {version:UInt64}
-    AND (tenant, minute, version) NOT IN (SELECT tenant, minute, max(version) FROM edge_minutes GROUP BY tenant, minute)
-    AND (tenant, minute) NOT IN (SELECT tenant, minute FROM edge_minutes WHERE version >= {version:UInt64})
+    AND (tenant, minute, version) NOT IN (
+        SELECT tenant, minute, max(version) FROM edge_versions_1m GROUP BY tenant, minute)
+    AND (tenant, minute) NOT IN (SELECT tenant, minute FROM edge_versions_1m WHERE version >= {version:UInt64})
 """
 
 
@@ -89,6 +97,7 @@ class EdgeRollup(BackgroundJob):
         self._pending: dict[Unit, int] = {}  # with the watermark from which on their spans arrived
         self._incomplete = IncompleteMinutes(int(config.recheck * 1000), config.lookback * MINUTE * 1000)
         self._finder = ChangedMinutes(store, self._limits, config.lookback * MINUTE)
+        self._announced = AnnouncedSpans(store, self._limits, metrics.edge_minutes_incomplete)
         self._settled_until = 0
         self._postponed_spans = 0
         self._last_sweep = 0
@@ -116,13 +125,14 @@ class EdgeRollup(BackgroundJob):
         if self._earliest_change is not None:
             changes.append(self._earliest_change)
         self._earliest_change = min(changes, default=None)
+        published = []
         for window in split_into_windows(due, MINUTE, _MAX_WINDOW):
-            await self._roll_up(window, now)
+            published += await self._roll_up(window, now)
         await self._save_progress(now, settled_until)
         await self._sweep(now)
         await self._roll_up_tiers(now, settled_until)
-        self._metrics.edge_minutes.inc(len(due))
-        return due
+        self._metrics.edge_minutes.inc(len(published))
+        return published
 
     async def _measured_step(self) -> None:
         start = time.monotonic()
@@ -147,7 +157,9 @@ class EdgeRollup(BackgroundJob):
         rows = await self._rows(_WATERMARK)
         if not rows:
             return 0
-        watermark: int = rows[0]["watermark"]
+        if rows[0]["id"] == 1:
+            rows += await self._rows(_FIRST_ARRIVAL)
+        watermark: int = min(row["watermark"] for row in rows)
         since = _start_of_minute(watermark // 1000) - (self._config.lookback + 2) * MINUTE
         for row in await self._rows(_INCOMPLETE, since=since):
             self._incomplete.record((row["tenant"], row["start"]), now, is_incomplete=True, has_new_spans=True)
@@ -175,25 +187,30 @@ class EdgeRollup(BackgroundJob):
         """Return the first minute whose spans are all still stored, in unix seconds."""
         return now // 1000 - self._config.retention.spans + self._config.lookback * MINUTE
 
-    async def _roll_up(self, window: Window, now: int) -> None:
-        tenant, version = window.tenant, self._version(now)
+    async def _roll_up(self, window: Window, now: int) -> list[Unit]:
+        """Compute the edges of some minutes, and return those that were published. The others stay due."""
+        tenant, version = window.tenant, self._version(now) + _MINUTE_VERSION_OFFSET
 
         async def read(sql: str, parameters: Mapping[str, Any]) -> bytes:
             values = {"tenant": tenant, **parameters}
             return await self._store.queries.raw(sql, values, output="Native", limits=self._limits)
 
         matching = Matching(read=read, lookback=self._config.lookback, memory=self._config.matching)
+        announced = await self._announced.count(window)
         result = await matching.edges(window.starts)
-        if any(result.edges):
-            rows = b"".join(encode_minutes(edges, tenant, version) for edges in result.edges)
-            await self._store.queries.insert("service_edges_1m", MINUTE_COLUMNS, rows, limits=self._limits)
-        await self._execute(_PUBLISH, tenant=tenant, version=version, minutes=window.starts)
+        starts = self._announced.select_ready(window, announced, result.native_spans, now)
+        if not starts:
+            return []
+        rows = encode_activated_minutes(result.edges, starts, tenant, version)
+        await self._store.queries.insert("service_edges_1m", ACTIVATED_MINUTE_COLUMNS, rows, limits=self._limits)
+        await self._execute(_COPY_VERSIONS, tenant=tenant, version=version, minutes=starts)
         incomplete = {start for start in result.incomplete if start >= self._complete_since(now)}
-        for start in window.starts:
+        for start in starts:
             has_new_spans = self._pending.pop((tenant, start), None) is not None
             self._incomplete.record(
                 (tenant, start), now, is_incomplete=start in incomplete, has_new_spans=has_new_spans
             )
+        return [(tenant, start) for start in starts]
 
     async def _save_progress(self, now: int, settled_until: int) -> None:
         """Save the time from which the next process has to look for new spans."""
@@ -221,7 +238,7 @@ class EdgeRollup(BackgroundJob):
     async def _sweep(self, now: int) -> None:
         if now - self._last_sweep > _SWEEP_INTERVAL_MS:
             version = self._version(now - _SWEEP_INTERVAL_MS)
-            await self._execute(_SWEEP, version=version)
+            await self._execute(_SWEEP, version=version + _MINUTE_VERSION_OFFSET)
             await self._tiers.sweep(version)
             self._last_sweep = now
             self._finder.relax_slices()

@@ -25,6 +25,8 @@ _VERSIONS_PER_ATTEMPT = 1000
 _STEPS = ((HOURS, MINUTES, 6 * HOUR), (DAYS, HOURS, 7 * DAY))
 # The trace in the middle of the typical ones of the finer units.
 _TYPICAL = "arraySort(groupArrayIf(e.typical, e.stored > 0))[intDiv(countIf(e.stored > 0) + 1, 2)]"
+_CURRENT_VERSION = "argMax(version, (v.stamp, version))"
+_UNITS = "arrayJoin(arrayZip({starts:Array(Int64)}, {stamps:Array(UInt64)}))"
 
 
 class EdgeTiers(DatabaseTask):
@@ -55,7 +57,8 @@ class EdgeTiers(DatabaseTask):
         self, tier: EdgeTier, finer: EdgeTier, window: Window, version: int, stamps: Mapping[Unit, int]
     ) -> None:
         """Compute edges for several hours or days, and for each separately if one statement takes too much memory."""
-        units = {"tenant": window.tenant, "starts": window.starts, "version": version}
+        new_stamps = [stamps[window.tenant, start] for start in window.starts]
+        units = {"tenant": window.tenant, "starts": window.starts, "stamps": new_stamps, "version": version}
         try:
             await self._execute(_roll_up_sql(tier, finer), **units, since=window.since, until=window.until)
         except QueryTooLarge:
@@ -65,9 +68,7 @@ class EdgeTiers(DatabaseTask):
                 unit = Window(window.tenant, [start], start + tier.seconds)
                 await self._roll_up_window(tier, finer, unit, version + _VERSIONS_PER_ATTEMPT, stamps)
             return
-        await self._execute(
-            _publish_sql(tier), **units, stamps=[stamps[window.tenant, start] for start in window.starts]
-        )
+        await self._execute(_copy_versions_sql(tier), **units)
 
 
 def _due_sql(tier: EdgeTier, finer: EdgeTier) -> str:
@@ -88,7 +89,7 @@ ORDER BY tenant, start
 
 def _stamps_sql(tier: EdgeTier, start: str) -> str:
     return f"""
-    SELECT tenant, toUnixTimestamp({tier.column}) AS {start}, max({tier.stamp}) AS stamp
+    SELECT tenant, toUnixTimestamp({tier.column}) AS {start}, max(v.stamp) AS stamp
     FROM {tier.versions} AS v
     WHERE {tier.column} >= toDateTime({{since:Int64}}, 'UTC')
     GROUP BY tenant, {start}"""
@@ -101,25 +102,33 @@ def _roll_up_sql(tier: EdgeTier, finer: EdgeTier) -> str:
         f" AND {finer.column} < toDateTime({{until:Int64}}, 'UTC') AND {start} IN {{starts:Array(Int64)}}"
     )
     measures = finer.measures | {"typical": _TYPICAL}
+    values = ", ".join(f"{sql} AS new_{name}" for name, sql in measures.items())
     edge = ", ".join(EDGE)
+    # Without any rows, the measures are those of no calls. The row that activates a unit follows its edges.
     return f"""
-INSERT INTO {tier.edges} (tenant, version, {tier.column}, {edge}, {", ".join(measures)})
-SELECT
-    {{tenant:String}}, {{version:UInt64}}, toDateTime({start}, 'UTC') AS unit, {edge},
-    {", ".join(measures.values())}
-FROM {finer.edges} AS e
-WHERE {in_window} AND ({finer.column}, version) IN (
-    SELECT {finer.column}, {_current_version(finer)} FROM {finer.versions} AS v
-    WHERE {in_window} GROUP BY {finer.column})
-GROUP BY unit, {edge}
+INSERT INTO {tier.edges} ({tier.column}, stamp, {edge}, {", ".join(measures)}, tenant, version, announced)
+SELECT *, {{tenant:String}}, {{version:UInt64}},
+    if(new_stamp > 0, row_number() OVER (PARTITION BY unit ORDER BY new_stamp) - 1, 0)
+FROM
+(
+    SELECT toDateTime({start}, 'UTC') AS unit, 0 AS new_stamp, {edge}, {values}
+    FROM {finer.edges} AS e
+    WHERE {in_window} AND server_type != 'none' AND ({finer.column}, version) IN (
+        SELECT {finer.column}, {_CURRENT_VERSION} FROM {finer.versions} AS v
+        WHERE {in_window} GROUP BY {finer.column})
+    GROUP BY unit, {edge}
+    UNION ALL
+    SELECT toDateTime(({_UNITS} AS new_unit).1, 'UTC'), new_unit.2, '', 'none', '', 'none', 'rpc', {values}
+    FROM {finer.edges} AS e WHERE false
+)
 """
 
 
-def _publish_sql(tier: EdgeTier) -> str:
+def _copy_versions_sql(tier: EdgeTier) -> str:
     return f"""
-INSERT INTO {tier.versions} (tenant, {tier.column}, stamp, version)
-SELECT {{tenant:String}}, toDateTime(unit.1, 'UTC'), unit.2, {{version:UInt64}}
-FROM (SELECT arrayJoin(arrayZip({{starts:Array(Int64)}}, {{stamps:Array(UInt64)}})) AS unit)
+INSERT INTO {tier.copies} (tenant, {tier.column}, stamp, version, is_copy)
+SELECT {{tenant:String}}, toDateTime(unit.1, 'UTC'), unit.2, {{version:UInt64}}, true
+FROM (SELECT {_UNITS} AS unit)
 """
 
 
@@ -133,13 +142,9 @@ WHERE {_is_replaced(tier)} AND (tenant, {tier.column}) NOT IN (
 
 
 def _sweep_versions_sql(tier: EdgeTier) -> str:
-    return f"\nDELETE FROM {tier.versions}\nWHERE {_is_replaced(tier)}\n"
+    return f"\nDELETE FROM {tier.copies}\nWHERE {_is_replaced(tier)}\n"
 
 
 def _is_replaced(tier: EdgeTier) -> str:
     return f"""version < {{version:UInt64}} AND (tenant, {tier.column}, version) NOT IN (
-    SELECT tenant, {tier.column}, {_current_version(tier)} FROM {tier.versions} AS v GROUP BY tenant, {tier.column})"""
-
-
-def _current_version(tier: EdgeTier) -> str:
-    return f"argMax(version, ({tier.stamp}, version))"
+    SELECT tenant, {tier.column}, {_CURRENT_VERSION} FROM {tier.versions} AS v GROUP BY tenant, {tier.column})"""

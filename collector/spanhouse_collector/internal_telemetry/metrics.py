@@ -229,6 +229,11 @@ class CollectorMetrics(DeclaredMetrics):
         "minutes",
         "Minutes that got spans after retention_spans, and are not rolled up again.",
     )
+    edge_minutes_incomplete = counter(
+        "spanhouse_edge_minutes_incomplete_total",
+        "minutes",
+        "Minutes that were rolled up although some stored spans could not be read for ten minutes.",
+    )
     edge_step_seconds = histogram(
         "spanhouse_edge_rollup_step_seconds",
         "seconds",

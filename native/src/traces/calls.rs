@@ -1,6 +1,6 @@
 //! The roles of spans in calls between services (docs/service-map.md).
 //!
-//! These are the rules of the views in storage's 0009_call_conventions.sql. The view `call_spans` turns the columns
+//! These are the rules of the views in storage's 0009_call_conventions.sql. `spanhouse_calls` turns the columns
 //! that they yield into the rows that those views write.
 
 use std::borrow::Cow;

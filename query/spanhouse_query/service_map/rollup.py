@@ -84,7 +84,7 @@ def versions_sql(tier: Tier) -> str:
     """Return an SQL query for the versions of stored edges by minute, hour or day, with start, stamp and version."""
     table = _TABLES[tier]
     return f"""
-SELECT toUnixTimestamp({tier.name}), {table.stamp}, version FROM {table.versions} AS v
+SELECT toUnixTimestamp({tier.name}), stamp, version FROM {table.versions} AS v
 WHERE tenant = {{tenant:String}} AND {tier.name} >= toDateTime({{since:Int64}}, 'UTC')
     AND {tier.name} < toDateTime({{until:Int64}}, 'UTC')
 """

@@ -1,5 +1,5 @@
 -- Tables for the blocks of spanhouse-native (docs/adr/0021). Collectors without that module, and those of earlier versions, still
--- write `spans` and `call_halves` through the views. Queries read `all_spans` and `call_spans`, which contain both.
+-- write `spans` and `call_halves` through the views. Queries read both, spans through `all_spans`.
 
 -- One row a span, with the columns of `spans` (0001_traces.sql). ADR 2 explains the order.
 -- arrived: the arrival of the first request in the span's log segment. It identifies the segment.

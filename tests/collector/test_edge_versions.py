@@ -1,0 +1,99 @@
+"""Edges are stored with the row that activates them, and only once all announced spans can be read."""
+
+import time
+
+import pytest
+from prometheus_client import CollectorRegistry
+from spanhouse_calls.matching import BYTES_PER_SPAN
+from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTES
+
+from tests.collector.test_edge_tiers import create_rollup, start_of
+from tests.support.edge_rollup_rows import DAY_TIER, HOUR_TIER, MINUTE_ROWS
+from tests.support.spans import CLIENT, SECOND, SERVER, request, segment, span
+
+pytestmark = [pytest.mark.anyio, pytest.mark.slow]
+
+SPANS_OF_TENANT = "spans_v2 WHERE tenant = {tenant:String}"
+
+
+@pytest.fixture
+def insert(store, tmp_path):
+    """Return a function that inserts a span for each service, at a time in unix seconds."""
+
+    def insert_spans(tenant, start, *services, kind=SERVER):
+        spans = {service: [span(kind=kind, start=start * SECOND)] for service in services}
+        path = tmp_path / f"{tenant}-{time.monotonic_ns()}.frames"
+        path.write_bytes(segment([request(spans).SerializeToString()], tenant=tenant))
+        store.insert_segment(path, path.stem)
+
+    return insert_spans
+
+
+def servers(store, tenant):
+    return [row["server"] for row in store.rows(MINUTE_ROWS, {"tenant": tenant})]
+
+
+async def test_each_version_announces_its_edges(store, insert):
+    day = start_of(DAY_TIER, 2)
+    insert("announces", day, "web", "cart", "mail")
+    insert("announces", day + 3600, "web", kind=CLIENT)
+
+    await create_rollup(store, matching=2 * BYTES_PER_SPAN).step()
+
+    for tier, expected in ((MINUTES, [3, 0]), (HOURS, [3, 0]), (DAYS, [3])):
+        where = f"WHERE tenant = 'announces' GROUP BY {tier.column}, version ORDER BY {tier.column}"
+        counts = "countIf(stamp = 0) AS edges, groupArrayIf(announced, stamp > 0) AS counts, uniqExact(_part) AS parts"
+        rows = store.rows(f"SELECT {counts} FROM {tier.edges} {where}")
+        assert rows == [{"edges": edges, "counts": [edges], "parts": 1} for edges in expected], tier.column
+        versions, copies = (store.rows(f"SELECT version FROM {name} {where}") for name in (tier.versions, tier.copies))
+        assert versions == copies
+        assert len(versions) == len(expected)
+
+
+async def test_minute_waits_for_announced_spans(store, insert):
+    rollup, minute, tenant = create_rollup(store), start_of(HOUR_TIER, 1), {"tenant": "lagging"}
+    insert("lagging", minute, "web", "cart")
+    insert("lagging", minute + 60, "mail")
+    store.command(f"CREATE TABLE lagging ENGINE = Log AS SELECT * FROM {SPANS_OF_TENANT} AND service = 'cart'", tenant)
+    store.command(f"DELETE FROM {SPANS_OF_TENANT} AND service = 'cart'", tenant)
+
+    await rollup.step()
+    assert servers(store, "lagging") == ["mail"]
+
+    store.command("INSERT INTO spans_v2 SELECT * FROM lagging")
+    store.command("DROP TABLE lagging")
+    await rollup.step()
+    assert servers(store, "lagging") == ["cart", "web", "mail"]
+
+
+async def test_minute_is_published_with_a_warning_after_the_wait(store, insert, monkeypatch, caplog):
+    registry, minute = CollectorRegistry(), start_of(HOUR_TIER, 1)
+    rollup = create_rollup(store, registry)
+    insert("lost", minute, "web", "cart")
+    store.command(f"DELETE FROM {SPANS_OF_TENANT} AND service = 'cart'", {"tenant": "lost"})
+    assert ("lost", minute) not in await rollup.step()
+
+    monkeypatch.setattr("spanhouse_collector.edges.announced_spans._MAX_WAIT_MS", 1)
+    assert ("lost", minute) in await rollup.step()
+
+    assert servers(store, "lost") == ["web"]
+    assert registry.get_sample_value("spanhouse_edge_minutes_incomplete_total") == 1
+    assert "1 stored spans of tenant 'lost'" in caplog.text
+
+
+async def test_collector_of_schema_5_adds_minutes_but_replaces_none(store, insert):
+    hour = start_of(HOUR_TIER, 3)
+    insert("upgrade", hour, "web")
+    await create_rollup(store).step()
+    minutes = f"'upgrade', toDateTime(arrayJoin([{hour}, {hour + 60}]), 'UTC'), {time.time_ns() // 1000}"
+    store.command(
+        "INSERT INTO service_edges_1m (tenant, minute, version, client, client_type, server, server_type, connection,"
+        f" stored, calls) SELECT {minutes}, 'user', 'user', 'old', 'service', 'rpc', 10, 10"
+    )
+    store.command(f"INSERT INTO edge_minutes (tenant, minute, version) SELECT {minutes}")
+
+    await create_rollup(store).step()
+
+    assert servers(store, "upgrade") == ["web", "old"]
+    hours = store.rows(HOUR_TIER.stored_rows, {"tenant": "upgrade"})
+    assert {row["server"]: row["sum(calls)"] for row in hours} == {"web": 1, "old": 10}
