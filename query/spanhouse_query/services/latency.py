@@ -95,6 +95,12 @@ class LatencyParameters(SpanParameters):
         has_dimensions = self.q is None and self.exact == "false" and self.group_by.keys() <= _ROLLUP_DIMENSIONS.keys()
         return has_dimensions and (self.step is None or self.step % MINUTE == 0)
 
+    @property
+    def is_one_short_series(self) -> bool:
+        """Whether the response has so few points that their histograms can be evaluated in this process."""
+        steps = DEFAULT_POINTS if self.step is None else (self.range.end - self.range.start) // max(1, self.step)
+        return not self.group_by and steps <= 2 * DEFAULT_POINTS
+
 
 class Point(BaseModel):
     """Latency of one step. It also has a field for each percentile, such as p50 or p99.9, which is null if n is 0."""
@@ -202,7 +208,7 @@ def exact_sql(
 
 
 async def latency(context: RequestContext, parameters: LatencyParameters) -> LatencyAnswer:
-    if parameters.use_rollups and not parameters.group_by:
+    if parameters.use_rollups and parameters.is_one_short_series:
         query = _read_single_series(context, parameters)
     elif parameters.use_rollups:
         sql = partial(sketch_sql, parameters, _quantiles(parameters))
