@@ -85,6 +85,9 @@ def _small_requests() -> Iterator[bytes]:
     for request in Scenario("shop", "SDK").stream(cycle=1000):
         for resource in ExportTraceServiceRequest.FromString(request.body).resource_spans:
             for span in (span for scope in resource.scope_spans for span in scope.spans):
+                duration = span.end_time_unix_nano - span.start_time_unix_nano
+                span.end_time_unix_nano = time.time_ns()  # late spans would cause rollups of past minutes
+                span.start_time_unix_nano = span.end_time_unix_nano - duration
                 batch.resource_spans.add(resource=resource.resource).scope_spans.add(spans=[span])
                 if len(batch.resource_spans) == _SPANS_PER_SECOND // _REQUESTS_PER_SECOND:
                     yield batch.SerializeToString()
