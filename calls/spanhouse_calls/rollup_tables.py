@@ -32,6 +32,7 @@ class EdgeTier:
     seconds: length of the period. edges: name of the table of edges.
     versions: name of the view of activated versions. The one with the greatest stamp is valid.
     copies: name of the table in which processes of schema 5 look for versions.
+    sorting: the SQL function of `column` by which the table of edges is sorted.
     first, last: SQL expressions for a row `e` of `edges`, which return a trace from its first and last minute.
     """
 
@@ -40,8 +41,21 @@ class EdgeTier:
     edges: str
     versions: str
     copies: str
+    sorting: str
     first: str = "e.first"
     last: str = "e.last"
+
+    @property
+    def since(self) -> str:
+        """SQL condition for rows from the parameter `since` on. ClickHouse only uses the key if it has `sorting`."""
+        column, time = self.column, "toDateTime({since:Int64}, 'UTC')"
+        return f"{column} >= {time} AND {self.sorting}({column}) >= {self.sorting}({time})"
+
+    @property
+    def in_range(self) -> str:
+        """SQL condition for rows from the parameter `since` until before `until`, both in unix seconds."""
+        column, time = self.column, "toDateTime({until:Int64}, 'UTC')"
+        return f"{self.since}\n    AND {column} < {time} AND {self.sorting}({column}) <= {self.sorting}({time})"
 
     @property
     def measures(self) -> dict[str, str]:
@@ -74,10 +88,17 @@ DURATION_SUMS = {
 
 _TRACE_OF_MINUTE = "(toUnixTimestamp(e.minute), e.typical.2)"
 MINUTES = EdgeTier(
-    "minute", 60, "service_edges_1m", "edge_versions_1m", "edge_minutes", first=_TRACE_OF_MINUTE, last=_TRACE_OF_MINUTE
+    "minute",
+    60,
+    "service_edges_1m",
+    "edge_versions_1m",
+    "edge_minutes",
+    "toStartOfHour",
+    first=_TRACE_OF_MINUTE,
+    last=_TRACE_OF_MINUTE,
 )
-HOURS = EdgeTier("hour", 3600, "service_edges_1h", "edge_versions_1h", "edge_hours")
-DAYS = EdgeTier("day", 86_400, "service_edges_1d", "edge_versions_1d", "edge_days")
+HOURS = EdgeTier("hour", 3600, "service_edges_1h", "edge_versions_1h", "edge_hours", "toStartOfDay")
+DAYS = EdgeTier("day", 86_400, "service_edges_1d", "edge_versions_1d", "edge_days", "toStartOfMonth")
 
 EDGE_COLUMNS = {
     "minute": "UInt32",

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Any
 
+from spanhouse_calls.rollup_tables import MINUTES
 from spanhouse_calls.span_sources import CALLED_SIDES, NATIVE_SOURCES, NATIVE_SPANS, halves, union
 from spanhouse_calls.spans import Side
 from spanhouse_storage import QueryLimits, Store
@@ -35,7 +36,8 @@ GROUP BY tenant, start
 _OF_TENANTS = "s.tenant IN {tenants:Array(String)}"
 _IN_RANGE = "minute >= toDateTime({since:Int64}, 'UTC') AND minute < toDateTime({until:Int64}, 'UTC')"
 _PUBLISHED = f"""
-SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM edge_versions_1m AS s WHERE {_OF_TENANTS} AND {_IN_RANGE}
+SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM edge_versions_1m AS s
+WHERE {_OF_TENANTS} AND {MINUTES.in_range}
 """
 _HAS_HALVES = f"SELECT 1 FROM call_halves AS s WHERE {_OF_TENANTS} AND {_IN_RANGE} LIMIT 1"
 

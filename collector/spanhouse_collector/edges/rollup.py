@@ -4,6 +4,8 @@ Progress is stored in the database. After a crash, each minute has either its ol
 continues where the last one stopped.
 """
 
+# ruff: noqa: S608 - only constants are inserted into statements
+
 from __future__ import annotations
 
 import logging
@@ -14,7 +16,7 @@ from typing import Any
 
 from anyio import CapacityLimiter
 from spanhouse_calls import Matching
-from spanhouse_calls.rollup_tables import ACTIVATED_MINUTE_COLUMNS, encode_activated_minutes
+from spanhouse_calls.rollup_tables import ACTIVATED_MINUTE_COLUMNS, MINUTES, encode_activated_minutes
 from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_collector.background_job import BackgroundJob
@@ -47,12 +49,12 @@ _WATERMARK = """
 SELECT id, toUnixTimestamp64Milli(watermark) AS watermark FROM edge_progress FINAL ORDER BY id DESC LIMIT 1
 """
 _FIRST_ARRIVAL = "SELECT toUnixTimestamp64Milli(stored) AS watermark FROM arrivals ORDER BY stored LIMIT 1"
-_INCOMPLETE = """
+_INCOMPLETE = f"""
 SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM service_edges_1m
-WHERE missing > 0 AND minute >= toDateTime({since:Int64}, 'UTC')
+WHERE missing > 0 AND {MINUTES.since}
     AND (tenant, minute, version) IN (
         SELECT tenant, minute, max(version) FROM edge_versions_1m
-        WHERE minute >= toDateTime({since:Int64}, 'UTC') GROUP BY tenant, minute)
+        WHERE {MINUTES.since} GROUP BY tenant, minute)
 """
 _PUBLISHED_MINUTES = """
 SELECT DISTINCT tenant, toUnixTimestamp(minute) AS start FROM edge_versions_1m

@@ -91,16 +91,13 @@ def _stamps_sql(tier: EdgeTier, start: str) -> str:
     return f"""
     SELECT tenant, toUnixTimestamp({tier.column}) AS {start}, max(v.stamp) AS stamp
     FROM {tier.versions} AS v
-    WHERE {tier.column} >= toDateTime({{since:Int64}}, 'UTC')
+    WHERE {tier.since}
     GROUP BY tenant, {start}"""
 
 
 def _roll_up_sql(tier: EdgeTier, finer: EdgeTier) -> str:
     start = f"intDiv(toUnixTimestamp({finer.column}), {tier.seconds}) * {tier.seconds}"
-    in_window = (
-        f"tenant = {{tenant:String}} AND {finer.column} >= toDateTime({{since:Int64}}, 'UTC')"
-        f" AND {finer.column} < toDateTime({{until:Int64}}, 'UTC') AND {start} IN {{starts:Array(Int64)}}"
-    )
+    in_window = f"tenant = {{tenant:String}} AND {finer.in_range} AND {start} IN {{starts:Array(Int64)}}"
     measures = finer.measures | {"typical": _TYPICAL}
     values = ", ".join(f"{sql} AS new_{name}" for name, sql in measures.items())
     edge = ", ".join(EDGE)

@@ -39,6 +39,9 @@ Units = NDArray[np.void]
 _VERSION = np.dtype([("start", "<u4"), ("stamp", "<u8"), ("version", "<u8")])
 _NO_UNITS = np.empty(0, _VERSION)
 _HOUR_S, _DAY_S = HOUR // SECOND, DAY // SECOND
+# The versions of minutes are spread over the table of edges. In longer ranges, most of them only show whether hours are
+# up to date. Their copies are sufficient for that, and ten times faster to read.
+_LONG_RANGE = 2 * DAY
 
 _CURRENT = "(unit_start::UInt64, version) IN arrayZip({starts:Array(UInt64)}, {versions:Array(UInt64)})"
 # The start of the first minute whose edges are not stored yet, and the time before which arrived spans are included.
@@ -80,13 +83,17 @@ GROUP BY start, {edge}
 """
 
 
-def versions_sql(tier: Tier) -> str:
-    """Return an SQL query for the versions of stored edges by minute, hour or day, with start, stamp and version."""
+def versions_sql(tier: Tier, within: str | None = None, *, from_copies: bool = False) -> str:
+    """Return an SQL query for the versions of stored edges by minute, hour or day, with start, stamp and version.
+
+    within: SQL condition on the time, instead of the parameters `since` and `until`.
+    from_copies: whether to read the copies of the versions of minutes. A replica may have these before the edges.
+    """
     table = _TABLES[tier]
+    stamp, source = ("version", table.copies) if from_copies else ("stamp", table.versions)
     return f"""
-SELECT toUnixTimestamp({tier.name}), stamp, version FROM {table.versions} AS v
-WHERE tenant = {{tenant:String}} AND {tier.name} >= toDateTime({{since:Int64}}, 'UTC')
-    AND {tier.name} < toDateTime({{until:Int64}}, 'UTC')
+SELECT toUnixTimestamp({tier.name}), {stamp}, version FROM {source} AS v
+WHERE tenant = {{tenant:String}} AND {within or table.in_range}
 """
 
 
@@ -116,13 +123,21 @@ def _sum_stamps(units: Units, seconds: int) -> dict[int, int]:
     return dict(zip(starts.tolist(), sums.tolist(), strict=True))
 
 
+def _uses_copies(tier: Tier, window: TimeRange) -> bool:
+    return tier is MINUTE_TIER and window.end - window.start > _LONG_RANGE
+
+
+async def _read_versions(reader: Reader, sql: str, **parameters: Any) -> Units:
+    return _select_current(np.frombuffer(await reader.raw(sql, output="RowBinary", **parameters), _VERSION))
+
+
 async def _read_units(reader: Reader, window: TimeRange) -> dict[Tier, Units]:
     """Read which versions of the stored service map edges are valid in a time range."""
 
     async def fetch(tier: Tier) -> Units:
         since, until = window.start // SECOND, window.end // SECOND
-        answer = await reader.raw(versions_sql(tier), output="RowBinary", since=since, until=until)
-        return _select_current(np.frombuffer(answer, _VERSION))
+        sql = versions_sql(tier, from_copies=_uses_copies(tier, window))
+        return await _read_versions(reader, sql, since=since, until=until)
 
     tiers = [tier for tier in TIERS if -(-window.start // tier.unit) < window.end // tier.unit]
     return dict(zip(tiers, await every([fetch(tier) for tier in tiers]), strict=True))
@@ -171,6 +186,8 @@ async def read_rollup(
     async def read(tier: Tier, within: str, parameters: Mapping[str, int]) -> EdgeTable:
         tier_ranges = tuple(part.range for part in ranges if part.tier is tier)
         units = _select_ranges(current_units.get(tier, _NO_UNITS), tier_ranges)
+        if _uses_copies(tier, window):
+            units = await _read_versions(context.reader, versions_sql(tier, within), **parameters)
 
         async def load() -> EdgeTable:
             return await read_table(
