@@ -18,6 +18,7 @@ from __future__ import annotations
 import argparse
 import os
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from statistics import median
@@ -47,6 +48,10 @@ _ROLLUP_GOAL_MS = 150
 _RESET_PROGRESS = """
 INSERT INTO edge_progress (id, watermark, settled, version)
 SELECT id, watermark, toDateTime({end:Int64}, 'UTC'), version + 1 FROM edge_progress ORDER BY version DESC LIMIT 1
+"""
+# After a new span, the calls of the live minute are matched again.
+_ANNOUNCE_SPAN = """
+INSERT INTO arrivals (tenant, minute, arrived, spans) SELECT {tenant:String}, {minute:UInt32}, now64(9), 1
 """
 
 
@@ -92,7 +97,7 @@ async def _run(options: argparse.Namespace, directory: Path) -> dict[str, Any]:
         dataset.add_minute(store, _LIVE_TRACES)
         store.command(_RESET_PROGRESS, {"end": dataset.mesh_end})
         wait_for_merges(store)
-        rows.insert(1, await _measure(client, _create_live_query(dataset), options.rounds))
+        rows[1:1] = [await _measure(client, query, options.rounds) for query in _create_live_queries(store, dataset)]
         rollup = await _measure_rollup(store, pool, dataset, directory)
         await client.close()
     finally:
@@ -181,12 +186,14 @@ def _create_queries(store: Store, dataset: Dataset) -> list[Query]:
     ]
 
 
-def _create_live_query(dataset: Dataset) -> Query:
-    """Return a map query for an hour whose last minute is not rolled up yet."""
+def _create_live_queries(store: Store, dataset: Dataset) -> list[Query]:
+    """Return map queries for an hour whose last minute is not rolled up yet."""
     hour = _window(dataset.mesh_end - (HOUR_MINUTES - 1) * MINUTE, dataset.mesh_end + MINUTE)
     check = _expect_calls(dataset.mesh_calls(HOUR_MINUTES - 1) + _LIVE_TRACES * CALLS_PER_TRACE)
     name = "map, 1 hour, with a live minute"
-    return Query(name=name, tenant=MESH, paths=[_MAP], parameters=hour, goal=100, check=check)
+    query = Query(name=name, tenant=MESH, paths=[_MAP], parameters=hour, goal=100, check=check)
+    announce_span = partial(store.command, _ANNOUNCE_SPAN, {"tenant": MESH, "minute": dataset.mesh_end})
+    return [query, replace(query, name=f"{name} and new spans", prepare=announce_span)]
 
 
 def _window(start: int, end: int) -> Parameters:

@@ -25,6 +25,7 @@ class Query:
 
     paths: used in turn. goal: limit in milliseconds for the `statistic`. is_uncached: use a new service without
     cached responses each time. check: returns an error message for a wrong response, otherwise an empty string.
+    prepare: runs before each request, and is not measured.
     """
 
     name: str
@@ -35,6 +36,7 @@ class Query:
     statistic: Literal["median", "p99"] = "median"
     is_uncached: bool = False
     check: Callable[[Any], str] = lambda _: ""
+    prepare: Callable[[], None] = lambda: None
 
 
 class TimedResponse(NamedTuple):
@@ -96,6 +98,7 @@ class QueryClient:
         return AsyncClient(transport=ASGITransport(app=app), base_url="http://spanhouse", timeout=60)
 
     async def _send(self, query: Query, tenant: str, number: int) -> TimedResponse:
+        query.prepare()
         client = self._create_client() if query.is_uncached else self._client
         return await _get(client, query.paths[number % len(query.paths)], query.parameters, tenant)
 
