@@ -110,20 +110,13 @@ EDGE_COLUMNS = {
     **dict.fromkeys(("slowest", "failed", "typical"), _TRACE),
 }
 """Types of the columns that describe edges by minute."""
-MINUTE_COLUMNS = ("tenant", "version", *EDGE_COLUMNS)
-"""The columns of service_edges_1m in the order of `encode_minutes`."""
-ACTIVATED_MINUTE_COLUMNS = (*MINUTE_COLUMNS, "stamp", "announced")
+MINUTE_COLUMNS = ("tenant", "version", *EDGE_COLUMNS, "stamp", "announced")
 
 
-def encode_minutes(edges: EdgeTable, tenant: str, version: int) -> bytes:
-    """Encode service map edges as rows of the table service_edges_1m, in ClickHouse's format `Native`."""
-    return native(len(edges), _encode_version(tenant, version, len(edges)) | encode_columns(edges, EDGE_COLUMNS))
-
-
-def encode_activated_minutes(tables: Sequence[EdgeTable], minutes: Sequence[int], tenant: str, version: int) -> bytes:
+def encode_minutes(tables: Sequence[EdgeTable], minutes: Sequence[int], tenant: str, version: int) -> bytes:
     """Encode the edges of some minutes, followed by the row that activates each minute, as one block.
 
-    The columns are ACTIVATED_MINUTE_COLUMNS. minutes: their starts in unix seconds.
+    The columns are MINUTE_COLUMNS. minutes: their starts in unix seconds.
     """
     edges = EdgeTable.concatenate(tables)
     edges = edges[np.isin(edges.start, minutes)]

@@ -44,7 +44,20 @@ QUEUES = [
         "a" * 32,
         "A" * 32,
     ),
-    "x-01234567-89ab-cdef-0123-456789abcdef",
+    *(
+        "x-01234567-89ab-cdef-0123-456789abcdef",
+        "01234567-89ab-cdef-0123-456789abcde",
+        "a" * 31,
+        "AMQ.0123456789abcdef",
+    ),
+    *(
+        "xID:1",
+        "/#P2P/TTMP/",
+        f"a.anonymous.{'x' * 23}",
+        f".anonymous.{'_-' * 11}",
+        "spring.gen",
+        "AMQ.0123456789abcdef",
+    ),
 ]
 OPERATIONS = ["", "receive", "Poll", "ACK", "DeleteMessage", "process", "deliver", "create", "publish", "a/b", "/b"]
 URLS = ["", "x", "//a", "1a://b", "a b://c", "http://", "http://u:p@h:1/@", "http://a@b@c", "h+t://[::1]:1", "a://[x/]"]
@@ -174,6 +187,12 @@ def test_columns_with_many_distinct_texts(compare):
         span(str(first), attributes=dict.fromkeys(keys[first : first + 200], "")) for first in range(0, 70_000, 200)
     ]
     assert compare(spans)["red_1m"] == 350
+
+
+def test_names_of_queues_and_hosts_are_normalized_alike(compare):
+    spans = [span(kind=PRODUCER, attributes={"messaging.destination.name": name}) for name in QUEUES]
+    spans += [span(kind=CLIENT, attributes={"server.address": host}) for host in HOSTS]
+    assert compare(spans)["all_spans"] == len(spans)
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2))])

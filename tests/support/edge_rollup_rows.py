@@ -29,9 +29,8 @@ async def match_rows(store, tenant, minutes):
 
     result = await Matching(read=read, lookback=15, memory=400 << 20).edges(minutes)
     expected = {"tenant": f"expected-{secrets.token_hex(6)}", "version": time.time_ns()}
-    for edges in result.edges:
-        await store.queries.insert("service_edges_1m", MINUTE_COLUMNS, encode_minutes(edges, **expected))
-    settled = "minute < (SELECT max(settled) FROM edge_progress)"
+    await store.queries.insert("service_edges_1m", MINUTE_COLUMNS, encode_minutes(result.edges, minutes, **expected))
+    settled = "stamp = 0 AND minute < (SELECT max(settled) FROM edge_progress)"
     return store.rows(f"{_COLUMNS} WHERE tenant = {{tenant:String}} AND {settled} {_ORDER}", expected)
 
 

@@ -16,7 +16,7 @@ from typing import Any
 
 from anyio import CapacityLimiter
 from spanhouse_calls import Matching
-from spanhouse_calls.rollup_tables import ACTIVATED_MINUTE_COLUMNS, MINUTES, encode_activated_minutes
+from spanhouse_calls.rollup_tables import MINUTE_COLUMNS, MINUTES, encode_minutes
 from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_collector.background_job import BackgroundJob
@@ -203,8 +203,8 @@ class EdgeRollup(BackgroundJob):
         starts = self._announced.select_ready(window, announced, result.native_spans, now)
         if not starts:
             return []
-        rows = encode_activated_minutes(result.edges, starts, tenant, version)
-        await self._store.queries.insert("service_edges_1m", ACTIVATED_MINUTE_COLUMNS, rows, limits=self._limits)
+        rows = encode_minutes(result.edges, starts, tenant, version)
+        await self._store.queries.insert("service_edges_1m", MINUTE_COLUMNS, rows, limits=self._limits)
         await self._execute(_COPY_VERSIONS, tenant=tenant, version=version, minutes=starts)
         incomplete = {start for start in result.incomplete if start >= self._complete_since(now)}
         for start in starts:

@@ -12,7 +12,7 @@ from anyio import CapacityLimiter, to_thread
 from spanhouse_storage import Store, StoreError, native
 
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, DeduplicationWindow
-from spanhouse_collector.exporter.fallback import count_stored_spans, insert_other_tables
+from spanhouse_collector.exporter.fallback import count_stored_spans, count_valid_spans, insert_other_tables
 from spanhouse_collector.exporter.isolation import FaultIsolation
 from spanhouse_collector.exporter.series_limits import RefusedPoints
 from spanhouse_collector.frame import read_segment
@@ -118,7 +118,7 @@ class Exporter:
         stored_spans = count_stored_spans(self._store, frames) if frames else 0
         if not stored_spans:
             return [rename_for_views(segment)]
-        if stored_spans < sum(frame.items for frame in frames):  # ClickHouse stores each day of a block separately
+        if stored_spans < count_valid_spans(data, frames):  # ClickHouse stores each day of a block separately
             self._isolation.quarantine_partial(segment, frames, "partly stored by spanhouse-native, which is missing")
             return []
         insert_other_tables(self._store, segment.token, data, frames)

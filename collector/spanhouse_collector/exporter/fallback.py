@@ -17,6 +17,7 @@ from spanhouse_storage.engine import LOAD_SETTINGS
 from spanhouse_storage.sql import settings_clause
 
 from spanhouse_collector.frame import Frame, encode_frame
+from spanhouse_collector.signals.spans import has_valid_ids
 
 # The tables that have one view, which reads `spans`. Its query creates the same rows as the native module.
 _SUMMARY_TABLES = ("trace_index", "red_1m", "attribute_keys")
@@ -35,6 +36,17 @@ def count_stored_spans(store: Store, frames: Sequence[Frame]) -> int:
     """Return how many spans of a log segment were inserted as a native block. Raises StoreError."""
     (row,) = store.rows(f"SELECT count() AS spans {_SEGMENT_SPANS}", {"arrived": frames[0].received_at})
     return int(row["spans"])
+
+
+def count_valid_spans(data: memoryview, frames: Sequence[Frame]) -> int:
+    """Return how many spans the block of a log segment has. Unlike `Frame.items`, this includes too old ones."""
+    return sum(
+        has_valid_ids(span)
+        for frame in frames
+        for resource_spans in _parse(data, frame).resource_spans
+        for scope_spans in resource_spans.scope_spans
+        for span in scope_spans.spans
+    )
 
 
 def insert_other_tables(store: Store, token: str, data: memoryview, frames: Sequence[Frame]) -> None:
@@ -60,8 +72,12 @@ def _summary_query(store: Store, table: str) -> str:
     return sql
 
 
+def _parse(data: memoryview, frame: Frame) -> ExportTraceServiceRequest:
+    return ExportTraceServiceRequest.FromString(bytes(data[frame.body : frame.end]))
+
+
 def _without_spans(data: memoryview, frame: Frame) -> bytes:
-    request = ExportTraceServiceRequest.FromString(bytes(data[frame.body : frame.end]))
+    request = _parse(data, frame)
     for resource_spans in request.resource_spans:
         del resource_spans.scope_spans[:]
     return encode_frame(frame.tenant, frame.received_at, request.SerializeToString())

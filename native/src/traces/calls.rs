@@ -9,7 +9,7 @@ use std::hash::BuildHasher;
 use foldhash::HashSet;
 use foldhash::quality::RandomState;
 
-use super::messaging::{Message, Operation, QueueNames};
+use super::messaging::{Message, Operation};
 use super::peers::{PeerType, called_peer, named_peer};
 use super::span::{Header, Kind, Span, SpanId};
 use crate::attributes::stored;
@@ -35,33 +35,22 @@ pub struct Call<'a> {
     pub peer: Cow<'a, [u8]>,
 }
 
-/// Finds the roles of the spans in a segment.
-pub struct Calls {
-    parents: Parents,
-    queues: QueueNames,
-}
-
-impl Calls {
-    pub fn new(headers: &[Header]) -> Self {
-        Self { parents: Parents::new(headers), queues: QueueNames::default() }
-    }
-
-    pub fn classify<'a>(&mut self, span: &Span<'a>) -> Call<'a> {
-        match span.header.kind {
-            Kind::Client | Kind::Producer => outgoing_call(span, &self.parents, &mut self.queues),
-            Kind::Consumer => received_message(span, &mut self.queues),
-            Kind::Server => incoming_call(span),
-            Kind::Internal | Kind::Unspecified => {
-                let may_be_called = !span.is_root() && !self.parents.has_parent_in_service(span);
-                Call { sides: side_if(sides::CALLEE, may_be_called), ..Call::default() }
-            }
+/// Returns the roles of a span. `parents` has all spans of its segment.
+pub fn classify<'a>(span: &Span<'a>, parents: &Parents) -> Call<'a> {
+    match span.header.kind {
+        Kind::Client | Kind::Producer => outgoing_call(span, parents),
+        Kind::Consumer => received_message(span),
+        Kind::Server => incoming_call(span),
+        Kind::Internal | Kind::Unspecified => {
+            let may_be_called = !span.is_root() && !parents.has_parent_in_service(span);
+            Call { sides: side_if(sides::CALLEE, may_be_called), ..Call::default() }
         }
     }
 }
 
-fn outgoing_call<'a>(span: &Span<'a>, parents: &Parents, queues: &mut QueueNames) -> Call<'a> {
+fn outgoing_call<'a>(span: &Span<'a>, parents: &Parents) -> Call<'a> {
     let attributes = &span.content.attributes;
-    let message = Message::of(attributes, span.header.kind, queues);
+    let message = Message::of(attributes, span.header.kind);
     let operation = message.operation;
     let is_callee = match operation {
         Operation::Receive | Operation::Process => !message.is_empty_batch,
@@ -79,8 +68,8 @@ fn outgoing_call<'a>(span: &Span<'a>, parents: &Parents, queues: &mut QueueNames
     Call { sides, operation, peer_type, peer }
 }
 
-fn received_message<'a>(span: &Span<'a>, queues: &mut QueueNames) -> Call<'a> {
-    let Message { operation, queue, is_empty_batch } = Message::of(&span.content.attributes, Kind::Consumer, queues);
+fn received_message<'a>(span: &Span<'a>) -> Call<'a> {
+    let Message { operation, queue, is_empty_batch } = Message::of(&span.content.attributes, Kind::Consumer);
     if operation == Operation::Settle || operation == Operation::Receive && is_empty_batch {
         return Call::default();
     }
@@ -105,7 +94,7 @@ fn side_if(side: u8, condition: bool) -> u8 {
 
 /// Hashes of the spans in a segment. A span whose parent is not among them may be called by another service.
 #[derive(Default)]
-struct Parents {
+pub struct Parents {
     hasher: RandomState,
     by_service: HashSet<u64>,
     /// Without CLIENT and PRODUCER spans.
@@ -113,7 +102,7 @@ struct Parents {
 }
 
 impl Parents {
-    fn new(headers: &[Header]) -> Self {
+    pub fn new(headers: &[Header]) -> Self {
         let mut parents = Self::default();
         parents.by_service = headers.iter().map(|span| parents.service_key(span, span.span_id)).collect();
         parents.by_resource.reserve(headers.len());

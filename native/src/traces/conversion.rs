@@ -8,7 +8,7 @@ use std::hint::black_box;
 
 use super::arrivals::Arrivals;
 use super::attribute_keys::AttributeKeys;
-use super::calls::Calls;
+use super::calls::{Parents, classify};
 use super::decoding::{read_content, read_headers, read_scopes};
 use super::red::Red;
 use super::span::{Header, RejectedSpan, Scope, Span};
@@ -51,7 +51,7 @@ fn create_blocks(
     resources: &[Resource],
     arrived: i64,
 ) -> Result<Vec<Block>> {
-    let mut calls = Calls::new(headers);
+    let parents = Parents::new(headers);
     let mut block = Block::new("spans_v2", 0);
     let (mut index, mut red, mut keys, mut arrivals): (TraceIndex, Red, AttributeKeys, Arrivals) = Default::default();
     let mut spans = Vec::with_capacity(SPANS_AT_A_TIME);
@@ -60,7 +60,7 @@ fn create_blocks(
         load_into_cache(headers);
         for &header in headers {
             let mut span = Span::new(header, read_content(header.message)?);
-            span.call = calls.classify(&span);
+            span.call = classify(&span, &parents);
             index.add(&span);
             red.add(&span);
             keys.add(&span);

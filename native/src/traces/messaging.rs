@@ -1,10 +1,6 @@
 //! What a span does with messages, by current and earlier semantic conventions.
 
 use std::borrow::Cow;
-use std::sync::LazyLock;
-
-use foldhash::HashMap;
-use regex_lite::Regex;
 
 use super::span::Kind;
 use crate::attributes::Attributes;
@@ -16,15 +12,6 @@ const OPERATION_KEYS: [&str; 4] =
     ["messaging.operation.type", "messaging.operation", "messaging.operation.name", "rpc.method"];
 const TEMPORARY_KEYS: [&str; 3] =
     ["messaging.destination.temporary", "messaging.destination.anonymous", "messaging.temp_destination"];
-
-/// Names that brokers and client libraries generate for temporary queues.
-static GENERATED_NAME: LazyLock<Regex> = LazyLock::new(|| {
-    let pattern = concat!(
-        r"(^|[:/])(amq\.(gen-|rabbitmq\.reply-to)|ID:|#P2P/[QT]TMP/)|^_INBOX\.|^AMQ\.[0-9A-F]{16}|spring\.gen-",
-        r"|\.anonymous\.[\w-]{22}$|[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}",
-    );
-    Regex::new(pattern).expect("the pattern is valid")
-});
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub enum Operation {
@@ -46,7 +33,7 @@ pub struct Message<'a> {
 
 impl<'a> Message<'a> {
     /// Describes a span of the kind CLIENT, PRODUCER or CONSUMER.
-    pub fn of(attributes: &Attributes<'a>, kind: Kind, queues: &mut QueueNames) -> Self {
+    pub fn of(attributes: &Attributes<'a>, kind: Kind) -> Self {
         let destination = attributes.first_text(&["messaging.destination.name", "messaging.destination"]);
         let is_messaging = destination.is_some() || attributes.first_text(&["messaging.system"]).is_some();
         if !is_messaging && kind != Kind::Consumer {
@@ -61,7 +48,7 @@ impl<'a> Message<'a> {
         let has_value = |key, value: &[u8]| attributes.first_text(&[key]).is_some_and(|text| *text == *value);
         let queue = attributes.first_text(&["messaging.destination.template"]).or_else(|| {
             let is_temporary = TEMPORARY_KEYS.iter().any(|key| has_value(key, b"true"))
-                || destination.as_ref().is_some_and(|name| queues.is_generated(name));
+                || destination.as_deref().is_some_and(is_generated);
             if is_temporary { Some(b"(temporary)".into()) } else { destination }
         });
         Self { operation, queue, is_empty_batch: has_value("messaging.batch.message_count", b"0") }
@@ -80,17 +67,26 @@ fn parse_operation(name: &[u8]) -> Operation {
     }
 }
 
-/// Remembers for each name of a queue whether it is generated, because the regular expression is slow.
-#[derive(Default)]
-pub struct QueueNames(HashMap<Vec<u8>, bool>);
+/// Returns whether a name looks like those that brokers and client libraries generate for temporary queues.
+fn is_generated(name: &[u8]) -> bool {
+    const PREFIXES: [&[u8]; 5] = [b"amq.gen-", b"amq.rabbitmq.reply-to", b"ID:", b"#P2P/QTMP/", b"#P2P/TTMP/"];
+    const UUID: &[u8] = b"xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+    let is_hexadecimal = |byte: &u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
+    let has_prefix = |start: usize| {
+        (start == 0 || b":/".contains(&name[start - 1]))
+            && PREFIXES.iter().any(|prefix| name[start..].starts_with(prefix))
+    };
+    let is_uuid = |text: &[u8]| {
+        UUID.iter().zip(text).all(|(&form, byte)| if form == b'x' { is_hexadecimal(byte) } else { form == *byte })
+    };
+    let mq_digits = name.strip_prefix(b"AMQ.").and_then(<[u8]>::first_chunk::<16>);
+    let suffix = name.split_last_chunk::<22>().filter(|(start, _)| start.ends_with(b".anonymous."));
 
-impl QueueNames {
-    fn is_generated(&mut self, name: &[u8]) -> bool {
-        if let Some(&is_generated) = self.0.get(name) {
-            return is_generated;
-        }
-        let is_generated = GENERATED_NAME.is_match(&String::from_utf8_lossy(name));
-        self.0.insert(name.to_vec(), is_generated);
-        is_generated
-    }
+    (0..name.len()).any(has_prefix)
+        || name.starts_with(b"_INBOX.")
+        || mq_digits.is_some_and(|digits| digits.iter().all(|byte| matches!(byte, b'0'..=b'9' | b'A'..=b'F')))
+        || suffix.is_some_and(|(_, end)| end.iter().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(byte)))
+        || name.windows(11).any(|text| text == b"spring.gen-")
+        || name.split(|byte| !is_hexadecimal(byte)).any(|digits| digits.len() >= 32)
+        || name.windows(UUID.len()).any(is_uuid)
 }
