@@ -25,8 +25,8 @@ def export_spans(server):
 
 
 def find_merged_parts(server):
-    """Return the merged parts of the table `spans`, each with its number of other parts in the same range."""
-    names = [path.name for path in (server.data_dir / "engine/data/default/spans").glob("[0-9]*_*_*_*")]
+    """Return the merged parts of the table of spans, each with its number of other parts in the same range."""
+    names = [path.name for path in (server.data_dir / "engine/data/default").glob("spans*/[0-9]*_*_*_*")]
     ranges = [tuple(map(int, name.split("_")[1:])) for name in names]  # first block, last block and level
     return {
         (low, high): sum(low <= first <= last <= high for first, last, _ in ranges) - 1
