@@ -207,7 +207,7 @@ def _measure_prometheus(store: Store, day: MetricDay) -> float:
 def _format_report(result: dict[str, Any]) -> str:
     ingest = result["ingest"]
     costs = [
-        ("points per CPU-second, validation and insert", "≥ 300,000", ingest["points_per_cpu_second"]),
+        ("points per CPU-second, validation and insert", "≥ 600,000", ingest["points_per_cpu_second"]),
         ("µs of CPU per point: validation", "", ingest["check_us"]),
         ("µs of CPU per point: insert", "", ingest["insert_us"]),
         ("ms of CPU: insert of 200 points", "", ingest["insert_of_one_request_ms"]),

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from statistics import median
 from typing import Any, TypeVar
@@ -109,8 +109,11 @@ def _run_rotel(
     options = [f"--batch-max-size={contender.batch}", "--batch-timeout=1s"] if contender.batch else []
     with _on_first_core(rotel.run_rotel(program, *options, idle_seconds=scale.idle_seconds)) as target:
         measure_throughput(target, warmup)
+        spans_before = target.stored_spans
         result = measure_throughput(target, requests)
-        return result, target.merge() / target.stored_spans
+        # On a slow machine, inserts exceed rotel's fixed timeout and are repeated. Their CPU time does not count.
+        share = result.spans / (target.stored_spans - spans_before)
+        return replace(result, cpu_seconds=result.cpu_seconds * share), target.merge() / target.stored_spans
 
 
 @contextmanager
