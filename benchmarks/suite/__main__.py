@@ -1,7 +1,7 @@
 """Run the ingest benchmark suite.
 
 Measures throughput, latency, overload, kills and correctness, and compares Spanhouse with another product. Writes the
-results as JSON, and the plots and tables of docs/performance.md. Takes about 20 minutes; stop all other programs first.
+results as JSON, and the plots and tables of docs/performance.md. Takes about 30 minutes; stop all other programs first.
 
     python -m benchmarks.suite                            # complete
     python -m benchmarks.suite --quick                    # tiny run in a minute, prints the results and saves nothing
