@@ -43,6 +43,8 @@ impl<'a> Value<'a> {
                 ((5, Wire::Bytes(array)), _) => Self::Array(array),
                 ((6, Wire::Bytes(map)), _) => Self::Map(map),
                 ((7, Wire::Bytes(bytes)), _) => Self::Bytes(bytes),
+                // An index into the string table of a profile. OTLP defines it as empty in other signals.
+                ((8, Wire::Varint(_)), _) => Self::Empty,
                 _ => continue,
             };
         }

@@ -67,6 +67,14 @@ def test_rows_are_those_of_the_request_that_protobuf_reads():
     assert comparisons > 50
 
 
+def test_index_into_a_string_table_replaces_an_earlier_value():
+    message = request({"web": [span(start=START)]})
+    message.resource_spans[0].scope_spans[0].spans[0].attributes.add(key="key").value.string_value = "text"
+    body = message.SerializeToString().replace(b"\x0a\x04text", b"\x0a\x02te\x40\x01")
+    assert parse(body).resource_spans[0].scope_spans[0].spans[0].attributes[-1].value.string_value_strindex == 1
+    assert convert(body) == convert(canonicalize_traces(body))
+
+
 def without_nested_values(seed):
     """Serialize a request without arrays and maps. These are stored as they were sent, not as protobuf writes them."""
     message = parse(seed.SerializeToString())
