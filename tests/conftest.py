@@ -15,11 +15,12 @@ from spanhouse_storage import EmbeddedConfig, ServerConfig, Store, StoreConfig, 
 
 from tests.clickhouse_front.process import running_front
 from tests.support.clickhouse import ClickHouse
+from tests.support.effort import IS_FUZZING
 from tests.support.native import remove_native, require_native
 from tests.support.stores import EmbeddedStores
 
 # Deadlines of Hypothesis fail on busy machines. pytest-timeout stops tests that hang.
-settings.register_profile("spanhouse", deadline=None)
+settings.register_profile("spanhouse", deadline=None, derandomize=not IS_FUZZING)
 settings.load_profile("spanhouse")
 
 # Each module opens an embedded engine, which leaks some file descriptors.

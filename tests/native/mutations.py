@@ -6,7 +6,7 @@ import time
 
 from spanhouse_storage.varint import decode_varint, encode_varint
 
-from tests.support.effort import FULL_EFFORT
+from tests.support.effort import FULL_EFFORT, IS_FUZZING
 
 FUZZ_SECONDS = float(os.environ.get("FUZZ_SECONDS") or (15 if FULL_EFFORT else 1))
 _MIN_EXAMPLES = 500
@@ -17,7 +17,7 @@ _VARINT, _FIXED64, _DELIMITED, _FIXED32 = 0, 1, 2, 5
 
 def mutations(seeds):
     """Yield changed copies of serialized messages for FUZZ_SECONDS. A slow machine tries enough of them too."""
-    generator = random.Random()
+    generator = random.Random(None if IS_FUZZING else 0)
     deadline, count = time.monotonic() + FUZZ_SECONDS, 0
     while count < _MIN_EXAMPLES or time.monotonic() < deadline:
         body = generator.choice(seeds)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 
 FULL_EFFORT = os.environ.get("TEST_EFFORT") == "full"
+# Only `make fuzz` tries new random inputs. Other runs repeat the same ones, so that a failure can be reproduced.
+IS_FUZZING = "FUZZ_SECONDS" in os.environ
 
 
 def examples(count: int) -> int:

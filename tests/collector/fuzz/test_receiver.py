@@ -3,6 +3,7 @@
 FUZZ_SECONDS is the time for each kind of input, 2 by default, and 4 with TEST_EFFORT=full.
 """
 
+import itertools
 import os
 import secrets
 import time
@@ -11,13 +12,13 @@ from dataclasses import dataclass, field
 import grpc
 import pytest
 from anyio.from_thread import BlockingPortal, start_blocking_portal
-from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import HealthCheck, Phase, given, seed, settings
 
 from tests.collector import event_loop_monitor
 from tests.collector.conftest import RunningCollector
 from tests.collector.fuzz import bodies, metric_bodies
 from tests.collector.traces import request_body
-from tests.support.effort import FULL_EFFORT
+from tests.support.effort import FULL_EFFORT, IS_FUZZING
 
 SECONDS = float(os.environ.get("FUZZ_SECONDS") or (4 if FULL_EFFORT else 2))
 HTTP_CODES = {200, 400, 413, 415}
@@ -98,8 +99,9 @@ def fuzz(inputs, attempt):
         attempt(body)
 
     deadline = time.monotonic() + SECONDS
+    seeds = itertools.count(secrets.randbits(64) if IS_FUZZING else 0)
     while time.monotonic() < deadline:
-        run_examples()
+        seed(next(seeds))(run_examples)()
 
 
 HTTP_INPUTS = {
