@@ -13,6 +13,9 @@ import threading
 import time
 from collections.abc import Callable
 
+from opentelemetry import trace
+from opentelemetry.sdk.trace import TracerProvider
+
 from spanhouse_demo.rundir import this_run
 
 GRACE_SECONDS = 4.0
@@ -29,11 +32,18 @@ def handle_shutdown(on_stop: Callable[[], object] = sys.exit) -> None:
 
 def _watch() -> None:
     os.read(sys.stdin.fileno(), 1)
-    atexit.register(_remove_run)
+    atexit.register(_clean_up)
     os.kill(os.getpid(), signal.SIGTERM)
     time.sleep(GRACE_SECONDS)
     _remove_run()
     os._exit(1)
+
+
+def _clean_up() -> None:
+    # A later export would create the directory again, to store the spans that it cannot send.
+    if isinstance(provider := trace.get_tracer_provider(), TracerProvider):
+        provider.shutdown()
+    _remove_run()
 
 
 def _remove_run() -> None:
