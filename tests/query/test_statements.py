@@ -40,7 +40,7 @@ from spanhouse_query.traces.errors import ERRORS_SQL, FIRST_ERRORS_SQL, exceptio
 from spanhouse_query.traces.extent import EXTENTS_SQL, ID_PREFIX_SQL, TRACE_ID_IN, TraceExtent
 from spanhouse_query.traces.recent_traces import latest_sql
 from spanhouse_query.traces.span_ranges import IN_RANGE, NEXT_PAGE_SQL, RANGES_SQL
-from spanhouse_query.traces.stored_spans import SPANS_SQL
+from spanhouse_query.traces.stored_spans import spans_sql
 from spanhouse_query.traces.summaries import SUMMARIES_SQL, page_sql
 from spanhouse_storage import Retention
 
@@ -108,7 +108,7 @@ STATEMENTS = {
     "trace_beginning": ID_PREFIX_SQL,
     "trace_next_page": NEXT_PAGE_SQL % f"{TRACE_ID_IN} AND {IN_RANGE}",
     "trace_parts": RANGES_SQL % TRACE_ID_IN,
-    "trace_spans": SPANS_SQL % ("all_spans", TRACE_ID_IN),
+    "trace_spans": spans_sql("all_spans", TRACE_ID_IN, unused=1),
 }
 
 

@@ -27,6 +27,8 @@ _JSON_SETTINGS = {
     "output_format_json_named_tuples_as_objects": 0,
     "output_format_json_quote_64bit_integers": 0,
     "output_format_json_validate_utf8": 1,
+    # Most results are so small that starting threads costs more than formatting them.
+    "output_format_parallel_formatting": 0,
 }
 
 

@@ -98,19 +98,15 @@ class StoredSpan(NamedTuple):
     dropped_links: int
 
 
-SPANS_SQL = """
-SELECT
-    hex(trace_id), toUnixTimestamp64Nano(ts), clock_offset, marks, hex(span_id), hex(parent_span_id), service, name,
-    kind::Int8, duration, status::Int8, status_message, resource_id,
-    scope_name, scope_version, scope_attributes, scope_attribute_types, scope_schema_url,
-    attributes, attribute_types, events,
-    arrayMap(
+# Expressions for the columns that many tenants never fill, the rarest last. Reading them takes a sixth of the time even
+# if they are empty, because each nested field is stored separately.
+_OPTIONAL_COLUMNS = {
+    "events": "events",
+    "links": """arrayMap(
         l -> (hex(l.1), hex(l.2), l.trace_state, l.attributes, l.attribute_types, l.dropped_attributes, l.flags),
-        links),
-    trace_state, flags, dropped_attributes, dropped_events, dropped_links
-FROM %s
-PREWHERE %s
-"""
+        links)""",
+    "scope_attributes": "scope_attributes",
+}
 _TRACE_ID = slice(2, 34)  # in a line of the result, after ["
 _NO_PARENT = "0" * 16
 _WRAP = 1 << 64
@@ -127,6 +123,30 @@ class _CachedTrace:
         return sum(50 + len(line) for line in self.lines)
 
 
+@dataclass(slots=True)
+class _UnusedColumns:
+    """How many of the last optional columns were empty in all spans of a tenant that have been read so far."""
+
+    count: int = len(_OPTIONAL_COLUMNS)
+    nbytes: int = 0
+
+
+def spans_sql(table: str, where: str, unused: int) -> str:
+    """Build the SQL query for complete spans. Of the last `unused` optional columns, it only selects the lengths."""
+    used = len(_OPTIONAL_COLUMNS) - unused
+    optional = [sql if n < used else f"{name}.size0" for n, (name, sql) in enumerate(_OPTIONAL_COLUMNS.items())]
+    return f"""
+SELECT
+    hex(trace_id), toUnixTimestamp64Nano(ts), clock_offset, marks, hex(span_id), hex(parent_span_id), service, name,
+    kind::Int8, duration, status::Int8, status_message, resource_id,
+    scope_name, scope_version, scope_attribute_types, scope_schema_url, attributes, attribute_types,
+    trace_state, flags, dropped_attributes, dropped_events, dropped_links,
+    {", ".join(optional)}
+FROM {table}
+PREWHERE {where}
+"""
+
+
 async def read_spans(
     context: RequestContext, extent: TraceExtent, span_range: SpanRange | None = None
 ) -> list[StoredSpan]:
@@ -136,8 +156,23 @@ async def read_spans(
 
 
 async def _read_lines(context: RequestContext, extent: TraceExtent, span_range: SpanRange | None) -> list[bytes]:
+    """Read spans without the columns that their tenant does not use. If a span does use one, read them again."""
     where, parameters = range_condition(extent, span_range)
-    return await context.reader.json_lines(SPANS_SQL % (extent.table, where), **parameters)
+    key = "unused columns", context.reader.tenant
+    columns = context.cache.get(key, _UnusedColumns) or _UnusedColumns()
+    context.cache.put(key, columns)
+    while True:
+        unused = columns.count
+        lines = await context.reader.json_lines(spans_sql(extent.table, where, unused), **parameters)
+        while not _end_with_zeros(lines, columns.count):
+            columns.count -= 1
+        if _end_with_zeros(lines, unused):
+            return lines
+
+
+def _end_with_zeros(lines: list[bytes], zeros: int) -> bool:
+    end = b", 0" * zeros + b"]"
+    return not zeros or all(line.endswith(end) for line in lines)
 
 
 async def _read_whole_traces(context: RequestContext, extent: TraceExtent) -> list[bytes]:
@@ -164,7 +199,7 @@ def _span(*row: Any) -> StoredSpan:
     trace_id, ts, offset, marks, span_id, parent, service, name, kind, duration, status, message, resource_id, *rest = (
         row
     )
-    scope_name, scope_version, scope_attributes, scope_types, scope_url, attributes, types, events, links, *last = rest
+    scope_name, scope_version, scope_types, scope_url, attributes, types, *last, events, links, scope_attributes = rest
     return StoredSpan(
         trace_id.lower(),
         (ts + offset) % _WRAP,
@@ -179,10 +214,10 @@ def _span(*row: Any) -> StoredSpan:
         status,
         message,
         resource_id,
-        Scope(scope_name, scope_version, TypedAttributes(scope_attributes, scope_types), scope_url),
+        Scope(scope_name, scope_version, TypedAttributes(scope_attributes or [], scope_types), scope_url),
         TypedAttributes(attributes, types),
-        [_event(*event) for event in events],
-        [_link(*link) for link in links],
+        [_event(*event) for event in events or ()],
+        [_link(*link) for link in links or ()],
         *last,
     )
 

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import time
 
+import pytest
+from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from spanhouse_query.internal_telemetry.endpoints import STATUS_SQL
 
-from tests.support.spans import SECOND, SERVER, request, span
+from tests.support.spans import SECOND, SERVER, key_values, request, span
 
 START = time.time_ns() - 60 * SECOND
 
@@ -33,6 +35,23 @@ def test_trace_grows_when_spans_arrive_in_either_table(service, tenant):
     service.feed([request({"web": [early]})], tenant=tenant, use_views=True)
 
     assert span_names(service, tenant, root.trace_id) == ["root", "early", "late"]
+
+
+@pytest.mark.parametrize("use_views", [False, True])
+def test_first_events_links_and_scope_attributes_of_a_tenant_are_read(service, tenant, use_views):
+    exports = [request({"web": [span(start=START)]}) for _ in range(4)]
+    scopes = [export.resource_spans[0].scope_spans[0] for export in exports]
+    scopes[1].spans[0].events.add(name="retry", time_unix_nano=START)
+    scopes[2].spans[0].links.add(trace_id=b"\xff" * 16, span_id=b"\xfe" * 8)
+    scopes[3].scope.attributes.extend(key_values({"library": "web"}))
+    service.feed(exports, tenant=tenant, use_views=use_views)
+
+    for scope in scopes:
+        headers = {"Accept": "application/x-protobuf", "X-Scope-OrgID": tenant}
+        response = service.client.get(f"/api/v1/traces/{scope.spans[0].trace_id.hex()}", headers=headers)
+        (stored,) = TracesData.FromString(response.content).resource_spans[0].scope_spans
+        assert stored.scope.attributes == scope.scope.attributes
+        assert (stored.spans[0].events, stored.spans[0].links) == (scope.spans[0].events, scope.spans[0].links)
 
 
 def test_search_relates_spans_of_both_tables(service, tenant):
