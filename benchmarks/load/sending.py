@@ -1,4 +1,4 @@
-"""Send requests on schedule, whether or not earlier ones were answered (open loop)."""
+"""Send requests on schedule. A request that finds no free connection is late, which counts towards its latency."""
 
 from __future__ import annotations
 
@@ -30,11 +30,16 @@ class Target(Protocol):
 
 @dataclass
 class LoadResult:
-    """Number of responses by kind, the acknowledged spans, and the seconds from schedule to response."""
+    """Number of responses by kind, and the acknowledged spans.
+
+    latencies: seconds from schedule to response. response_times: seconds from sending to response.
+    """
 
     responses: Counter[str] = field(default_factory=Counter)
     acknowledged: Fingerprint = field(default_factory=Fingerprint)
     latencies: list[float] = field(default_factory=list)
+    response_times: list[float] = field(default_factory=list)
+    sent_spans: int = 0
     seconds: float = 0.0
 
     @property
@@ -46,7 +51,14 @@ class LoadResult:
         return self.responses.total() - self.responses[ACCEPTED]
 
     def latency_ms(self, percentile: float) -> float:
-        return round(float(np.percentile(self.latencies, percentile)) * 1000, 2) if self.latencies else 0.0
+        return _percentile_ms(self.latencies, percentile)
+
+    def response_time_ms(self, percentile: float) -> float:
+        return _percentile_ms(self.response_times, percentile)
+
+
+def _percentile_ms(seconds: Sequence[float], percentile: float) -> float:
+    return round(float(np.percentile(seconds, percentile)) * 1000, 2) if seconds else 0.0
 
 
 def send(
@@ -93,10 +105,14 @@ async def _send_all(
             if due_at >= end:
                 return
             await asyncio.sleep(max(0.0, due_at - time.perf_counter()))
+            sent_at = time.perf_counter()
             while (response := await send(request.body)) == RETRYABLE and retry:
                 result.responses[RETRYABLE] += 1
                 await asyncio.sleep(_RETRY_DELAY)
-            result.latencies.append(time.perf_counter() - due_at)
+            answered_at = time.perf_counter()
+            result.latencies.append(answered_at - due_at)
+            result.response_times.append(answered_at - sent_at)
+            result.sent_spans += request.fingerprint.spans
             result.responses[response] += 1
             if response == ACCEPTED:
                 result.acknowledged += request.fingerprint

@@ -4,6 +4,7 @@ Measures throughput, latency, overload, kills and correctness, and compares Span
 results as JSON, and the plots and tables of docs/performance.md. Takes about 30 minutes; stop all other programs first.
 
     python -m benchmarks.suite                            # complete
+    python -m benchmarks.suite --short                    # fewer rounds, configurations and workloads
     python -m benchmarks.suite --quick                    # tiny run in a minute, prints the results and saves nothing
     python -m benchmarks.suite --only latency overload    # keep the other results of the last run
 
@@ -33,7 +34,7 @@ from benchmarks.suite.matrix import measure_matrix
 from benchmarks.suite.overload import measure_overload
 from benchmarks.suite.peers import compare_peers
 from benchmarks.suite.report import has_lost_or_duplicate_spans, write_plots, write_tables
-from benchmarks.suite.scale import COMPLETE, QUICK, Scale
+from benchmarks.suite.scale import COMPLETE, QUICK, SHORT, Scale
 from benchmarks.suite.stages import measure_stages
 
 
@@ -63,7 +64,8 @@ def main() -> None:
     with _output_directory(is_temporary=options.quick or bool(options.save)) as root:
         result = _load_last_result(root) if options.only else {}
         result_file = options.save or root / path.relative_to(ROOT)
-        failures = _run(result, options.only or list(_MEASUREMENTS), QUICK if options.quick else COMPLETE, result_file)
+        scale = QUICK if options.quick else SHORT if options.short else COMPLETE
+        failures = _run(result, options.only or list(_MEASUREMENTS), scale, result_file)
         write_plots(result, root / "docs/images")
         write_tables(result, path.relative_to(ROOT), root / PERFORMANCE.relative_to(ROOT))
     if options.quick:
@@ -113,6 +115,7 @@ def _parse_options() -> argparse.Namespace:
         prog="benchmarks.suite", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     names = ", ".join(_MEASUREMENTS)
+    parser.add_argument("--short", action="store_true", help="measure only what the goals need, in three rounds")
     parser.add_argument("--quick", action="store_true", help="check with a tiny run that everything works")
     parser.add_argument("--only", nargs="+", choices=sorted(_MEASUREMENTS), metavar="MEASUREMENT", help=names)
     parser.add_argument("--save", type=Path, help="save the results to this file, and write neither plots nor tables")

@@ -36,6 +36,7 @@ def measure_overload(scale: Scale) -> dict[str, Any]:
     return {
         "maximum_spans_per_second": round(maximum.spans_per_second),
         "offered_spans_per_second": round(offered_rate),
+        "sent_spans_per_second": round(rate.load.sent_spans / rate.load.seconds),
         "spans_per_second": round(rate.spans_per_second),
         "share_of_maximum": round(share, 2),
         "log_quota": scale.overload_quota,
@@ -43,6 +44,7 @@ def measure_overload(scale: Scale) -> dict[str, Any]:
         "refused_retryable": responses[RETRYABLE],
         "refused_otherwise": rate.load.rejections - responses[RETRYABLE],
         "answers": dict(responses),
+        "response_p99_ms": rate.load.response_time_ms(99),
         "p99_ms": rate.load.latency_ms(99),
         "peak_memory_mb": memory >> 20,
         "spans_missing": acknowledged.spans - stored.spans,

@@ -41,8 +41,8 @@ _CONTENDERS = (
     Contender("Spanhouse", "gateway"),
     Contender("rotel, 8,192 spans an insert", "gateway", is_peer=True),
     Contender("Spanhouse", "SDK"),
-    Contender("Spanhouse, 8,192 spans an insert", "gateway", 8192),
     Contender("rotel, 8,192 spans an insert", "SDK", is_peer=True),
+    Contender("Spanhouse, 8,192 spans an insert", "gateway", 8192),
     Contender("rotel, 65,536 spans an insert", "gateway", 65_536, is_peer=True),
 )
 

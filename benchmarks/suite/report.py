@@ -112,12 +112,14 @@ def _format_overload(overload: Result) -> str:
     rows = [
         ("maximum rate, spans/s", overload["maximum_spans_per_second"]),
         ("offered, spans/s", overload["offered_spans_per_second"]),
+        ("sent, spans/s", overload["sent_spans_per_second"]),
         ("acknowledged and stored, spans/s", overload["spans_per_second"]),
         ("share of the maximum rate", f"{overload['share_of_maximum']:.0%}"),
         ("accepted requests", overload["accepted"]),
         ("rejected requests, retryable", overload["refused_retryable"]),
         ("rejected requests, permanent", overload["refused_otherwise"]),
-        ("response time, p99, ms", overload["p99_ms"]),
+        ("response time, p99, ms", overload["response_p99_ms"]),
+        ("with the sender's wait for a free connection, p99, ms", overload["p99_ms"]),
         ("peak memory, MB", overload["peak_memory_mb"]),
         ("acknowledged spans not stored exactly once", overload["spans_missing"]),
     ]
@@ -170,11 +172,10 @@ def _format_matrix(matrix: Sequence[Result]) -> str:
 
 def _format_stages(stages: Result) -> str:
     table = markdown_table(("step", "µs of CPU per span"), list(stages["steps"].items()))
-    return (
-        f"{table}\nWithout spanhouse-native, the insert through the views takes {stages['views']:g} µs. After "
-        f"{stages['parts']:,} inserts of {stages['part_spans']:,} spans, merges have rewritten a row of `spans_v2` "
-        f"{stages['rewrites']:g} times.\n"
-    )
+    views = f"Without spanhouse-native, the insert through the views takes {stages['views']:g} µs.\n"
+    title = f"{stages['parts']:,} inserts of the size of {stages['part_spans']:,} spans"
+    rows = [(f"settings of `{name}`", row["rewrites"], row["parts"]) for name, row in stages["merges"].items()]
+    return "\n".join((table, views, markdown_table((title, "rewrites of a row", "mean number of parts"), rows)))
 
 
 def _format_profile(matrix: Sequence[Result]) -> str:

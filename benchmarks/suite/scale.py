@@ -1,8 +1,8 @@
-"""The size of all measurements: the complete suite, or a tiny run that checks that everything works."""
+"""The size of all measurements: the complete suite, a shorter one, or a tiny run that checks that everything works."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 
 @dataclass(frozen=True)
@@ -53,6 +53,7 @@ COMPLETE = Scale(
     stage_inserts=5,
     stage_parts=3600,
 )
+SHORT = replace(COMPLETE, contenders=4, rounds=3, whole_matrix=False)
 QUICK = Scale(
     cycle=2_000,
     idle_seconds=0.3,

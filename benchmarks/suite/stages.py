@@ -24,11 +24,9 @@ from benchmarks.load.requests import Request, Scenario
 from benchmarks.processes import data_directory
 from benchmarks.reporting import log_progress
 from benchmarks.store_contents import merge_parts
+from benchmarks.suite.rewrites import PART_SPANS, count_rewrites
 from benchmarks.suite.scale import Scale
 from tests.support.spans import frame
-
-_SPANS_PER_PART = 1000
-_MERGED_ROWS = "SELECT sum(value) AS rows FROM system.events WHERE event = 'MergedRows'"
 
 
 def measure_stages(scale: Scale) -> dict[str, Any]:
@@ -49,8 +47,9 @@ def main() -> None:
         config = StoreConfig(engine=EmbeddedConfig(path=directory / "engine"))
         with closing(open_store(config)) as store:
             migrate(store)
-            result = _measure_steps(store, directory / "segment", spans, inserts) | _count_rewrites(store, parts)
-    print(json.dumps(result))
+            result = _measure_steps(store, directory / "segment", spans, inserts)
+            merges = {table: count_rewrites(store, table, parts) for table in ("spans", "spans_v2")}
+    print(json.dumps(result | {"parts": parts, "part_spans": PART_SPANS, "merges": merges}))
 
 
 def _measure_steps(store: Store, path: Path, spans: int, inserts: int) -> dict[str, Any]:
@@ -76,22 +75,6 @@ def _measure_steps(store: Store, path: Path, spans: int, inserts: int) -> dict[s
     store.command("SYSTEM STOP MERGES")
     views = measure(lambda token: store.insert_segment(path, token, use_views=True))
     return {"steps": steps, "views": views}
-
-
-def _count_rewrites(store: Store, parts: int) -> dict[str, Any]:
-    """Insert many equal parts into `spans_v2`, and return how often merges have written each row again."""
-    requests = Scenario("mesh", "gateway").requests(cycle=_SPANS_PER_PART, spans=_SPANS_PER_PART)
-    spans = sum(request.fingerprint.spans for request in requests)
-    table, block = native.convert(TRACES, _create_segment(requests))[0]
-    store.command(f"TRUNCATE TABLE {table}")
-    store.command(f"SYSTEM START MERGES {table}")
-    merged_rows = store.rows(_MERGED_ROWS)[0]["rows"]
-    for number in range(parts):
-        store.insert_block(table, block, f"part {number}")
-        while store.rows("SELECT 1 FROM system.merges"):  # as between the inserts of a running collector
-            time.sleep(0.02)
-    merged_rows = store.rows(_MERGED_ROWS)[0]["rows"] - merged_rows
-    return {"parts": parts, "part_spans": spans, "rewrites": round(merged_rows / (parts * spans), 2)}
 
 
 def _create_segment(requests: Sequence[Request]) -> bytes:

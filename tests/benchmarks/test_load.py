@@ -59,6 +59,13 @@ def test_full_log_leads_to_retryable_rejections(small_spanhouse, transport):
     assert result.responses.total() == len(result.latencies) == len(requests)
 
 
+def test_response_time_excludes_the_wait_for_a_connection(small_spanhouse):
+    requests = Scenario("mesh", "SDK").requests(cycle=2000, spans=2000)
+    result = send(small_spanhouse, requests, "HTTP", connections=1, per_second=1e12)
+    assert result.latencies[-1] >= sum(result.response_times)
+    assert result.sent_spans == sum(request.fingerprint.spans for request in requests)
+
+
 def test_permanent_rejection_is_reported_with_status(small_spanhouse):
     requests = Scenario("mesh", "SDK").requests(cycle=2000, spans=1)
     assert set(send(small_spanhouse, requests, "HTTP", gzip=True).responses) == {"HTTP 400"}
