@@ -43,7 +43,7 @@ LOAD_SETTINGS: Settings = {
     "query_plan_merge_expressions": 0,
     # Does not improve the views, but takes an eighth of the fixed cost of an insert.
     "optimize_and_compare_chain": 0,
-    # Views group by the whole key of their tables, so a block has no rows to merge.
+    # Blocks have few rows with equal keys, which are left to merges.
     "optimize_on_insert": 0,
     # Merges create these indexes within minutes; until then, searches read the few new parts completely.
     "exclude_materialize_skip_indexes_on_insert": "attribute_keys,attribute_values",

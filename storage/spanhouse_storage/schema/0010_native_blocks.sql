@@ -69,6 +69,15 @@ PARTITION BY toDate(minute)
 ORDER BY (tenant, minute, arrived)
 SETTINGS ttl_only_drop_parts = 1, non_replicated_deduplication_window = 10000, fsync_after_insert = 1, fsync_part_directory = 1, min_compressed_bytes_to_fsync_after_merge = 1, min_level_for_wide_part = 1, auto_statistics_types = '', default_compression_codec = 'ZSTD(1)';
 
+-- A segment has few minutes, so adding them up would save few rows for a third of the insert's time. Merges and queries add them up.
+ALTER TABLE red_1h_mv MODIFY QUERY
+SELECT tenant, toStartOfHour(minute, 'UTC')::DateTime('UTC') AS hour, service, operation, kind, entry, spans, truncated, requests, errors, duration_sum, duration_min, duration_max, buckets, first_seen, last_seen
+FROM red_1m;
+
+ALTER TABLE red_1d_mv MODIFY QUERY
+SELECT tenant, toStartOfDay(hour, 'UTC')::DateTime('UTC') AS day, service, operation, kind, entry, spans, truncated, requests, errors, duration_sum, duration_min, duration_max, buckets, first_seen, last_seen
+FROM red_1h;
+
 -- Blocks of metrics leave this time to the clock of the database, with which rollups compare it.
 ALTER TABLE metric_arrivals MODIFY COLUMN arrived DEFAULT now64(3, 'UTC');
 
