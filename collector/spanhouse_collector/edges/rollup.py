@@ -36,9 +36,9 @@ _TIER_INTERVAL_MS = 60_000
 _VERSIONS_PER_MS = 1000
 # Collectors of schema 5 do not read `spans_v2`. So their versions of a minute must lose, even if they are later.
 _MINUTE_VERSION_OFFSET = 1 << 48
-# A search for changed minutes reads all spans of `lookback`, however few are new. While more spans than this arrive
-# between two steps, it waits until a minute is due.
-_MANY_SPANS = 5000
+# A search for changed minutes reads all spans of `lookback`, however few are new, and costs as much as several inserts.
+# While more spans than this arrive between two steps, it waits until a minute is due.
+_MANY_SPANS = 50
 
 # Times are numbers, because the driver converts dates by the time zone of the machine: minutes in unix seconds,
 # arrivals in unix milliseconds. Versions are microseconds whose last three digits belong to this process, so that two
