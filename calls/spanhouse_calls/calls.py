@@ -125,9 +125,10 @@ def calls_to_services(pairs: Pairs, parents: Pairs, is_duplicate: Flags) -> Call
 
 def calls_between_queues(pairs: Pairs) -> Calls:
     """Return a call for each message that moved between queues or topics, such as a topic and its subscription."""
-    pairs = pairs.select(pairs.is_call & (pairs.callee.peer_type == MESSAGING))
     has_moved = (
-        (pairs.caller.kind == Kind.PRODUCER)
+        pairs.is_call
+        & (pairs.callee.peer_type == MESSAGING)
+        & (pairs.caller.kind == Kind.PRODUCER)
         & (pairs.caller.peer_type == MESSAGING)
         & (pairs.caller.peer != pairs.callee.peer)
     )

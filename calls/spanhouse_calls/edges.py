@@ -14,7 +14,8 @@ from spanhouse_storage.concurrently import both, every
 
 from spanhouse_calls.calls import CONNECTIONS, Calls
 from spanhouse_calls.exemplars import Exemplars
-from spanhouse_calls.sketches import Integers, Sketches
+from spanhouse_calls.groups import Integers, group_rows
+from spanhouse_calls.sketches import Sketches
 from spanhouse_calls.spans import NODE_TYPES
 
 NodeType = Literal["service", "database", "messaging", "external", "user"]
@@ -30,8 +31,6 @@ EXEMPLARS = ("slowest", "failed", "median", "typical", "first", "last")
 
 `typical` is the median of the busiest minute, hour or day, ranked by its calls. `first`, `last` are ranked by minute.
 """
-
-_MAX_GROUP = 1 << 62
 
 
 class EdgeKey(NamedTuple):
@@ -81,7 +80,7 @@ class EdgeTable:
             to_thread.run_sync(_count, calls, group, groups),
             both(
                 every([to_thread.run_sync(build_sketches, name) for name in LATENCIES]),
-                to_thread.run_sync(_choose_exemplars, calls[calls.is_call], group[calls.is_call], groups),
+                to_thread.run_sync(_choose_exemplars, calls, group, groups),
             ),
         )
         start = calls.minute[row]
@@ -211,28 +210,9 @@ class EdgeTable:
         return replace(self, client=indexes[self.client], server=indexes[self.server])
 
 
-def group_rows(*columns: NDArray[np.integer]) -> tuple[Integers, Integers]:
-    """Group rows with equal values in all columns. Return the group number of each row, and one row of each group."""
-    code, size = np.zeros(len(columns[0]), np.int64), 1
-    for column in columns:
-        values = column.astype(np.int64)
-        values -= values.min(initial=values[0] if len(values) else 0)
-        width = int(values.max(initial=0)) + 1
-        if size * width > _MAX_GROUP:
-            code = np.unique(code, return_inverse=True)[1]
-            size = int(code.max()) + 1
-        code = code * width + values
-        size *= width
-    distinct = np.unique(code)
-    group = np.searchsorted(distinct, code)
-    row = np.empty(len(distinct), np.int64)
-    row[group] = np.arange(len(code))
-    return group, row
-
-
 def _count(calls: Calls, group: Integers, groups: int) -> dict[str, NDArray[np.float64]]:
     def total(rows: Flags, weights: NDArray[np.float64]) -> NDArray[np.float64]:
-        return np.bincount(group[rows], weights[rows], groups).astype(np.float64)
+        return np.bincount(group, weights * rows, groups).astype(np.float64)
 
     is_call = calls.is_call
     return {
@@ -247,7 +227,8 @@ def _count(calls: Calls, group: Integers, groups: int) -> dict[str, NDArray[np.f
 
 
 def _choose_exemplars(calls: Calls, group: Integers, groups: int) -> dict[str, Exemplars]:
-    traces, is_error = Exemplars(calls.duration, calls.trace_id), calls.error
+    is_call = calls.is_call
+    traces, group, is_error = Exemplars(calls.duration, calls.trace_id)[is_call], group[is_call], calls.error[is_call]
     return {
         "slowest": traces.greatest(group, groups),
         "failed": traces[is_error].greatest(group[is_error], groups),

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 from spanhouse_storage.columns import Table
 
-from spanhouse_calls.sketches import Integers
+from spanhouse_calls.groups import Integers
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,14 +8,13 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-Integers = NDArray[np.int64]
+from spanhouse_calls.groups import Integers, number_values
 
 ZERO_BUCKET = -32768
 """The bucket of durations of 0."""
 BUCKETS_PER_OCTAVE = 32
 _GROWTH = 2 ** (1 / BUCKETS_PER_OCTAVE)
 RELATIVE_MIDPOINT = 2 * _GROWTH / (1 + _GROWTH)
-_MAX_BUCKETS = 2048
 _ROWS_AT_ONCE = 2048
 
 
@@ -48,28 +47,25 @@ class Sketches:
         row: number of the histogram to which each duration belongs. rows: how many histograms to build.
         """
         is_known = durations >= 0
-        durations, weights, row = durations[is_known], weights[is_known], row[is_known]
-        place = np.where(
-            durations == 0, 0, np.ceil(np.log2(np.maximum(durations, 1)) * BUCKETS_PER_OCTAVE).astype(np.int64) + 1
-        )
-        cell = row * _MAX_BUCKETS + place
-        order = np.argsort(cell)
-        cell, durations, weights = cell[order], durations[order], weights[order]
-        starts = np.flatnonzero(np.diff(cell, prepend=-1))
-        place = cell[starts] % _MAX_BUCKETS
+        if not is_known.all():
+            known = np.flatnonzero(is_known)
+            durations, weights, row = durations.take(known), weights.take(known), row.take(known)
+        # Place 0 is for durations of 0, followed by the buckets from -1 on.
+        place = np.ceil(np.log2(np.maximum(durations, 1)) * BUCKETS_PER_OCTAVE).astype(np.int64) + (durations > 0)
+        places = int(place.max(initial=0)) + 1
+        cells, cell = number_values(row * places + place, rows * places)
         n = np.bincount(row, minlength=rows)
-        rows_with_values = np.flatnonzero(n)
-        first = (np.cumsum(n) - n)[rows_with_values]
-        smallest, largest = np.zeros(rows, np.uint64), np.zeros(rows, np.uint64)
-        smallest[rows_with_values] = np.minimum.reduceat(durations, first)
-        largest[rows_with_values] = np.maximum.reduceat(durations, first)
+        smallest, largest = np.where(n > 0, np.iinfo(np.int64).max, 0), np.zeros(rows, np.int64)
+        np.minimum.at(smallest, row, durations)
+        np.maximum.at(largest, row, durations)
+        row, place = np.divmod(cells, places)
         return cls(
             n,
-            smallest,
-            largest,
-            row=cell[starts] // _MAX_BUCKETS,
+            smallest.view(np.uint64),
+            largest.view(np.uint64),
+            row=row,
             bucket=np.where(place == 0, ZERO_BUCKET, place - 2).astype(np.int16),
-            weight=np.add.reduceat(weights, starts),
+            weight=np.bincount(cell, weights, len(cells)).astype(np.float64),
         )
 
     @classmethod
@@ -83,8 +79,10 @@ class Sketches:
         return sum(getattr(self, name).nbytes for name in self.__slots__)
 
     def __getitem__(self, rows: NDArray[np.bool_]) -> Sketches:
-        entries = rows[self.row]
-        row = (np.cumsum(rows) - 1)[self.row[entries]]
+        if rows.all():
+            return self
+        entries = rows.take(self.row)
+        row = (np.cumsum(rows) - 1).take(self.row[entries])
         bounds = self.n[rows], self.smallest[rows], self.largest[rows]
         return Sketches(*bounds, row, self.bucket[entries], self.weight[entries])
 
@@ -127,21 +125,21 @@ class Sketches:
         quantiles = np.zeros(levels.shape)
         for start in range(0, len(self.n), _ROWS_AT_ONCE):
             rows = slice(start, start + _ROWS_AT_ONCE)
-            entries = (self.row >= start) & (self.row < start + _ROWS_AT_ONCE)
-            if entries.any():
-                quantiles[rows] = self._quantiles(rows, entries, levels[rows])
+            part = self[np.arange(len(self.n)) // _ROWS_AT_ONCE == start // _ROWS_AT_ONCE]
+            if len(part.row):
+                quantiles[rows] = part._quantiles(levels[rows])
         return quantiles
 
-    def _quantiles(self, rows: slice, entries: NDArray[np.bool_], levels: NDArray[np.float64]) -> NDArray[np.float64]:
+    def _quantiles(self, levels: NDArray[np.float64]) -> NDArray[np.float64]:
         """Compute quantiles of latency histograms, by interpolation between the midpoints of buckets."""
-        place = self.bucket[entries].astype(np.int64) - ZERO_BUCKET
+        place = self.bucket.astype(np.int64) - ZERO_BUCKET
         is_filled = np.bincount(place) > 0
         buckets = np.flatnonzero(is_filled) + ZERO_BUCKET
-        cell = (self.row[entries] - rows.start) * len(buckets) + (np.cumsum(is_filled) - 1)[place]
-        counts = np.bincount(cell, self.weight[entries], len(levels) * len(buckets)).reshape(len(levels), -1)
+        cell = self.row * len(buckets) + (np.cumsum(is_filled) - 1).take(place)
+        counts = np.bincount(cell, self.weight, len(levels) * len(buckets)).reshape(len(levels), -1)
         cumulative = np.cumsum(counts, axis=1)
         midpoints = bucket_midpoints(buckets)
-        smallest, largest = (bound[rows, np.newaxis].astype(np.float64) for bound in (self.smallest, self.largest))
+        smallest, largest = (bound[:, np.newaxis].astype(np.float64) for bound in (self.smallest, self.largest))
 
         def order_statistics(ranks: NDArray[np.float64]) -> NDArray[np.float64]:
             column = np.stack([(cumulative <= rank[:, np.newaxis]).sum(axis=1) for rank in ranks.T], axis=1)

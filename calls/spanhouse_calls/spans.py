@@ -144,7 +144,10 @@ def pair(callees: CallSpans, callers: CallSpans, position: NDArray[np.int64], lo
     position: for each called span, the index of its calling span in `callers`, or -1.
     lookback: how many minutes the calling span may start before the called span.
     """
-    caller = (callers if len(callers) else _BLANK)[position]
+    if len(callers):
+        caller = callers[position]
+    else:
+        caller = CallSpans(*(np.broadcast_to(column, len(position)) for column in _BLANK.columns))
     delay = callees.minute.astype(np.int64) - caller.minute
     is_near = (position >= 0) & (delay <= lookback * 60) & (delay >= -clock_skew(lookback) * 60)
     crosses_boundary = callees.is_entry | (caller.service != callees.service)

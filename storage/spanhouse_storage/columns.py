@@ -39,8 +39,15 @@ class Table:
 
     def __getitem__(self, rows: Any) -> Self:
         """Return selected rows. rows: a mask, a slice or an array of indices, as for numpy arrays."""
-        if isinstance(rows, np.ndarray) and rows.dtype == np.bool_ and rows.all():
-            return self
+        if isinstance(rows, np.ndarray) and rows.dtype == np.bool_:
+            if rows.all():
+                return self
+            # A mask is several times slower than its indices, and adjacent rows need no copy.
+            rows = np.flatnonzero(rows)
+            if len(rows) and rows[-1] - rows[0] + 1 == len(rows):
+                rows = slice(rows[0], rows[-1] + 1)
+        if isinstance(rows, np.ndarray):
+            return type(self)(*(column.take(rows, axis=0) for column in self.columns))
         return type(self)(*(column[rows] for column in self.columns))
 
     @classmethod

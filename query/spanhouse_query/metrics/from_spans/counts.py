@@ -13,7 +13,7 @@ from anyio import to_thread
 from numpy.typing import NDArray
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.calls import CONNECTIONS
-from spanhouse_calls.edges import group_rows
+from spanhouse_calls.groups import group_rows
 from spanhouse_calls.sketches import Sketches
 from spanhouse_calls.spans import SERVICE, USER
 from spanhouse_storage.columns import Columns, Names, columns_of

@@ -1,0 +1,47 @@
+"""Grouping of rows by integer columns. Where the values are close together, a table replaces sorting."""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import NDArray
+
+Integers = NDArray[np.int64]
+
+# A table with this many entries for each row is still faster than sorting the rows.
+_ENTRIES_PER_ROW = 8
+
+
+def number_values(values: Integers, size: int) -> tuple[Integers, Integers]:
+    """Return the distinct values in ascending order, and the index of each value among them.
+
+    size: all values are at least 0, and less than this.
+    """
+    if size > _ENTRIES_PER_ROW * len(values):
+        return np.unique(values, return_inverse=True)
+    is_used = np.zeros(size, bool)
+    is_used[values] = True
+    distinct = np.flatnonzero(is_used)
+    indexes = np.empty(size, np.int64)
+    indexes[distinct] = np.arange(len(distinct))
+    return distinct, indexes.take(values)
+
+
+def group_rows(*columns: NDArray[np.integer]) -> tuple[Integers, Integers]:
+    """Group rows with equal values in all columns. Return the group number of each row, and one row of each group."""
+    code, size = np.zeros(len(columns[0]), np.int64), 1
+    if not len(code):
+        return code, code
+    for column in columns:
+        values = column.astype(np.int64)
+        values -= values.min()
+        width = int(values.max()) + 1
+        if size > 1 and size * width > _ENTRIES_PER_ROW * len(code):
+            distinct, code = number_values(code, size)
+            size = len(distinct)
+        code *= width
+        code += values
+        size *= width
+    distinct, group = number_values(code, size)
+    row = np.empty(len(distinct), np.int64)
+    row[group] = np.arange(len(code))
+    return group, row
