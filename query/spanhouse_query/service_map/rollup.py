@@ -6,16 +6,17 @@ versions are stored for another hour, so a new version does not change a result 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
-from anyio import to_thread
+from anyio import sleep, to_thread
 from numpy.typing import NDArray
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EDGE
 from spanhouse_calls.rollup_tables import DAYS, DURATION_SUMS, HOURS, MINUTES, EdgeTier
+from spanhouse_storage import StoreUnavailable
 from spanhouse_storage.concurrently import every
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -34,14 +35,18 @@ from spanhouse_query.store_access.tiers import (
 from spanhouse_query.store_access.time_range import DAY, HOUR, SECOND, TimeRange
 
 _TABLES = {MINUTE_TIER: MINUTES, HOUR_TIER: HOURS, DAY_TIER: DAYS}
-# Versions of the edges in minutes, hours or days, with the start of these in unix seconds.
+# Versions of the edges in minutes, hours or days, with the start of these in unix seconds. `rows` counts the
+# announced edges and the row that activates them; it is 0 if unknown.
 Units = NDArray[np.void]
-_VERSION = np.dtype([("start", "<u4"), ("stamp", "<u8"), ("version", "<u8")])
+_VERSION = np.dtype([("start", "<u4"), ("stamp", "<u8"), ("version", "<u8"), ("rows", "<u8")])
 _NO_UNITS = np.empty(0, _VERSION)
 _HOUR_S, _DAY_S = HOUR // SECOND, DAY // SECOND
 # The versions of minutes are spread over the table of edges. In longer ranges, most of them only show whether hours are
 # up to date. Their copies are sufficient for that, and ten times faster to read.
 _LONG_RANGE = 2 * DAY
+# Seconds before each attempt to read edges. Versions may come from a replica that is ahead of the one with the edges.
+_DELAYS = (0, 0.1, 0.5, 1.5)
+_ALL_EDGES = "true"
 
 _CURRENT = "(unit_start::UInt64, version) IN arrayZip({starts:Array(UInt64)}, {versions:Array(UInt64)})"
 # The start of the first minute whose edges are not stored yet, and the time before which arrived spans are included.
@@ -63,7 +68,7 @@ class EdgeQuery:
     measures: tuple[str, ...]
     start: str = "0"
     step: int | None = None
-    where: str = "true"
+    where: str = _ALL_EDGES
     parameters: tuple[tuple[str, Any], ...] = ()
 
     def sql(self, table: EdgeTier, within: str) -> str:
@@ -84,16 +89,22 @@ GROUP BY start, {edge}
 
 
 def versions_sql(tier: Tier, within: str | None = None, *, from_copies: bool = False) -> str:
-    """Return an SQL query for the versions of stored edges by minute, hour or day, with start, stamp and version.
+    """Return an SQL query for the versions of stored edges by minute, hour or day, with the columns of `Units`.
 
     within: SQL condition on the time, instead of the parameters `since` and `until`.
     from_copies: whether to read the copies of the versions of minutes. A replica may have these before the edges.
     """
     table = _TABLES[tier]
-    stamp, source = ("version", table.copies) if from_copies else ("stamp", table.versions)
+    start, where = f"toUnixTimestamp({tier.name})", f"tenant = {{tenant:String}} AND {within or table.in_range}"
+    copies = f"SELECT {start}, {'version' if tier is MINUTE_TIER else 'stamp'}, version, 0::UInt64 FROM {table.copies}"
+    if from_copies:
+        return f"\n{copies}\nWHERE {where}\n"
     return f"""
-SELECT toUnixTimestamp({tier.name}), {stamp}, version FROM {source} AS v
-WHERE tenant = {{tenant:String}} AND {within or table.in_range}
+SELECT {start}, stamp, version, announced + 1 FROM {table.edges}
+WHERE {where} AND client = '' AND server = '' AND stamp > 0
+UNION ALL
+{copies}
+WHERE {where} AND NOT is_copy
 """
 
 
@@ -166,6 +177,16 @@ async def read_table(reader: Reader, sql: str, **parameters: Any) -> EdgeTable:
     return table
 
 
+async def _read_announced(read: Callable[[], Awaitable[EdgeTable]], announced: int) -> EdgeTable:
+    """Read edges until they were added up from the announced number of rows. Raises StoreUnavailable."""
+    for delay in _DELAYS:
+        await sleep(delay)
+        table = await read()
+        if table.counts["rows"].sum() >= announced:
+            return table
+    raise StoreUnavailable("stored edges of the service map are missing; check whether a replica of ClickHouse lags")
+
+
 async def read_rollup(
     context: RequestContext, window: TimeRange, query: EdgeQuery, can_use: TierPredicate, *, use_cache: bool
 ) -> tuple[list[EdgeTable], list[TierRange]]:
@@ -189,7 +210,7 @@ async def read_rollup(
         if _uses_copies(tier, window):
             units = await _read_versions(context.reader, versions_sql(tier, within), **parameters)
 
-        async def load() -> EdgeTable:
+        async def read_once() -> EdgeTable:
             return await read_table(
                 context.reader,
                 query.sql(_TABLES[tier], f"tenant = {{tenant:String}} AND {within} AND {_CURRENT}"),
@@ -198,6 +219,9 @@ async def read_rollup(
                 starts=units["start"].tolist(),
                 versions=units["version"].tolist(),
             )
+
+        async def load() -> EdgeTable:
+            return await _read_announced(read_once, int(units["rows"].sum()) if query.where == _ALL_EDGES else 0)
 
         if not use_cache:
             return await load()
