@@ -90,6 +90,8 @@ class Matching:
     of the called service may still arrive.
     many: context manager that is entered while more than SMALL spans are matched, to limit how many tasks do this at
     the same time.
+    announced: number of spans that `arrivals` announces for calls in the time range, if known. It saves statements.
+    reader: creates the reader of spans, from the arguments of SpanReader.
     """
 
     read: Read
@@ -100,6 +102,8 @@ class Matching:
     parameters: Mapping[str, Any] = field(default_factory=dict)
     ended: tuple[int, int] = (0, 0)
     many: AbstractAsyncContextManager[object] = field(default_factory=nullcontext)
+    announced: int = 0
+    reader: Callable[..., SpanReader] = SpanReader
 
     async def edges(
         self,
@@ -136,13 +140,19 @@ class Matching:
         """
         max_spans = max(1, self.memory // BYTES_PER_SPAN)
         small = min(max_spans, SMALL)
-        reader = SpanReader(self.read, Part(minutes), Names(*FIRST_NAMES), self.lookback, self.traces, self.parameters)
+        reader = self.reader(self.read, Part(minutes), Names(*FIRST_NAMES), self.lookback, self.traces, self.parameters)
         reader = replace(reader, has_halves=await reader.find_halves())
-        spans = await reader.spans(small + 1)
-        if len(spans) <= small:
-            if len(spans):
-                yield await self._match(reader, spans, await reader.callee_keys_nearby(max_spans))
-            return
+        is_small = self.announced <= small
+        # A span can be both caller and callee.
+        if is_small or 2 * self.announced <= max_spans:
+            limit = small if is_small else max_spans
+            async with nullcontext() if is_small else self.many:
+                spans = await reader.spans(limit + 1)
+                if len(spans) <= limit:
+                    if len(spans):
+                        yield await self._match(reader, spans, await reader.callee_keys_nearby(max_spans))
+                    return
+                del spans
         parts = split(await reader.count_by_minute(), max_spans)
         if len(parts) > self.parts:
             raise QueryTooLarge(f"more calls than can be matched in {self.parts} times {self.memory >> 20} MiB")

@@ -30,6 +30,8 @@ from spanhouse_calls.spans import NO_SPANS, CallSpans, Side, clock_skew
 
 Read = Callable[[str, Mapping[str, Any]], Awaitable[bytes]]
 """Runs a statement with bound parameters and returns its answer in the format `Native`."""
+READ_SETTINGS = {"preferred_block_size_bytes": 16 << 20}
+"""Settings for these statements. With the default of 1 MB, a minute of spans has many blocks and costs a fifth more."""
 
 MINUTE = 60
 
@@ -129,7 +131,7 @@ class SpanReader:
             return "".join(f" AND {condition}" for condition in self._conditions(source, other_key)) + end
 
         links = NATIVE_SOURCES[Side.LINK]
-        columns = await self._columns(NATIVE_SPANS.select(NATIVE_COLUMNS) + where(NATIVE_SPANS, "own_key"), bounds)
+        columns = await self.native_columns(NATIVE_COLUMNS, where(NATIVE_SPANS, "own_key"))
         tables = [await _in_roles(columns, Side.CALLER, Side.CALLEE)]
         if columns:
             self.native_spans.update(await to_thread.run_sync(self._count, columns))
@@ -142,6 +144,10 @@ class SpanReader:
         if not is_sliced:
             return spans
         return spans[self.part.contains(spans.key) | ((spans.related != 0) & self.part.contains(spans.related))]
+
+    async def native_columns(self, names: Sequence[str], where: str) -> Columns:
+        """Read columns of the spans that this part has in `spans_v2`. where: the end of the WHERE clause."""
+        return await self._columns(NATIVE_SPANS.select(names) + where, self._bounds(0, 0))
 
     async def count_by_minute(self) -> dict[int, int]:
         """Count the spans in each whole minute. The keys are the starts of the minutes in unix seconds."""
@@ -202,15 +208,15 @@ class SpanReader:
         """Read the parents of called spans that are not calling spans themselves, such as INTERNAL spans."""
         if not len(callees):
             return NO_SPANS
-        traces = await to_thread.run_sync(_array, "FixedString(16)", callees.trace_id)
-        keys = await to_thread.run_sync(_array, "UInt64", callees.key)
+        traces = await to_thread.run_sync(array_sql, "FixedString(16)", callees.trace_id)
+        keys = await to_thread.run_sync(array_sql, "UInt64", callees.key)
         sql = f"{_PARENTS}    AND trace_id IN ({traces}) AND key IN ({keys})"
         return await self._spans(sql, self._bounds(self.lookback, clock_skew(self.lookback)))
 
     async def _with_keys(self, keys: NDArray[np.uint64], sides: Sequence[Side], bounds: Mapping[str, Any]) -> CallSpans:
         if not len(keys):
             return NO_SPANS
-        has_key = f" AND key IN ({await to_thread.run_sync(_array, 'UInt64', keys)})"
+        has_key = f" AND key IN ({await to_thread.run_sync(array_sql, 'UInt64', keys)})"
         tables = [
             await _in_roles(await self._columns(NATIVE_SOURCES[side].select(NATIVE_COLUMNS) + has_key, bounds), side)
             for side in sides
@@ -260,6 +266,6 @@ def _has_links(columns: Columns) -> bool:
     return bool(columns) and bool((columns["sides"] & SIDE_BITS[Side.LINK]).any())
 
 
-def _array(element_type: str, values: NDArray[Any]) -> str:
+def array_sql(element_type: str, values: NDArray[Any]) -> str:
     """Return an SQL expression for an array, which ClickHouse parses several times faster than a list of numbers."""
     return f"reinterpret(base64Decode('{b64encode(values.tobytes()).decode()}'), 'Array({element_type})')"

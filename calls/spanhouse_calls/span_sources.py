@@ -43,6 +43,7 @@ _CALLER = _COMMON | {
     "minute": "toUnixTimestamp(toStartOfMinute(s.ts))",
     "key": _OWN_KEY,
     "own_key": _OWN_KEY,
+    "arrived_ns": "toUnixTimestamp64Nano(s.arrived)",
     "related": "toUInt64(0)",
     "has_parent": f"s.parent_span_id != {_NO_PARENT}",
 }

@@ -197,8 +197,9 @@ class EdgeRollup(BackgroundJob):
             values = {"tenant": tenant, **parameters}
             return await self._store.queries.raw(sql, values, output="Native", limits=self._limits)
 
-        matching = Matching(read=read, lookback=self._config.lookback, memory=self._config.matching)
         announced = await self._announced.count(window)
+        total = sum(announced.get(start, 0) for start in window.starts)
+        matching = Matching(read=read, lookback=self._config.lookback, memory=self._config.matching, announced=total)
         result = await matching.edges(window.starts)
         starts = self._announced.select_ready(window, announced, result.native_spans, now)
         if not starts:

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from anyio import Semaphore
 from spanhouse_calls import EdgeTable, MatchedEdges, Matching
 from spanhouse_calls.edges import LATENCIES
 from spanhouse_calls.nested_clients import MAX_LEVELS
+from spanhouse_calls.reading import READ_SETTINGS
 from spanhouse_storage import QueryTooLarge, Retention
 from spanhouse_storage.concurrently import both
 
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.service_map.live_spans import LiveReader, SpanCounts
 from spanhouse_query.service_map.rollup import PROGRESS_SQL, EdgeQuery, read_rollup
 from spanhouse_query.store_access.reader import Sampling, summarize_sampling
 from spanhouse_query.store_access.tiers import TierName, TierPredicate, align_to_tiers, tier_names
@@ -31,12 +34,6 @@ _MAX_AHEAD = 2 * HOUR
 _MAX_SPAN_DELAY = 10 * SECOND
 # Matching needs as much memory as a query, so only some requests with many calls do it at once.
 _MATCHING = Semaphore(2)
-# Numbers that grow with each stored span. ClickHouse counts the rows of whole tables without reading them.
-_SPAN_COUNTS_SQL = """
-SELECT sum(spans) AS n FROM arrivals WHERE tenant = {tenant:String} AND minute >= toDateTime({since:Int64}, 'UTC')
-UNION ALL SELECT count() AS n FROM spans
-UNION ALL SELECT count() AS n FROM call_halves
-"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,20 +136,21 @@ async def _match_live(context: RequestContext, live: TimeRange | None, *, is_req
     """Match the calls of the last minutes. If there are too many, return None, or raise QueryTooLarge if required."""
     if live is None:
         return MatchedEdges([], 0)
-    # The spans are counted first. If more arrive while they are matched, no later request has the same key.
-    since = max(0, live.start - MAX_LEVELS * context.settings.lookback * MINUTE)
-    counts = await context.reader.rows(_SPAN_COUNTS_SQL, since=since // SECOND)
-    key = ("live edges", context.reader.tenant, live, *sorted(row["n"] for row in counts))
-    if (edges := context.cache.get(key, MatchedEdges)) is not None:
+    cache, tenant, minutes = context.cache, context.reader.tenant, minutes_of(live)
+    counts = await SpanCounts.read(context.reader, live, MAX_LEVELS * context.settings.lookback * MINUTE)
+    key = ("live edges", tenant, live, counts.version())
+    if (edges := cache.get(key, MatchedEdges)) is not None:
         return edges
+    reader = partial(LiveReader, cache=cache, tenant=tenant, counts=counts)
+    announced = counts.segments(minutes).total()
     try:
-        edges = await matching(context).edges(minutes_of(live))
+        edges = await replace(matching(context), announced=announced, reader=reader).edges(minutes)
     except QueryTooLarge:
         if is_required:
             raise
         return None
     if not edges.depends_on_time:
-        context.cache.put(key, edges)
+        cache.put(key, edges)
     return edges
 
 
@@ -167,7 +165,7 @@ def matching(
     """
 
     async def read(sql: str, values: Mapping[str, Any]) -> bytes:
-        return await context.reader.raw(sql, output="Native", **values)
+        return await context.reader.raw(sql, output="Native", settings=READ_SETTINGS, **values)
 
     now = context.reader.now
     return Matching(

@@ -29,8 +29,8 @@ V = TypeVar("V", bound=Sized)
 class QueryCache:
     """Cache of query results with a limited size in bytes. The least recently used entries are removed first.
 
-    Entries never expire. So a key must contain the tenant, all arguments of the query, and a version that changes with
-    the stored data.
+    Entries never expire. So a key must contain the tenant. Key or value must contain all arguments of the query, and a
+    version that changes with the stored data.
     """
 
     def __init__(self, max_bytes: int = _MAX_BYTES) -> None:
@@ -55,10 +55,12 @@ class QueryCache:
         return value
 
     def put(self, key: Hashable, value: Sized) -> None:
-        """Cache a value, unless it is larger than the whole cache."""
+        """Cache a value instead of the key's earlier one, unless it is larger than the whole cache."""
         size = _entry_size(key, value)
-        if key in self._entries or size > self._max_bytes:
+        if size > self._max_bytes:
             return
+        if key in self._entries:
+            self._bytes -= _entry_size(key, self._entries.pop(key))
         self._entries[key] = value
         self._bytes += size
         while self._bytes > self._max_bytes:

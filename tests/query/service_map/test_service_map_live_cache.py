@@ -4,7 +4,9 @@ import time
 
 import pytest
 from spanhouse_calls import Matching
+from spanhouse_calls.reading import SpanReader
 
+from tests.support.native import require_native
 from tests.support.spans import CLIENT, INTERNAL, SECOND, SERVER, request, segment, span
 
 MAP = "/api/v1/service-map"
@@ -53,3 +55,67 @@ def test_calls_that_wait_now_or_later_are_not_cached(service, tenant, matchings,
     for _ in range(2):
         service.get(MAP, around(now), tenant=tenant)
     assert len(matchings) == 2
+
+
+@pytest.mark.parametrize("use_views", [False, True])
+@pytest.mark.parametrize("minutes_later", [-4, 6])
+def test_new_called_span_outside_the_range_answers_a_live_call(service, tenant, minutes_later, use_views):
+    now = time.time_ns()
+    call = span(kind=CLIENT, start=now, attributes={"db.system.name": "redis"})
+    service.feed([request({"web": [call]})], tenant=tenant)
+    assert len(service.get(MAP, around(now), tenant=tenant)["edges"]) == 1
+
+    called = span(kind=SERVER, parent=call, start=now + minutes_later * 61 * SECOND)
+    service.feed([request({"cache": [called]})], tenant=tenant, use_views=use_views)
+    assert service.get(MAP, around(now), tenant=tenant)["edges"] == []
+
+
+def test_minutes_outside_the_range_are_not_read_again_for_live_spans(service, tenant, monkeypatch):
+    require_native()
+    reads, read = [], SpanReader.callee_keys_nearby
+    monkeypatch.setattr(SpanReader, "callee_keys_nearby", lambda *arguments: reads.append(1) or read(*arguments))
+    now = time.time_ns()
+    for calls in (1, 2):
+        service.feed([request({"web": [span(kind=SERVER, start=now)]})], tenant=tenant)
+        assert [edge["calls"] for edge in service.get(MAP, around(now), tenant=tenant)["edges"]] == [calls]
+    assert len(reads) == 1
+
+
+@pytest.mark.parametrize("arrivals", [(0, 1, 2), (2, 1, 0), (0, 0, 0)])
+def test_only_new_segments_are_read(service, tenant, monkeypatch, arrivals):
+    require_native()
+    rows, read = [], SpanReader.native_columns
+
+    async def record(*arguments):
+        columns = await read(*arguments)
+        rows.append(len(columns["sides"]))
+        return columns
+
+    monkeypatch.setattr(SpanReader, "native_columns", record)
+    now = time.time_ns()
+    call = span(kind=CLIENT, start=now, attributes={"db.system.name": "redis"})
+    steps = [
+        ("web", call, [("web", "redis")]),
+        ("shop", span(kind=SERVER, start=now), [("user", "shop"), ("web", "redis")]),
+        ("cache", span(kind=SERVER, parent=call, start=now), [("user", "shop"), ("web", "cache")]),
+    ]
+    for (name, new_span, expected), arrival in zip(steps, arrivals, strict=True):
+        service.feed([request({name: [new_span]})], tenant=tenant, received_at=now + arrival * SECOND)
+        edges = service.get(MAP, around(now), tenant=tenant)["edges"]
+        assert [(edge["client"], edge["server"]) for edge in edges] == expected
+    assert rows == ([1, 1, 1] if any(arrivals) else [1, 2, 3])
+
+
+def test_segment_is_read_again_until_it_has_all_announced_spans(service, tenant):
+    require_native()
+    now, store, values = time.time_ns(), service.store, {"tenant": tenant}
+    cart = "spans_v2 WHERE tenant = {tenant:String} AND service = 'cart'"
+    service.feed([request({name: [span(kind=SERVER, start=now)] for name in ("web", "cart")})], tenant=tenant)
+    store.command(f"CREATE TABLE lagging ENGINE = Memory AS SELECT * FROM {cart}", values)
+    store.command(f"DELETE FROM {cart}", values)
+    assert len(service.get(MAP, around(now), tenant=tenant)["edges"]) == 1
+
+    store.command("INSERT INTO spans_v2 SELECT * FROM lagging")
+    store.command("DROP TABLE lagging")
+    service.feed([request({"mail": [span(kind=SERVER, start=now)]})], tenant=tenant)
+    assert len(service.get(MAP, around(now), tenant=tenant)["edges"]) == 3
