@@ -42,7 +42,7 @@ def post(server, **headers):
 
 def export(server, *metadata):
     with grpc.insecure_channel(server.addresses["otlp_grpc"]) as channel:
-        return channel.unary_unary(EXPORT).future(BODY, metadata=metadata, timeout=10).code()
+        return channel.unary_unary(EXPORT).future(BODY, metadata=metadata).code()
 
 
 def has_service(server, service, tenant):

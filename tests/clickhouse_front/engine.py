@@ -11,6 +11,7 @@ from urllib.parse import urlencode
 import chdb
 
 from tests.clickhouse_front.errors import SESSION_IS_LOCKED, QueryError
+from tests.support.polling import MAX_SECONDS
 
 DEFAULT_MEMORY = 1_000_000_000
 # The engine generates its own query ids, so the client's id is stored in a setting of the unused query cache.
@@ -77,7 +78,7 @@ class Engine:
         """Kill the query with the id that its client chose."""
         self.kill(f"Settings['{QUERY_ID}'] = {quote_string(query_id)}")
 
-    def stop(self, seconds: float = 10) -> None:
+    def stop(self, seconds: float = MAX_SECONDS) -> None:
         """Kill queries until none is running. Raises TimeoutError after `seconds`."""
         deadline = time.monotonic() + seconds
         while self._running_queries:

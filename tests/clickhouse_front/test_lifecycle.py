@@ -51,7 +51,7 @@ def test_shutdown_kills_running_queries(tmp_path: Path) -> None:
         with running_front(tmp_path) as url, connect(url) as client, connect(url) as other:
             future = threads.submit(client.query, ENDLESS_QUERY + " /* last */")
             eventually(lambda: count_running(other, "/* last */") == 1)
-        assert isinstance(future.exception(timeout=10), DatabaseError)
+        assert isinstance(future.exception(), DatabaseError)
 
 
 def test_second_server_on_same_directory_does_not_start(tmp_path: Path) -> None:

@@ -139,7 +139,7 @@ def test_queries_run_concurrently(front: str, client: Client) -> None:
         assert other.command("SELECT 1") == 1
         other.command("KILL QUERY WHERE Settings['log_comment'] = {tag:String}", parameters={"tag": "side"})
         with pytest.raises(DatabaseError) as error_info:
-            future.result(timeout=10)
+            future.result()
     assert error_info.value.code == 394
 
 
@@ -149,7 +149,7 @@ def test_query_is_killed_by_client_query_id(front: str, client: Client) -> None:
         eventually(lambda: count_running(other, "/* by id */") == 1)
         other.command("KILL QUERY WHERE query_id = 'the-id'")
         with pytest.raises(DatabaseError) as error_info:
-            future.result(timeout=10)
+            future.result()
     assert error_info.value.code == 394
 
 
@@ -162,5 +162,5 @@ def test_session_runs_one_query_at_a_time(front: str, client: Client) -> None:
         with connect(front) as other, pytest.raises(DatabaseError) as error_info:
             other.query("SELECT 1", settings={"session_id": "s"})
         client.command("KILL QUERY WHERE query_id = 'held'")
-        assert isinstance(future.exception(timeout=10), DatabaseError)
+        assert isinstance(future.exception(), DatabaseError)
     assert error_info.value.code == 373

@@ -53,20 +53,18 @@ class RunningCollector:
     def count_new_spans(self):
         return count_spans(self.store) - self.initial_spans
 
-    async def wait_for_spans(self, count, seconds=60):
+    async def wait_for_spans(self, count):
         """Wait until this number of new spans can be queried."""
-        async with asyncio.timeout(seconds):
-            while await to_thread.run_sync(self.count_new_spans) != count:
-                await asyncio.sleep(0.05)
+        while await to_thread.run_sync(self.count_new_spans) != count:
+            await asyncio.sleep(0.05)
 
-    async def wait_for_empty_log(self, seconds=60):
-        await wait_until(lambda: not self.status["log"]["bytes"], seconds)
+    async def wait_for_empty_log(self):
+        await wait_until(lambda: not self.status["log"]["bytes"])
 
 
-async def wait_until(condition, seconds=60):
-    async with asyncio.timeout(seconds):
-        while not condition():
-            await asyncio.sleep(0.02)
+async def wait_until(condition):
+    while not condition():
+        await asyncio.sleep(0.02)
 
 
 def count_spans(store):
@@ -119,7 +117,7 @@ async def _serve(collector, store, data):
     server_task = asyncio.create_task(server.serve(sockets=[listener]))
     url = f"http://127.0.0.1:{listener.getsockname()[1]}"
     async with (
-        httpx2.AsyncClient(base_url=url, timeout=60) as http,
+        httpx2.AsyncClient(base_url=url, timeout=None) as http,
         aio.insecure_channel(collector.grpc_address) as channel,
         assert_responsive(),
     ):

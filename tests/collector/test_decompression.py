@@ -1,6 +1,5 @@
 import gzip
 import random
-import time
 
 import pytest
 from backports import zstd
@@ -46,12 +45,10 @@ def test_zstd_frame_with_large_window_is_refused():
 
 @pytest.mark.slow
 @ENCODINGS
-def test_many_empty_parts_are_refused_quickly(encoding):
+def test_many_empty_parts_are_refused_without_reading_the_rest(encoding):
     empty_part = COMPRESS[encoding](b"")
-    start = time.monotonic()
     with pytest.raises(MalformedRequest, match="more than 256 parts"):
-        decompress(empty_part * (10 * MIB // len(empty_part)), encoding, 10 * MIB)
-    assert time.monotonic() - start < 10
+        decompress(empty_part * 257 + b"invalid" * MIB, encoding, 10 * MIB)
 
 
 def test_error_for_unsupported_encoding_lists_supported_ones():

@@ -12,6 +12,7 @@ from spanhouse_collector import Collector, CollectorConfig
 
 from tests.collector.conftest import wait_until
 from tests.collector.traces import request_body, write_segment
+from tests.support.polling import MAX_SECONDS
 from tests.support.spans import request, segment, span
 
 pytestmark = pytest.mark.anyio
@@ -50,20 +51,19 @@ async def post_until_refused(running, size):
 
 
 async def post_until_accepted(running, size):
-    async with asyncio.timeout(20):
-        while (await running.post(body_of_size(size))).status_code != 200:
-            await asyncio.sleep(0.05)
+    while (await running.post(body_of_size(size))).status_code != 200:
+        await asyncio.sleep(0.05)
 
 
 @pytest.mark.slow
 async def test_full_disk_recovers_when_its_data_is_stored(start, data, mount):
     mount(data.path, "size=4m")
-    async with start(segment_age=60, disk_reserve=0) as running:
+    async with start(segment_age=3600, disk_reserve=0) as running:
         count, error = await post_until_refused(running, MIB // 2)
         assert "No space left" in error
         assert count >= 5
         await post_until_accepted(running, MIB // 2)
-        await running.collector.stop(10)
+        await running.collector.stop(MAX_SECONDS)
         assert running.count_new_spans() == count + 1
     assert list((data.log / "traces").iterdir()) == []
 
@@ -100,7 +100,7 @@ async def test_startup_fails_on_a_read_only_disk(data, store, mount):
 
 
 async def test_requests_are_refused_while_the_log_directory_is_missing(start, data):
-    async with start(segment_age=60, disk_reserve=0) as running:
+    async with start(segment_age=3600, disk_reserve=0) as running:
         assert (await running.post(request_body())).status_code == 200
         log = data.log / "traces"
         shutil.rmtree(log)
@@ -109,19 +109,19 @@ async def test_requests_are_refused_while_the_log_directory_is_missing(start, da
             assert (response.status_code, error in response.content) == (503, True)
         log.mkdir()
         await post_until_accepted(running, 100)
-        await running.collector.stop(10)
+        await running.collector.stop(MAX_SECONDS)
         assert running.count_new_spans() == 1
 
 
 async def test_removed_segment_is_replaced_by_a_new_one(start, data):
-    async with start(segment_age=60, disk_reserve=0) as running:
+    async with start(segment_age=3600, disk_reserve=0) as running:
         assert (await running.post(request_body())).status_code == 200
         (open_segment,) = (data.log / "traces").iterdir()
         open_segment.unlink()
         response = await running.post(request_body())
         assert (response.status_code, b"removed while it was written" in response.content) == (503, True)
         assert (await running.post(request_body())).status_code == 200
-        await running.collector.stop(10)
+        await running.collector.stop(MAX_SECONDS)
         assert running.count_new_spans() == 1
 
 

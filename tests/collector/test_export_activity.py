@@ -44,14 +44,15 @@ async def job(exports):
     await task
 
 
-async def test_job_pauses_without_exports_and_continues_with_the_next(job, exports, clock):
+async def test_job_pauses_without_exports_and_continues_with_the_next(job, exports, clock, monkeypatch):
+    monkeypatch.setattr(export_activity, "_MAX_WAIT_SECONDS", 3600)
     await wait_until(lambda: job.steps > 3)
     clock.now += 120
     steps = job.steps
     await asyncio.sleep(0.1)  # a hundred times the interval
     assert job.steps == steps
     exports.record()
-    await wait_until(lambda: job.steps > steps + 3, 30)
+    await wait_until(lambda: job.steps > steps + 3)
 
 
 async def test_job_also_runs_without_exports(job, clock, monkeypatch):

@@ -54,7 +54,7 @@ async def test_unexpected_exception_is_logged_and_the_segment_retried(start, mon
 
 
 async def test_refused_request_is_truncated_before_export(start, data, monkeypatch):
-    async with start(segment_age=60) as running:
+    async with start(segment_age=3600) as running:
         await running.export(request_body("accepted"))
         with monkeypatch.context() as patch:
             fail_calls(patch, os, "fsync", "ftruncate")
@@ -86,7 +86,7 @@ async def test_stop_waits_for_the_current_insert(start, store, data, spans_table
     store.command("CREATE TABLE IF NOT EXISTS waits (waited UInt8) ENGINE = Null")
     store.command(f"CREATE MATERIALIZED VIEW waits_mv TO waits AS SELECT sleep(1) AS waited FROM {spans_table}")
     try:
-        async with start(segment_bytes=1, segment_age=60) as running:
+        async with start(segment_bytes=1, segment_age=3600) as running:
             for index in range(12):
                 await running.export(request_body(str(index)))
             await running.collector.stop(16)
@@ -124,7 +124,7 @@ async def test_data_waits_in_the_log_while_clickhouse_is_down(tmp_path, data):
             await collector._receiver.accept(Request(TRACES, "default", "test", request_body(str(index))))
         await wait_until(lambda: collector.status()["log"]["trouble"])
         with running_front(directory, port=port):
-            await wait_until(lambda: not collector.status()["log"]["bytes"], 40)
+            await wait_until(lambda: not collector.status()["log"]["bytes"])
             assert store.rows("SELECT count() AS n FROM all_spans") == [{"n": 3}]
             assert collector.status()["log"]["trouble"] is None
             await collector.stop(5)

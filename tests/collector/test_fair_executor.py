@@ -26,7 +26,7 @@ class BlockingWork:
         self._semaphore.release(count)
 
     async def wait_for_calls(self, count):
-        await wait_until(lambda: len(self.calls) >= count, 10)
+        await wait_until(lambda: len(self.calls) >= count)
 
 
 async def test_small_bodies_do_not_wait_for_large_ones():

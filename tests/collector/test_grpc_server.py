@@ -87,9 +87,8 @@ async def test_encodings_that_grpc_does_not_support_are_internal_errors(start, e
 async def read_until(reader, pattern):
     """Read until the data matches a pattern, or to the end."""
     data = b""
-    async with asyncio.timeout(10):
-        while not re.search(pattern, data, re.DOTALL) and (packet := await reader.read(65536)):
-            data += packet
+    while not re.search(pattern, data, re.DOTALL) and (packet := await reader.read(65536)):
+        data += packet
     return data
 
 

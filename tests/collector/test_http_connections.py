@@ -30,10 +30,9 @@ class Connection:
 
     async def read_response(self):
         """Return status and headers of the next response."""
-        async with asyncio.timeout(10):
-            head = (await self.reader.readuntil(b"\r\n\r\n")).decode().split("\r\n")
-            headers = {name.lower(): value for name, _, value in (line.partition(": ") for line in head[1:])}
-            await self.reader.readexactly(int(headers.get("content-length", 0)))
+        head = (await self.reader.readuntil(b"\r\n\r\n")).decode().split("\r\n")
+        headers = {name.lower(): value for name, _, value in (line.partition(": ") for line in head[1:])}
+        await self.reader.readexactly(int(headers.get("content-length", 0)))
         return int(head[0].split()[1]), headers
 
     async def read_status_codes(self, count):
@@ -41,8 +40,7 @@ class Connection:
 
     async def is_closed(self):
         """Wait for the next byte, and return whether there is none."""
-        async with asyncio.timeout(10):
-            return await self.reader.read(1) == b""
+        return await self.reader.read(1) == b""
 
 
 @asynccontextmanager

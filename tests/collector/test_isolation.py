@@ -185,10 +185,10 @@ async def test_only_damaged_frame_is_quarantined_on_export(store, data):
 async def test_request_beyond_the_memory_limit_does_not_block_others(start, data, spans_table):
     write_segment(data, frame(request_body("before")) + memory_bomb() + frame(request_body("after")))
     async with start() as running:
-        await running.wait_for_spans(2, 60)
+        await running.wait_for_spans(2)
         await running.export(request_body("meanwhile"))
-        await running.wait_for_spans(3, 60)
-        await running.wait_for_empty_log(60)
+        await running.wait_for_spans(3)
+        await running.wait_for_empty_log()
         status = running.status
         assert (status["quarantined"], status["spans"]["stored"], status["log"]["trouble"]) == (1, 3, None)
 

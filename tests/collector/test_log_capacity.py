@@ -71,7 +71,7 @@ async def test_failed_write_uses_no_capacity(tmp_path, monkeypatch):
     with monkeypatch.context() as patch:
         fail_calls(patch, OpenSegment, "append")
         writes = [log.append(b"", FRAME, 1, b"") for _ in range(2)]
-        errors = await asyncio.wait_for(asyncio.gather(*writes, return_exceptions=True), 10)
+        errors = await asyncio.gather(*writes, return_exceptions=True)
     assert [str(error) for error in errors] == ["[Errno 28] No space left on device"] * 2
     assert (capacity.bytes_in_memory, capacity.bytes_on_disk) == (0, 0)
 

@@ -50,7 +50,7 @@ async def test_interval_syncs_several_requests_after_their_acknowledgement(tmp_p
 
 
 async def test_interval_syncs_a_segment_before_it_is_sealed(tmp_path, syncs):
-    log = await open_log(tmp_path, log_sync="interval", log_sync_interval=60)
+    log = await open_log(tmp_path, log_sync="interval", log_sync_interval=3600)
     await write(log, frame(request_body()))
     assert syncs == []
     (segment,) = await close_and_read(log)

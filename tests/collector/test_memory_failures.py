@@ -9,6 +9,7 @@ from spanhouse_storage import StoreUnavailable
 
 from tests.collector.fault_injection import record_inserts
 from tests.collector.traces import request_body, write_segment
+from tests.support.polling import MAX_SECONDS
 from tests.support.spans import segment
 
 pytestmark = pytest.mark.anyio
@@ -39,7 +40,7 @@ async def test_other_segments_are_stored_before_a_retry(start, data, inserts):
     async with start() as running:
         await running.wait_for_spans(len(tokens) - 1)
         assert inserts[: len(tokens)] == tokens
-        await running.wait_for_empty_log(60)
+        await running.wait_for_empty_log()
         assert running.status["quarantined"] == 1
 
 
@@ -65,8 +66,8 @@ async def test_rewritten_segment_that_exceeds_the_limit_waits_too(start, monkeyp
     not_canonical = b"\x08\x00\x13\x14" + request_body()  # a wrong wire type, and a group
     async with start(segment_age=0.1) as running:
         assert (await running.post(not_canonical)).status_code == 200
-        assert await to_thread.run_sync(was_attempted.wait, 20)
+        assert await to_thread.run_sync(was_attempted.wait, MAX_SECONDS)
         assert (await running.post(request_body())).status_code == 200
         await running.wait_for_spans(1)
-        await running.wait_for_empty_log(60)
+        await running.wait_for_empty_log()
         assert running.status["quarantined"] == 1

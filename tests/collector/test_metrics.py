@@ -16,6 +16,7 @@ from spanhouse_storage import Store, StoreUnavailable
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body
+from tests.support.polling import MAX_SECONDS
 from tests.support.spans import frame, request, span
 
 pytestmark = pytest.mark.anyio
@@ -33,9 +34,8 @@ async def scrape(running):
 
 
 async def scrape_until(running, condition):
-    async with asyncio.timeout(60):
-        while not condition(samples := await scrape(running)):
-            await asyncio.sleep(0.05)
+    while not condition(samples := await scrape(running)):
+        await asyncio.sleep(0.05)
     return samples
 
 
@@ -66,7 +66,7 @@ async def test_stages_of_a_request_are_measured(start):
 async def cancel_during_fsync(running, fsync_started):
     """Send a request, and disconnect while it is written."""
     call = asyncio.create_task(running.export(BODY))
-    await asyncio.to_thread(fsync_started.wait, 20)
+    await asyncio.to_thread(fsync_started.wait, MAX_SECONDS)
     call.cancel()
     await scrape_until(running, lambda samples: not samples["spanhouse_otlp_requests_running"])
 
@@ -76,7 +76,7 @@ async def test_request_is_counted_although_its_client_disconnected(start, monkey
 
     def fsync(descriptor):
         fsync_started.set()
-        may_finish.wait(20)
+        may_finish.wait(MAX_SECONDS)
         original_fsync(descriptor)
 
     async with start() as running:
@@ -98,7 +98,7 @@ async def test_failed_request_of_a_disconnected_client_logs_no_traceback(start, 
 
     def fsync(_):
         fsync_started.set()
-        may_fail.wait(20)
+        may_fail.wait(MAX_SECONDS)
         raise OSError(errno.ENOSPC, "No space left on device")
 
     async with start() as running:

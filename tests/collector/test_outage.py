@@ -54,10 +54,9 @@ def body_with(name, spans=SPANS):
 
 async def post_until_accepted(running, body):
     """Retry without waiting for the delay."""
-    async with asyncio.timeout(60):
-        while (response := await running.post(body)).status_code != 200:
-            assert (response.status_code, b"log_quota" in response.content) == (503, True)
-            await asyncio.sleep(0.1)
+    while (response := await running.post(body)).status_code != 200:
+        assert (response.status_code, b"log_quota" in response.content) == (503, True)
+        await asyncio.sleep(0.1)
 
 
 async def retry_after(running, body):
@@ -77,9 +76,8 @@ async def count_attempts(running, body):
 
 async def wait_for_name(store, name):
     sql, parameters = "SELECT count() AS n FROM all_spans WHERE name = {name:String}", {"name": name}
-    async with asyncio.timeout(60):
-        while not (await to_thread.run_sync(store.rows, sql, parameters))[0]["n"]:
-            await asyncio.sleep(0.02)
+    while not (await to_thread.run_sync(store.rows, sql, parameters))[0]["n"]:
+        await asyncio.sleep(0.02)
 
 
 @pytest.mark.slow
@@ -103,7 +101,7 @@ async def test_new_data_is_queryable_before_the_backlog_is_stored(start, store, 
         assert running.status["log"]["segments"] > BACKLOG / 4
         assert await attempts <= 5
 
-        await running.wait_for_empty_log(60)
+        await running.wait_for_empty_log()
         rows = store.rows("SELECT name, count() AS n, uniq(span_id) AS ids FROM all_spans GROUP BY name")
         expected = dict.fromkeys([*bodies, "after"], (SPANS, SPANS)) | {"large": (6 * SPANS, 6 * SPANS)}
         assert {row["name"]: (row["n"], row["ids"]) for row in rows} == expected

@@ -87,8 +87,8 @@ async def test_only_first_queries_wait_for_data_that_cannot_be_stored(clock, mon
     activity = QueryActivity(asyncio.Event().wait, 10.0, clock)
     clock.now += 61
     await asyncio.gather(run_query(activity), run_query(activity))
-    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 60.0)
-    await asyncio.wait_for(run_query(activity), 10)
+    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 3600.0)
+    await run_query(activity)
 
 
 def test_segments_never_collect_longer_if_other_processes_answer_queries(clock):

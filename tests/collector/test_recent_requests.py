@@ -11,6 +11,7 @@ from spanhouse_collector.frame import hash_body
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body, write_segment
+from tests.support.polling import MAX_SECONDS
 from tests.support.spans import segment
 
 
@@ -105,7 +106,7 @@ async def test_concurrent_duplicate_waits_for_the_first_request(start, monkeypat
     original_fsync, may_sync = os.fsync, threading.Event()
 
     def fsync(descriptor):
-        may_sync.wait(20)
+        may_sync.wait(MAX_SECONDS)
         if fails:
             raise OSError(28, "No space left on device")
         original_fsync(descriptor)
@@ -114,7 +115,7 @@ async def test_concurrent_duplicate_waits_for_the_first_request(start, monkeypat
         with monkeypatch.context() as patch:
             patch.setattr(os, "fsync", fsync)
             requests = [asyncio.create_task(running.post(body)) for _ in range(2)]
-            await wait_until(lambda: running.collector._receiver.limiter.reserved_bytes == 2 * len(body), 10)
+            await wait_until(lambda: running.collector._receiver.limiter.reserved_bytes == 2 * len(body))
             may_sync.set()
             status_codes = [(await response).status_code for response in requests]
         assert status_codes == ([503, 503] if fails else [200, 200])

@@ -132,7 +132,7 @@ async def test_request_of_64_mib_is_stored_once_over_both_protocols(start):
         options = [("grpc.max_send_message_length", 64 * MIB)]
         async with aio.insecure_channel(running.collector.grpc_address, options=options) as channel:
             assert await channel.unary_unary(EXPORT)(body) == b""
-        await running.wait_for_spans(1100, seconds=60)
+        await running.wait_for_spans(1100)
         assert running.status["requests"] == {"accepted": 1, "duplicate": 1}
 
 
@@ -156,8 +156,14 @@ class SlowClient:
         await self._writer.wait_closed()
 
 
+@pytest.fixture(autouse=True)
+def long_read_timeout(monkeypatch):
+    """Keep the timeout from releasing memory that a disconnect must release."""
+    monkeypatch.setattr(receiver, "_READ_TIMEOUT", 3600)
+
+
 async def wait_for_reserved_bytes(running, size):
-    await wait_until(lambda: running.collector._receiver.limiter.reserved_bytes == size, 10)
+    await wait_until(lambda: running.collector._receiver.limiter.reserved_bytes == size)
 
 
 @pytest.mark.anyio
@@ -204,7 +210,7 @@ async def test_grpc_call_is_refused_before_its_message_arrives(start):
     async with start(max_requests=1) as running:
         export = running.channel.stream_unary(EXPORT)
         calls = [asyncio.ensure_future(export(send_nothing())) for _ in range(2)]
-        done, pending = await asyncio.wait(calls, timeout=10, return_when="FIRST_COMPLETED")
+        done, pending = await asyncio.wait(calls, return_when="FIRST_COMPLETED")
         with pytest.raises(aio.AioRpcError, match="max_requests is 1"):
             await done.pop()
         for call in pending:
@@ -216,8 +222,7 @@ async def test_slow_body_gets_a_retryable_error(start, monkeypatch):
     monkeypatch.setattr(receiver, "_READ_TIMEOUT", 0.1)
     async with start() as running:
         client = await SlowClient.connect(running, 1000)
-        async with asyncio.timeout(10):
-            head = await client.reader.readuntil(b"\r\n\r\n")
+        head = await client.reader.readuntil(b"\r\n\r\n")
         assert head.startswith(b"HTTP/1.1 503 ")
         assert b"retry-after: 1\r\n" in head.lower()
         await wait_for_reserved_bytes(running, 0)

@@ -28,7 +28,7 @@ pytestmark = pytest.mark.anyio
 
 async def open_log(directory, *, signal=TRACES, capacity=None, on_written=lambda keys: None, **config):
     """Open a log in `directory`, with the given options of CollectorConfig."""
-    config = CollectorConfig(**{"segment_age": 60, **config})
+    config = CollectorConfig(**{"segment_age": 3600, **config})
     log = WriteAheadLog(
         directory / signal.name,
         Quarantine(directory / "quarantine" / signal.name),
@@ -44,7 +44,7 @@ async def open_log(directory, *, signal=TRACES, capacity=None, on_written=lambda
 
 async def write(log, *frames):
     writes = [log.append(b"", data, 1, data[:16]) for data in frames]
-    await asyncio.wait_for(asyncio.gather(*writes), 10)
+    await asyncio.gather(*writes)
 
 
 async def close_and_read(log):
@@ -79,10 +79,9 @@ async def test_concurrent_requests_share_a_segment(tmp_path):
 async def test_segment_is_sealed_by_size_and_by_age(tmp_path):
     log = await open_log(tmp_path, segment_age=0.05, segment_bytes=1000)
     await write(log, frame(request_body()))
-    async with asyncio.timeout(10):
-        old_segment, _ = await log.queue.take()
-        await write(log, *[frame(request_body()) for _ in range(30)])
-        large_segment, _ = await log.queue.take()
+    old_segment, _ = await log.queue.take()
+    await write(log, *[frame(request_body()) for _ in range(30)])
+    large_segment, _ = await log.queue.take()
     assert old_segment.size < 1000 <= large_segment.size
     await log.close()
 
@@ -101,7 +100,7 @@ async def test_segment_grows_to_twice_its_size_while_others_wait(tmp_path):
 async def test_age_does_not_seal_a_segment_while_others_wait(tmp_path):
     log = await open_log(tmp_path, segment_age=0.05)
     await write(log, frame(request_body()))
-    await wait_until(lambda: log.waiting_segments, 10)
+    await wait_until(lambda: log.waiting_segments)
     await write(log, frame(request_body()))
     await asyncio.sleep(0.2)  # four times the age
     await write(log, frame(request_body()))
@@ -192,17 +191,17 @@ async def test_failed_writes_do_not_shorten_the_delay(tmp_path, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(os, "writev", writev)
         writes = [log.append(b"", bytes(40), 1, b"")]
-        await wait_until(lambda: not log._writer._frames, 10)
+        await wait_until(lambda: not log._writer._frames)
         writes.append(log.append(b"", bytes(40), 1, b""))
         clock.now += 8
         may_fail.release()
         with pytest.raises(OSError, match="No space left"):
-            await asyncio.wait_for(writes[0], 10)
+            await writes[0]
         with pytest.raises(RetryableError, match="wait for the disk") as error:
             log.append(b"", bytes(80), 1, b"")
         may_fail.release()
         with pytest.raises(OSError, match="No space left"):
-            await asyncio.wait_for(writes[1], 10)
+            await writes[1]
     assert error.value.retry_after >= 8
     await log.close()
 
@@ -223,7 +222,7 @@ async def test_closing_log_refuses_new_frames_and_keeps_accepted_ones(tmp_path):
     await asyncio.sleep(0)
     with pytest.raises(RetryableError):
         log.append(b"", frame(request_body()), 1, b"")
-    await asyncio.wait_for(close_task, 10)
-    await asyncio.wait_for(write_future, 10)
+    await close_task
+    await write_future
     assert await log.queue.take() is not None
     assert await log.queue.take() is None

@@ -24,6 +24,6 @@ def finish_run(folder):
     """Run the shop, with its temporary files in `folder`."""
     arguments = ("--journeys", str(JOURNEYS), "--seed", str(SEED), "--rate", "20")
     with otlp_sink() as sink, shop(folder, sink, *arguments) as process:
-        exit_code = process.await_exit(60)
+        exit_code = process.await_exit()
         left_files = [path.name for path in process.scratch.iterdir()]
         return FinishedRun(sink.spans, sink.http_encodings, exit_code, process.output, left_files)

@@ -12,8 +12,6 @@ from pathlib import Path
 import pytest
 
 SOURCE = Path(__file__).parent / "node"
-INSTALL_SECONDS = 110
-RUN_SECONDS = 60
 FAILS_EVERY = 5
 
 
@@ -27,7 +25,7 @@ class NodeServices:
         """Send a number of traces, each with a call from node-web to node-api. Every fifth call fails."""
         variables = {name: value for name, value in os.environ.items() if not name.startswith("OTEL_")}
         environment = {**variables, "OTEL_EXPORTER_OTLP_ENDPOINT": otlp_http_url}
-        _run(["node", "web.js", str(traces)], self.folder, environment, RUN_SECONDS)
+        _run(["node", "web.js", str(traces)], self.folder, environment)
 
 
 def installed_services(config: pytest.Config) -> NodeServices:
@@ -49,13 +47,11 @@ def install(cache: Path) -> NodeServices:
             temporary.mkdir()
             for path in files:
                 shutil.copy(path, temporary)
-            _run(["npm", "ci", "--ignore-scripts"], temporary, os.environ.copy(), INSTALL_SECONDS)
+            _run(["npm", "ci", "--ignore-scripts"], temporary, os.environ.copy())
             temporary.rename(directory)
     return NodeServices(directory)
 
 
-def _run(command: Sequence[str], folder: Path, environment: dict[str, str], seconds: float) -> None:
-    result = subprocess.run(
-        command, cwd=folder, env=environment, capture_output=True, text=True, timeout=seconds, check=False
-    )
+def _run(command: Sequence[str], folder: Path, environment: dict[str, str]) -> None:
+    result = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
     assert result.returncode == 0, f"{' '.join(command)}: exit code {result.returncode}\n{result.stdout}{result.stderr}"

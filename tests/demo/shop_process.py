@@ -3,14 +3,12 @@
 import os
 import subprocess
 import sys
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Protocol
 
-START_SECONDS = 40.0
-_POLL_SECONDS = 0.02
+from tests.support.polling import MAX_SECONDS, eventually
 
 
 class OtlpEndpoint(Protocol):
@@ -48,15 +46,15 @@ class ShopProcess:
         children = {int(pid): args for pid, parent, args in rows if int(parent) == self._process.pid}
         return {args.rpartition(".")[2]: pid for pid, args in children.items() if "spanhouse_demo.services." in args}
 
-    def await_output(self, text: str, seconds: float = START_SECONDS) -> None:
-        poll(lambda: text in self.output or self._process.poll() is not None, seconds)
+    def await_output(self, text: str) -> None:
+        eventually(lambda: text in self.output or self._process.poll() is not None)
         assert text in self.output, self.output
 
     def signal(self, number: int) -> None:
         self._process.send_signal(number)
 
-    def await_exit(self, seconds: float) -> int:
-        return self._process.wait(seconds)
+    def await_exit(self) -> int:
+        return self._process.wait()
 
     def close(self) -> None:
         if self._process.poll() is None:
@@ -68,19 +66,11 @@ class ShopProcess:
 def shop(folder: Path, endpoint: OtlpEndpoint, *arguments: str) -> Iterator[ShopProcess]:
     """Run a shop that sends its telemetry to an endpoint."""
     urls = ("--otlp-grpc-url", endpoint.grpc_url, "--otlp-http-url", endpoint.http_url)
-    process = ShopProcess(folder, *urls, *arguments)
+    process = ShopProcess(folder, *urls, "--ready-timeout", str(MAX_SECONDS), *arguments)
     try:
         yield process
     finally:
         process.close()
-
-
-def poll(condition: Callable[[], bool], seconds: float) -> bool:
-    """Wait until a condition is true, for up to `seconds`. Returns whether it is true."""
-    deadline = time.monotonic() + seconds
-    while not (is_true := condition()) and time.monotonic() < deadline:
-        time.sleep(_POLL_SECONDS)
-    return is_true
 
 
 def is_alive(pid: int) -> bool:

@@ -14,9 +14,7 @@ MODULE = [sys.executable, "-m", "spanhouse_demo"]
 
 
 def run(*command, **environment):
-    return subprocess.run(
-        command, env={**os.environ, **environment}, capture_output=True, text=True, timeout=20, check=False
-    )
+    return subprocess.run(command, env={**os.environ, **environment}, capture_output=True, text=True, check=False)
 
 
 def test_missing_endpoint_is_reported_with_a_hint(sink):

@@ -7,10 +7,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from socket import create_connection
 
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 
 SPANHOUSE_RUN = str(Path(sys.executable).with_name("spanhouse-run"))
-TIMEOUT = 60
 
 
 def environment(sink=None, **variables):
@@ -31,7 +30,7 @@ def run(command, folder, variables=None):
         env=dict(variables) if variables is not None else environment(),
         capture_output=True,
         text=True,
-        timeout=TIMEOUT,
+        timeout=MAX_SECONDS,
         check=False,
     )
 
@@ -50,7 +49,7 @@ def serving(command, port, folder, variables):
         finally:
             process.terminate()
             try:
-                process.wait(20)
+                process.wait(MAX_SECONDS)
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()

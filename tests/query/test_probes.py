@@ -7,6 +7,8 @@ from prometheus_client import CollectorRegistry
 from spanhouse_query import create_app
 from spanhouse_storage import QueryLimits, StoreError
 
+from tests.support.polling import MAX_SECONDS
+
 SLOW_SQL = "SELECT sum(sipHash64(number)) AS s FROM numbers(1000000000000)"
 RUNNING_SQL = "SELECT count() AS n FROM system.processes WHERE startsWith(query, 'SELECT sum(sipHash64')"
 
@@ -28,14 +30,13 @@ async def probe_readiness(store, state, tenant="default"):
 def test_service_is_ready_while_slow_queries_use_all_clients(small_store):
     async def run_slow_query():
         with pytest.raises(StoreError):
-            await small_store.queries.rows(SLOW_SQL, limits=QueryLimits(seconds=10))
+            await small_store.queries.rows(SLOW_SQL, limits=QueryLimits(seconds=MAX_SECONDS))
 
     async def probe_during_query():
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(run_slow_query)
-            with anyio.fail_after(10):
-                while not small_store.rows(RUNNING_SQL)[0]["n"]:
-                    await anyio.lowlevel.checkpoint()
+            while not small_store.rows(RUNNING_SQL)[0]["n"]:
+                await anyio.lowlevel.checkpoint()
             status = (await probe_readiness(small_store, "ready")).status_code
             running = small_store.rows(RUNNING_SQL)[0]["n"]
             tasks.cancel_scope.cancel()

@@ -28,7 +28,7 @@ async def echo(scope, receive, send):
 
 
 @asynccontextmanager
-async def connect(app=echo, timeout=10):
+async def connect(app=echo):
     """Run a server, and yield it with a connection."""
     servers = HttpServers()
     with create_server(("127.0.0.1", 0)) as listener:
@@ -36,8 +36,7 @@ async def connect(app=echo, timeout=10):
         await servers.start(app, listener)
         reader, writer = await asyncio.open_connection(*address)
         try:
-            async with asyncio.timeout(timeout):
-                yield servers, reader, writer
+            yield servers, reader, writer
         finally:
             writer.close()
             await servers.stop()
@@ -113,7 +112,7 @@ async def test_pipelined_requests_are_read_as_fast_as_they_are_answered():
         pipeline_lengths.extend(len(connection.pipeline) for connection in connections)
         await echo(scope, receive, send)
 
-    async with connect(record_pipeline, timeout=60) as (servers, reader, writer):
+    async with connect(record_pipeline) as (servers, reader, writer):
         body = b"x" * 400
         for number in range(count):
             writer.write(b"POST /%d HTTP/1.1\r\nContent-Length: 400\r\n\r\n%s" % (number, body))
@@ -154,6 +153,7 @@ LARGE_REQUESTS = {
 @pytest.mark.parametrize("data", LARGE_REQUESTS.values(), ids=LARGE_REQUESTS)
 async def test_headers_above_64_kib_are_rejected_while_they_arrive(monkeypatch, data):
     monkeypatch.setattr(protocol, "_REJECTION_READ_SECONDS", 0.1)
+    monkeypatch.setattr(protocol, "_HEADER_TIMEOUT", 3600)
     async with connect() as (_, reader, writer):
         writer.write(data)
         response = await reader.readuntil(b"KiB\n")

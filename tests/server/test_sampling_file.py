@@ -22,9 +22,9 @@ def test_sampler_follows_the_sampling_file(tmp_path, monkeypatch):
         poller = StrategyPoller("", Strategies(Strategy()), interval=0.1)
         poller.start(updates.put)
         try:
-            assert updates.get(timeout=20) == Strategies(Strategy(max_rate=5), is_shared=True)
+            assert updates.get() == Strategies(Strategy(max_rate=5), is_shared=True)
             sampling_file.write_text("default_strategy: {type: probabilistic, param: 0.5}\n")
-            assert updates.get(timeout=20) == Strategies(Strategy(0.5))
+            assert updates.get() == Strategies(Strategy(0.5))
         finally:
             poller.stop()
 

@@ -16,7 +16,7 @@ from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SpanExportResult
 
 from tests.support.command import FREE_PORTS, invoke_command, run_command, running_server
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 
 CA = trustme.CA(organization_name="first")
 OTHER_CA = trustme.CA(organization_name="second")
@@ -79,7 +79,7 @@ def export_span(exporter):
         exporter.shutdown()
 
 
-def export(server, files, ca="ca", client=NO_CERTIFICATE, *, timeout=5):
+def export(server, files, ca="ca", client=NO_CERTIFICATE, *, timeout=MAX_SECONDS):
     """Return whether the server accepted a span over HTTP and over gRPC."""
     url = f"https://{server.addresses['otlp_http']}/v1/traces"
     certificate, key = client.get("client_certificate_file"), client.get("client_key_file")
@@ -97,7 +97,7 @@ def get(server, files, path, **client):
     context = ssl.create_default_context(cafile=files.path / "ca.pem")
     if client:
         context.load_cert_chain(client["client_certificate_file"], client["client_key_file"])
-    connection = http.client.HTTPSConnection(server.addresses["http"], timeout=10, context=context)
+    connection = http.client.HTTPSConnection(server.addresses["http"], context=context)
     try:
         connection.request("GET", path)
         return connection.getresponse().status
@@ -111,7 +111,7 @@ def has_certificate_from(ca, address, files, client):
     context.load_cert_chain(client["client_certificate_file"], client["client_key_file"])
     context.set_alpn_protocols(["h2"])
     host, _, port = address.rpartition(":")
-    with socket.create_connection((host, int(port)), 10) as connection:
+    with socket.create_connection((host, int(port))) as connection:
         try:
             context.wrap_socket(connection, server_hostname=host).close()
         except ssl.SSLCertVerificationError:
@@ -165,7 +165,7 @@ def test_idle_tls_connections_do_not_delay_the_shutdown(tmp_path, files):
         context = ssl.create_default_context(cafile=files.path / "ca.pem")
         for option in ("otlp_http", "http"):
             host, _, port = server.addresses[option].partition(":")
-            connection = stack.enter_context(socket.create_connection((host, int(port)), timeout=10))
+            connection = stack.enter_context(socket.create_connection((host, int(port))))
             tls_connection = stack.enter_context(context.wrap_socket(connection, server_hostname=host))
             tls_connection.sendall(b"GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")
             assert tls_connection.recv(1000).startswith(b"HTTP/1.1 ")
@@ -177,7 +177,7 @@ def test_grpc_health_check_works_over_tls(tmp_path, files):
     with running_server("up", tmp_path / "data", *files.flags) as server:
         credentials = grpc.ssl_channel_credentials((files.path / "ca.pem").read_bytes())
         with grpc.secure_channel(server.addresses["otlp_grpc"], credentials) as channel:
-            response = health_pb2_grpc.HealthStub(channel).Check(health_pb2.HealthCheckRequest(), timeout=10)
+            response = health_pb2_grpc.HealthStub(channel).Check(health_pb2.HealthCheckRequest())
         assert response.status == health_pb2.HealthCheckResponse.SERVING
 
 

@@ -26,7 +26,7 @@ def socket_dir():
 
 class UnixConnection(http.client.HTTPConnection):
     def __init__(self, path):
-        super().__init__("localhost", timeout=10)
+        super().__init__("localhost")
         self._path = path
 
     def connect(self):
@@ -48,7 +48,7 @@ def post(path):
 
 def export(path):
     with grpc.insecure_channel(f"unix:{path}") as channel:
-        return channel.unary_unary(EXPORT)(request({"grpc-client": [span()]}).SerializeToString(), timeout=10)
+        return channel.unary_unary(EXPORT)(request({"grpc-client": [span()]}).SerializeToString())
 
 
 def services(server, tenant="default"):

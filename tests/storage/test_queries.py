@@ -104,9 +104,8 @@ def test_cancelled_query_is_stopped_in_the_engine(empty_store):
             async with anyio.create_task_group() as tasks:
                 tasks.start_soon(empty_store.queries.rows, ENDLESS)
                 running_queries = 0
-                with anyio.fail_after(10):
-                    while not running_queries:
-                        running_queries = (await empty_store.queries.rows(RUNNING)).rows[0]["n"]
+                while not running_queries:
+                    running_queries = (await empty_store.queries.rows(RUNNING)).rows[0]["n"]
                 scope.cancel()
         return running_queries, scope.cancelled_caught, (await empty_store.queries.rows(RUNNING)).rows[0]["n"]
 
@@ -141,9 +140,8 @@ def test_close_cancels_running_queries(empty_store):
 
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(endless)
-            with anyio.fail_after(10):
-                while not (await empty_store.queries.rows(RUNNING)).rows[0]["n"]:
-                    pass
+            while not (await empty_store.queries.rows(RUNNING)).rows[0]["n"]:
+                pass
             await anyio.to_thread.run_sync(empty_store.queries.close)
         return errors
 
@@ -153,9 +151,8 @@ def test_close_cancels_running_queries(empty_store):
 def test_cancellation_with_asyncio_stops_the_query(empty_store):
     async def cancel():
         task = asyncio.create_task(empty_store.queries.rows(ENDLESS))
-        async with asyncio.timeout(10):
-            while not await asyncio.to_thread(count_running, empty_store):
-                assert not task.done()
+        while not await asyncio.to_thread(count_running, empty_store):
+            assert not task.done()
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
             await task
@@ -197,9 +194,8 @@ def test_close_closes_all_clients_of_a_vanished_server(empty_store):
     async def close_during_query():
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(query_ignoring_errors, pool)
-            with anyio.fail_after(10):
-                while not await anyio.to_thread.run_sync(count_running, empty_store):
-                    pass
+            while not await anyio.to_thread.run_sync(count_running, empty_store):
+                pass
             await anyio.to_thread.run_sync(pool.close)
 
     anyio.run(close_during_query)
@@ -216,9 +212,8 @@ def test_running_and_waiting_queries_are_counted(empty_store):
         async with anyio.create_task_group() as tasks:
             for _ in range(3):
                 tasks.start_soon(query_ignoring_errors, pool)
-            with anyio.fail_after(10):
-                while (pool.busy, pool.waiting) != (1, 2):
-                    await anyio.sleep(0.01)
+            while (pool.busy, pool.waiting) != (1, 2):
+                await anyio.sleep(0.01)
             tasks.cancel_scope.cancel()
 
     with closing(pool):

@@ -22,7 +22,7 @@ from spanhouse_cli.main import main
 from spanhouse_server import runtime_file
 
 from tests.support.fork_server import AnyProcess, start_program
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.schema import copy_schema
 
 FREE_PORTS = ("--otlp-grpc=127.0.0.1:0", "--otlp-http=127.0.0.1:0", "--http=127.0.0.1:0")
@@ -90,17 +90,17 @@ class RunningServer:
         assert status == 200, (status, body)
         return json.loads(body)
 
-    def stop(self, number: signal.Signals = signal.SIGTERM, seconds: float | None = None) -> int:
+    def stop(self, number: signal.Signals = signal.SIGTERM) -> int:
         """Send a signal, and return the exit code."""
         self.process.send_signal(number)
-        return self.process.wait(seconds)
+        return self.process.wait()
 
 
 def http_request(
     address: str, method: str, path: str, body: bytes | None = None, headers: dict[str, str] | None = None
 ) -> tuple[int, bytes]:
     """Return the status and body of a response."""
-    connection = http.client.HTTPConnection(address, timeout=10)
+    connection = http.client.HTTPConnection(address, timeout=MAX_SECONDS)
     try:
         connection.request(method, path, body, headers or {})
         with connection.getresponse() as response:  # must be closed: a killed server may not complete it

@@ -8,13 +8,14 @@ T = TypeVar("T")
 
 # An attempt is often a query. Without a pause, queries would take the CPU time of the process that they wait for.
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.02, 0.2
+# The limit for waits that need one: in threads, during cleanup, and instead of a library's short default.
 # pytest-timeout ends a test much earlier, but not its threads.
-_MAX_SECONDS = 900
+MAX_SECONDS = 900
 
 
 def eventually(attempt: Callable[[], T | None]) -> T:
     """Repeat `attempt` until its result is true, and return the result."""
-    deadline = time.monotonic() + _MAX_SECONDS
+    deadline = time.monotonic() + MAX_SECONDS
     pause = _FIRST_PAUSE
     while not (result := attempt()):
         assert time.monotonic() < deadline

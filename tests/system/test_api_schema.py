@@ -17,7 +17,7 @@ def test_generated_requests_get_documented_responses(tmp_path):
         command = [sys.executable, "-m", "schemathesis.cli", "run", f"{server.url}/openapi.json", "--no-color"]
         command += ["--checks", CHECKS, "--exclude-path-regex", EXCLUDED_PATHS, "--phases", "examples,fuzzing"]
         command += ["--max-examples", "5", "--generation-deterministic"]
-        result = subprocess.run(command, capture_output=True, text=True, timeout=300, cwd=tmp_path)
+        result = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path)
 
     assert result.returncode == 0, result.stdout + result.stderr
     assert "Test cases:" in result.stdout

@@ -230,7 +230,7 @@ def test_service_map_is_correct_after_kills_under_load(tmp_path):
             time.sleep(rnd.uniform(0, 0.5))  # until the crash
             interrupted_steps += is_first_step_running(server)
             server.stop(signal.SIGKILL)
-            sender.join(20)
+            sender.join()
             requests = batch + requests[-remaining:]
     assert interrupted_steps > 0
 

@@ -39,7 +39,7 @@ def wait_for_final_map(server):
 
 def test_telemetry_of_the_shop_is_complete_and_accurate(server, tmp_path):
     with shop(tmp_path, server, "--journeys", str(JOURNEYS), "--seed", str(SEED), "--rate", "10") as process:
-        assert process.await_exit(80) == 0, process.output
+        assert process.await_exit() == 0, process.output
     eventually(lambda: is_log_empty(server))
     spans = [item for trace in list_traces(server) for item in get_spans(server, trace["trace_id"])]
 

@@ -7,11 +7,13 @@ from dataclasses import dataclass, field
 
 from playwright.sync_api import ConsoleMessage, Page, Request, expect
 
+from tests.support.polling import MAX_SECONDS
+
 CHROMIUM = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 # Without these flags, Chromium contacts Google's servers.
 QUIET = ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run"]
 
-expect.set_options(timeout=30_000)  # for busy machines
+expect.set_options(timeout=MAX_SECONDS * 1000)
 
 
 def wait_until_loaded(page: Page) -> None:
@@ -29,7 +31,7 @@ class BrowserSession:
     problems: list[str] = field(default_factory=list)
 
     def __post_init__(self) -> None:
-        self.page.set_default_timeout(30_000)
+        self.page.set_default_timeout(MAX_SECONDS * 1000)
         self.page.on("console", self._record_console_error)
         self.page.on("pageerror", lambda error: self.problems.append(str(error)))
         self.page.on("request", self._record_foreign_request)

@@ -62,7 +62,7 @@ def test_lost_connection_is_reported(session: BrowserSession, server: RunningSer
     page = session.open()
     expect(page.get_by_text("Connected")).to_be_visible()
 
-    server.stop(seconds=60)
+    server.stop()
 
     expect(page.get_by_text("Connecting…")).to_be_visible()
     expect(page.get_by_role("alert")).to_contain_text("cannot be reached")

@@ -21,7 +21,7 @@ def test_clicked_edge_links_to_trace(session: BrowserSession) -> None:
     panel = page.get_by_role("complementary", name="Selection")
     expect(panel.get_by_role("row", name="p95")).to_contain_text("40")
     expect(panel.get_by_text("Failed on either side")).to_be_visible()
-    expect(panel.get_by_text("Calls per second")).to_be_visible(timeout=30_000)
+    expect(panel.get_by_text("Calls per second")).to_be_visible()
     expect(panel.get_by_role("link", name="slowest")).to_have_attribute("href", re.compile(r"/traces/[0-9a-f]{32}"))
 
 

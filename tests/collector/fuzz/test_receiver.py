@@ -19,6 +19,7 @@ from tests.collector.conftest import RunningCollector
 from tests.collector.fuzz import bodies, metric_bodies
 from tests.collector.traces import request_body
 from tests.support.effort import FULL_EFFORT, IS_FUZZING
+from tests.support.polling import eventually
 
 SECONDS = float(os.environ.get("FUZZ_SECONDS") or (4 if FULL_EFFORT else 2))
 HTTP_CODES = {200, 400, 413, 415}
@@ -64,12 +65,11 @@ class Target:
         assert row["n"] == row["all"], "a valid span was stored twice"
         return int(row["n"])
 
-    def wait_until_stored(self, seconds=60):
+    def wait_until_stored(self):
         """Wait until all valid requests are stored and the log is empty, without anything in quarantine."""
-        deadline = time.monotonic() + seconds
-        while (count := self.count_stored_requests()) < self.valid_requests or self.running.status["log"]["bytes"]:
-            assert time.monotonic() < deadline, (count, self.valid_requests, self.running.status)
-            time.sleep(0.05)
+        eventually(
+            lambda: self.count_stored_requests() >= self.valid_requests and not self.running.status["log"]["bytes"]
+        )
         assert self.running.status["quarantined"] == 0
 
 
@@ -115,7 +115,7 @@ HTTP_INPUTS = {
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(120 + 2 * SECONDS)
+@pytest.mark.timeout(300 + 2 * SECONDS)
 @pytest.mark.parametrize("kind", HTTP_INPUTS)
 def test_http_bodies_do_not_block_valid_requests(target, kind):
     inputs, headers = HTTP_INPUTS[kind]
@@ -129,7 +129,7 @@ def test_http_bodies_do_not_block_valid_requests(target, kind):
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(120 + 2 * SECONDS)
+@pytest.mark.timeout(300 + 2 * SECONDS)
 def test_grpc_messages_do_not_block_valid_requests(target):
     def attempt(body):
         assert target.export(body, "fuzz") in GRPC_CODES

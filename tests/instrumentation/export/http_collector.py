@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from tests.instrumentation.export.otlp import read_compressed_span_ids
+from tests.support.polling import MAX_SECONDS
 
 
 @dataclass(frozen=True)
@@ -54,7 +55,7 @@ class HttpCollector:
 
     def reply(self, request):
         self.requests.append(request)
-        self.is_responding.wait(30)
+        self.is_responding.wait(MAX_SECONDS)
         if self.max_spans is not None and len(read_compressed_span_ids(request.body)) > self.max_spans:
             return Reply(413)
         return self.replies.pop(0) if self.replies else self.default_reply

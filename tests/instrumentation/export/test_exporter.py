@@ -12,7 +12,7 @@ from tests.instrumentation.export.grpc_collector import running_grpc_collector
 from tests.instrumentation.export.http_collector import Reply, running_http_collector
 from tests.instrumentation.export.otlp import create_batch, read_compressed_span_ids
 from tests.instrumentation.export.test_response import partial_success
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.ports import free_port
 
 
@@ -29,10 +29,10 @@ def spool_directory(tmp_path):
 
 @pytest.fixture
 def create_exporter(spool_directory):
-    """Return a function that creates an exporter to a URL, with a timeout of one second."""
+    """Return a function that creates an exporter to a URL."""
     exporters = []
 
-    def create(url, *, timeout=1, **options):
+    def create(url, *, timeout=MAX_SECONDS, **options):
         settings = Settings(**{"spool_dir": str(spool_directory), **options})
         environment = {"OTEL_EXPORTER_OTLP_ENDPOINT": url, "OTEL_EXPORTER_OTLP_TIMEOUT": str(timeout * 1000)}
         exporters.append(SpanhouseExporter(settings, environment))
@@ -186,13 +186,13 @@ def test_batches_are_retried_for_one_timeout_without_spool(reason, tmp_path, cre
     (tmp_path / "file").touch()
     options = {"spool": False} if reason == "switched off" else {"spool_dir": f"{tmp_path}/file/spool"}
     port = free_port()
-    exporter = create_exporter(f"http://127.0.0.1:{port}", timeout=20, **options)
+    exporter = create_exporter(f"http://127.0.0.1:{port}", **options)
     thread = threading.Thread(target=exporter.export, args=[create_batch(1, 2)])
     thread.start()
     eventually(lambda: BreakerState.OPEN in exporter.breaker_states().values())
 
     with running_http_collector(port) as collector:
-        thread.join(20)
+        thread.join()
 
         assert collector.span_ids == [1, 2]
 
@@ -203,7 +203,7 @@ def test_batches_are_retried_for_one_timeout_without_spool(reason, tmp_path, cre
 
 def test_close_stores_pending_requests_of_silent_endpoint(collector, spool_directory, create_exporter):
     collector.is_responding.clear()
-    exporter = create_exporter(collector.url, timeout=60)
+    exporter = create_exporter(collector.url)
     thread = threading.Thread(target=exporter.export, args=[create_batch(1, 2)])
     thread.start()
     eventually(lambda: bool(collector.requests))
@@ -214,7 +214,7 @@ def test_close_stores_pending_requests_of_silent_endpoint(collector, spool_direc
     assert read_spool(spool_directory) == [1, 2, 3]
     assert exporter.counts.total("spooled") == 3
     collector.is_responding.set()
-    thread.join(10)
+    thread.join()
     create_exporter(collector.url).export(create_batch(4))
     eventually(lambda: count_files(spool_directory) == 0)
     bodies = {request.body for request in collector.requests}
@@ -236,16 +236,16 @@ def test_exporter_reopens_if_program_continues(collector, spool_directory, creat
 
 def test_close_waits_for_response(collector, spool_directory, create_exporter):
     collector.is_responding.clear()
-    exporter = create_exporter(collector.url, timeout=60)
+    exporter = create_exporter(collector.url)
     thread = threading.Thread(target=exporter.export, args=[create_batch(1, 2)])
     thread.start()
     eventually(lambda: bool(collector.requests))
     threading.Timer(0.1, collector.is_responding.set).start()
 
-    exporter.close(30)
+    exporter.close(MAX_SECONDS)
 
     assert (exporter.counts.total("exported"), read_spool(spool_directory)) == (2, [])
-    thread.join(10)
+    thread.join()
 
 
 def test_spool_separates_tenants(collector, spool_directory, create_exporter):

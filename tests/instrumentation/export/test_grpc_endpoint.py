@@ -8,6 +8,7 @@ from spanhouse_instrumentation.export.response import ExportResponse, ExportResu
 from tests.instrumentation.export.grpc_collector import GrpcError, running_grpc_collector
 from tests.instrumentation.export.otlp import create_batch
 from tests.instrumentation.export.test_response import partial_success
+from tests.support.polling import MAX_SECONDS
 from tests.support.ports import free_port
 
 BODY = compress(create_batch(1).body)
@@ -70,7 +71,7 @@ def test_timeout_is_marked(collector):
 
 def test_unavailable_endpoint_is_retryable_and_found_when_it_starts():
     port = free_port()
-    endpoint = GrpcEndpoint(Destination(url=f"http://127.0.0.1:{port}", timeout=5, is_grpc=True))
+    endpoint = GrpcEndpoint(Destination(url=f"http://127.0.0.1:{port}", timeout=MAX_SECONDS, is_grpc=True))
     errors = [endpoint.send(BODY) for _ in range(5)]
 
     with running_grpc_collector(port):

@@ -118,7 +118,7 @@ def test_invalid_proxy_response_is_retryable(monkeypatch):
             connection.recv(1000)
             connection.sendall(b"220 mail.example\r\n")
 
-            assert (future.result(30).result, future.result().reason) == (
+            assert (future.result().result, future.result().reason) == (
                 ExportResult.RETRYABLE_ERROR,
                 "220 mail.example\r\n",
             )
@@ -184,7 +184,7 @@ def test_early_response_to_large_body_is_received():
             connection.recv(1000)
             connection.sendall(response)
 
-        assert future.result(30).result is ExportResult.TOO_LARGE
+        assert future.result().result is ExportResult.TOO_LARGE
 
 
 def test_timeout_applies_to_slow_response():

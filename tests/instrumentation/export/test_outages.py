@@ -86,7 +86,7 @@ def system(tmp_path):
 def stop(process):
     """Stop a program as a supervisor does, and return its next unused span id."""
     process.terminate()
-    output, _ = process.communicate(timeout=20)
+    output, _ = process.communicate()
     return int(output)
 
 
@@ -115,7 +115,7 @@ def test_outages_and_restart_lose_and_duplicate_no_spans(system):
 def test_shared_spool_is_sent_once(system):
     batch_count = 400
     with system.program(last=batch_count * BATCH_SIZE - 1) as process:
-        next_id = int(process.communicate(timeout=60)[0])
+        next_id = int(process.communicate()[0])
 
     with ExitStack() as stack:
         stack.enter_context(system.collector())

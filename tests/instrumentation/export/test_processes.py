@@ -49,7 +49,7 @@ def start(program, collector, folder):
 
 def test_forked_child_has_own_connection_and_counts(tmp_path):
     with running_http_collector() as collector, start(FORK, collector, tmp_path) as process:
-        output, _ = process.communicate(timeout=30)
+        output, _ = process.communicate()
 
     assert sorted(output.split()) == ["1", "2"]
     assert collector.span_ids == [1, 2, 3]
@@ -58,7 +58,7 @@ def test_forked_child_has_own_connection_and_counts(tmp_path):
 
 def test_forked_child_exports_over_grpc(tmp_path):
     with running_grpc_collector() as collector, start(FORK, collector, tmp_path) as process:
-        output, _ = process.communicate(timeout=30)
+        output, _ = process.communicate()
 
     assert sorted(output.split()) == ["1", "2"]
     assert collector.span_ids == [1, 2, 3]
@@ -72,7 +72,7 @@ def test_exporter_does_not_block_greenlets_after_late_patching(tmp_path):
             eventually(lambda: bool(collector.requests))
             alive = [process.stdout.readline() for _ in range(20)]
             collector.is_responding.set()
-            process.communicate(timeout=30)
+            process.communicate()
 
     assert alive == ["alive\n"] * 20
     assert process.returncode == 0

@@ -30,11 +30,11 @@ def sink(tmp_path_factory):
     shutil.copy(PROGRAM, folder)
     port = free_port()
     with otlp_sink() as sink:
-        variables = environment(sink, SPANHOUSE_OTEL_EXIT_TIMEOUT="15s")
+        variables = environment(sink, SPANHOUSE_OTEL_EXIT_TIMEOUT="1m")
         with serving(["uvicorn", "--port", str(port), "mall:town"], port, folder, variables):
             for path in ROUTES:
                 with suppress(HTTPError):
-                    urlopen(f"http://127.0.0.1:{port}{path}", timeout=60).close()
+                    urlopen(f"http://127.0.0.1:{port}{path}").close()
             eventually(lambda: len(sink.spans) >= len(ROUTES))
         yield sink
 

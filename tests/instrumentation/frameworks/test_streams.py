@@ -11,7 +11,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span, Status
 
 from tests.demo.otlp_sink import OtlpSink, otlp_sink
 from tests.instrumentation.running import environment, run, serving
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.ports import free_port
 
 PROGRAM = Path(__file__).parent / "programs" / "gazette.py"
@@ -33,7 +33,7 @@ class Server(NamedTuple):
         """Send a request, and return the spans of its trace, the server span first."""
         before = len(self.sink.spans)
         with suppress(HTTPException):
-            urlopen(Request(f"http://127.0.0.1:{self.port}/{path}", method=method), timeout=60).read()
+            urlopen(Request(f"http://127.0.0.1:{self.port}/{path}", method=method), timeout=MAX_SECONDS).read()
         return self.trace(before)
 
     def trace(self, before):

@@ -17,9 +17,7 @@ def test_installed_file_instruments_enabled_programs(tmp_path):
 
     def python(*arguments, **extra_variables):
         command = [str(tmp_path / "bin" / "python"), *arguments]
-        return subprocess.run(
-            command, env=variables | extra_variables, capture_output=True, text=True, timeout=60
-        ).stdout
+        return subprocess.run(command, env=variables | extra_variables, capture_output=True, text=True).stdout
 
     assert "zz_spanhouse_instrumentation.pth written" in python("-c", MAIN, "--install-pth")
     assert python("-c", PRINT_MODULES) == "False False\n"

@@ -10,13 +10,11 @@ from pathlib import Path
 from urllib.error import URLError
 from urllib.request import urlopen
 
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.ports import free_port
 
 ROOT = Path(__file__).parents[3]
 PROGRAMS = Path(__file__).parent / "programs"
-# Generous, because the machine may be busy.
-TIMEOUT = 60.0
 # Shorter than the 30 seconds for which the SDK's own processor waits for a collector that does not respond.
 TIMEOUT_WITHOUT_COLLECTOR = 25.0
 
@@ -41,7 +39,7 @@ class Program:
 
     def request(self):
         """Send a request, and return whether there is a response."""
-        with suppress(URLError, ConnectionError), urlopen(f"http://127.0.0.1:{self.port}/", timeout=TIMEOUT):
+        with suppress(URLError, ConnectionError), urlopen(f"http://127.0.0.1:{self.port}/", timeout=MAX_SECONDS):
             return True
         return False
 
@@ -69,7 +67,7 @@ def running_program(command, directory, environment):
                 **os.environ,
                 # Spans are exported only at exit, with plenty of time.
                 "OTEL_BSP_SCHEDULE_DELAY": "3600000",
-                "SPANHOUSE_OTEL_EXIT_TIMEOUT": "30s",
+                "SPANHOUSE_OTEL_EXIT_TIMEOUT": "1m",
                 "PYTHONPATH": os.pathsep.join(map(str, [PROGRAMS / "zero_code", ROOT, ROOT / "instrumentation"])),
                 "ENDED": str(directory / "ended"),
                 "FOLDER": str(directory),

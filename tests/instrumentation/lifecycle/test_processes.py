@@ -6,8 +6,9 @@ from socket import create_server
 import pytest
 
 from tests.demo.otlp_sink import otlp_sink
-from tests.instrumentation.lifecycle.program import TIMEOUT, TIMEOUT_WITHOUT_COLLECTOR, running_program
+from tests.instrumentation.lifecycle.program import TIMEOUT_WITHOUT_COLLECTOR, running_program
 from tests.instrumentation.lifecycle.scenarios import WITH_COLLECTOR, WITHOUT_COLLECTOR, Scenario
+from tests.support.polling import MAX_SECONDS
 
 PARALLEL_PROGRAMS = 4
 
@@ -37,7 +38,7 @@ def results(request, sink, tmp_path_factory):
             environment = {"OTEL_EXPORTER_OTLP_ENDPOINT": urls[scenario.collector], **scenario.environment}
             with running_program(scenario.command, directory, environment) as program:
                 scenario.stop(program)
-                timeout = TIMEOUT if scenario.collector == "working" else TIMEOUT_WITHOUT_COLLECTOR
+                timeout = MAX_SECONDS if scenario.collector == "working" else TIMEOUT_WITHOUT_COLLECTOR
                 return Result(program.wait(timeout), set(program.ended_spans()), program.output())
 
         yield {

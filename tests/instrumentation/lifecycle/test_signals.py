@@ -29,7 +29,7 @@ def run_and_signal(command, signal_number, folder, variables):
         assert process.stdout is not None
         assert process.stdout.readline() == "ready\n"
         process.send_signal(signal_number)
-        output, _ = process.communicate(timeout=60)
+        output, _ = process.communicate()
     return process.returncode, output
 
 
@@ -54,4 +54,4 @@ def test_interrupt_during_start_ends_program(tmp_path):
     process = subprocess.Popen([SPANHOUSE_RUN, "python", "-c", "pass"], cwd=tmp_path, env=variables)
     with rules.open("w"):  # the start now waits for the rules
         process.send_signal(signal.SIGINT)
-        assert process.wait(60) == -signal.SIGINT
+        assert process.wait() == -signal.SIGINT

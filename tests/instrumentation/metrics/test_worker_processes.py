@@ -48,10 +48,10 @@ def test_requests_are_counted_once_after_workers_exit(command, tmp_path):
     shutil.copytree(PROJECT, tmp_path / "bazaar")
     port = free_port()
     with otlp_sink() as sink:
-        variables = environment(sink, SPANHOUSE_OTEL_EXIT_TIMEOUT="15s")
+        variables = environment(sink, SPANHOUSE_OTEL_EXIT_TIMEOUT="1m")
         with serving([part.format(port=port) for part in command], port, tmp_path, variables):
             for _ in range(5):
-                urlopen(f"http://127.0.0.1:{port}/page", timeout=60).close()
+                urlopen(f"http://127.0.0.1:{port}/page").close()
 
         durations = latest_metrics(sink, "http.server.request.duration").values()
         assert sum(point.count for metric in durations for point in metric.histogram.data_points) == 5

@@ -37,6 +37,6 @@ print(len(exporter.get_finished_spans()), len({span.context.trace_id for span in
 @pytest.mark.parametrize(("example", "spans"), EXAMPLES)
 def test_documented_example_runs(example, spans):
     command = [sys.executable, "-W", "error", "-c", SET_UP + example + COUNT]
-    process = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=60, check=False)
+    process = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert (process.returncode, process.stderr) == (0, "")
     assert f"{spans} {min(spans, 1)}" == process.stdout.splitlines()[-1]

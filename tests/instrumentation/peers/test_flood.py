@@ -12,7 +12,7 @@ from spanhouse_instrumentation.peers import Channel, split, wrap
 from tests.instrumentation.peers.recording import Recording, attribute, route, service_map_calls
 from tests.instrumentation.peers.test_channel import count_messages
 from tests.support.command import running_server
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 from tests.system.api import wait_for_spans
 
 PEERS = 10
@@ -35,7 +35,7 @@ class Peer(threading.Thread):
         )
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", 0))
-        self.socket.settimeout(60)
+        self.socket.settimeout(MAX_SECONDS)
 
     def run(self):
         while data := self.socket.recv(2048):
@@ -64,7 +64,7 @@ def flood_network(peers):
         for peer in peers:
             peer.socket.sendto(STOP, peer.socket.getsockname())
         for peer in peers:
-            peer.join(60)
+            peer.join(MAX_SECONDS)
             peer.socket.close()
     return connections
 

@@ -65,7 +65,7 @@ def test_question_and_answer_have_one_trace(server, client):
             await send_message(websocket, b"\0", channel=first)
             await handle_messages(websocket, store, channel=first)
 
-    asyncio.run(asyncio.wait_for(ask(), 60))
+    asyncio.run(ask())
     assert answers == ["üü", b"\0\0"]
     assert len({span.context.trace_id for span in recording.spans}) == 2
     assert service_map_calls(recording.encode_spans()) == {("ours", "theirs"): 2, ("theirs", "ours"): 2}

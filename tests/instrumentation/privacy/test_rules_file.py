@@ -66,7 +66,7 @@ def test_broken_rules_mask_everything_until_corrected(tmp_path, program):
     eventually(lambda: sell() == {"shop.mail": "***", "shop.item": "lamp"})
     eventually(lambda: "lamp" in str(sink.metrics[-1]))
 
-    _, errors = process.communicate(timeout=30)
+    _, errors = process.communicate()
     assert sink.spans[0].service == "shop"
     assert sink.spans[0].resource["host.name"] == "***" != sink.spans[-1].resource["host.name"]
     assert not [name for name in ("eve", "4711") if name in str(sink.metrics)]

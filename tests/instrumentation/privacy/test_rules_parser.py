@@ -123,7 +123,7 @@ def test_key_is_created_once_per_user(tmp_path, monkeypatch):
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(10)
+        thread.join()
     (key,) = (tmp_path / "state" / "spanhouse").iterdir()
     assert (len(hashes), len(set(hashes)), key.stat().st_mode & 0o777) == (8, 1, 0o600)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "other"))

@@ -6,7 +6,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import SPANHOUSE_RUN, environment, run
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 
 QUERIES = """
 import sqlalchemy
@@ -59,7 +59,7 @@ def test_celery_worker_has_no_spans_for_polling(tmp_path):
                 eventually(lambda: "succeeded" in log.read_text())
             finally:
                 worker.terminate()
-                worker.wait(60)
+                worker.wait(MAX_SECONDS)
 
     kinds = {span.span.name: Span.SpanKind.Name(span.span.kind) for span in sink.spans}
     assert sorted(kinds.values()) == ["SPAN_KIND_CLIENT", "SPAN_KIND_CONSUMER", "SPAN_KIND_PRODUCER"]

@@ -53,7 +53,7 @@ def collector(monkeypatch):
         thread.start()
         yield server
         server.shutdown()
-        thread.join(10)
+        thread.join()
 
 
 def test_poller_reports_changes_and_ignores_errors(collector, monkeypatch):
@@ -62,16 +62,16 @@ def test_poller_reports_changes_and_ignores_errors(collector, monkeypatch):
     collector.set_probability(0.5)
     poller = StrategyPoller("", DEFAULT, interval=0.01)
     poller.start(updates.put)
-    assert updates.get(timeout=10) == Strategies(Strategy(0.5))
-    path, authorization = collector.requests.get(timeout=10)
+    assert updates.get() == Strategies(Strategy(0.5))
+    path, authorization = collector.requests.get()
     assert (path.partition("=")[0], authorization) == ("/sampling?service", "Bearer key")
     for response in ((500, b""), (200, b"{"), (200, b"[" * 100_000), (200, b" " * (2 << 20))):
         collector.response = response
         for _ in range(3):  # the first of them may have got the previous response
-            collector.requests.get(timeout=10)
+            collector.requests.get()
     assert updates.empty()
     collector.response = 404, b""
-    assert updates.get(timeout=10) == DEFAULT
+    assert updates.get() == DEFAULT
     poller.stop()
 
 
@@ -106,8 +106,8 @@ def test_sampler_and_its_fork_poll_for_their_service(collector):
         [sys.executable, "-c", SERVICE], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     )
     try:
-        requests = [collector.requests.get(timeout=30)[0] for _ in range(2)]
-        output, _ = process.communicate("asked\n", timeout=30)
+        requests = [collector.requests.get()[0] for _ in range(2)]
+        output, _ = process.communicate("asked\n")
     finally:
         process.kill()
         process.wait()
@@ -119,7 +119,7 @@ def test_failing_configured_url_is_logged_once(collector, caplog):
     poller = StrategyPoller(f"{collector.url}/other", DEFAULT, interval=0.01)
     poller.start(lambda strategies: None)
     for _ in range(3):
-        assert collector.requests.get(timeout=10)[0].startswith("/other?service=")
+        assert collector.requests.get()[0].startswith("/other?service=")
     poller.stop()
     assert [f"no sampling strategies from {collector.url}/other (" in message for message in caplog.messages] == [True]
 

@@ -1,6 +1,7 @@
 import threading
 
 from tests.instrumentation.spans.sdk_spans import decode_spans
+from tests.support.polling import MAX_SECONDS
 
 
 class RecordingExporter:
@@ -19,7 +20,7 @@ class RecordingExporter:
     def export(self, batch):
         self.was_called.set()
         if not self.is_closed:
-            assert self.is_responding.wait(60)
+            assert self.is_responding.wait(MAX_SECONDS)
         self.batches.append([span.name for span in decode_spans(batch)])
 
     def close(self, timeout):

@@ -18,7 +18,7 @@ def run(program, *arguments):
         f"tests.instrumentation.spans.programs.{program}",
         *arguments,
     ]
-    process = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=60)
+    process = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     assert (process.returncode, process.stderr) == (0, "")
     return process.stdout
 

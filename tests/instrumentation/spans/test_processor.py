@@ -12,9 +12,9 @@ from opentelemetry.sdk.trace.sampling import ALWAYS_OFF
 from spanhouse_instrumentation.spans.processor import QueueConfig, SpanhouseSpanProcessor
 
 from tests.instrumentation.spans.recording_exporter import RecordingExporter
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 
-LONG_DELAY = 60.0
+LONG_DELAY = 3600.0
 
 
 @pytest.fixture
@@ -65,11 +65,11 @@ def test_full_queue_drops_and_counts_spans(exporter, caplog):
     processor = SpanhouseSpanProcessor(exporter, queue_config=QueueConfig(size=2, batch_size=1, delay=LONG_DELAY))
     tracer = create_tracer(processor)
     end_spans(tracer, "blocked")
-    assert exporter.was_called.wait(10)
+    exporter.was_called.wait()
     end_spans(tracer, "waiting", "waiting too", "dropped", "dropped too")
     assert processor.counts.dropped == 2
     exporter.is_responding.set()
-    assert processor.flush(10)
+    assert processor.flush(MAX_SECONDS)
     assert exporter.names == ["blocked", "waiting", "waiting too"]
     assert ["OTEL_BSP_MAX_QUEUE_SIZE" in line for line in caplog.messages] == [True]
     processor.shutdown()
@@ -81,7 +81,7 @@ def test_flush_respects_timeout(exporter):
     end_spans(create_tracer(processor), "a")
     assert not processor.flush(0.05)
     exporter.is_responding.set()
-    assert processor.flush(10)
+    assert processor.flush(MAX_SECONDS)
     assert exporter.names == ["a"]
     processor.shutdown()
 
@@ -93,9 +93,9 @@ def test_simultaneous_first_spans_can_be_flushed_by_their_threads(exporter):
         barrier = threading.Barrier(4)
 
         def work(tracer, processor, barrier):
-            barrier.wait(10)
+            barrier.wait(MAX_SECONDS)
             end_spans(tracer, "a")
-            return processor.force_flush()
+            return processor.force_flush(MAX_SECONDS * 1000)
 
         with ThreadPoolExecutor(4) as threads:
             flushes = [threads.submit(work, tracer, processor, barrier) for _ in range(4)]
@@ -116,7 +116,7 @@ def test_signal_handler_can_flush_at_any_time(exporter):
             os.kill(os.getpid(), signal.SIGUSR1)
             time.sleep(0.0005)
 
-    previous_handler = signal.signal(signal.SIGUSR1, lambda *_: results.append(processor.flush(10)))
+    previous_handler = signal.signal(signal.SIGUSR1, lambda *_: results.append(processor.flush(MAX_SECONDS)))
     thread = threading.Thread(target=interrupt)
     try:
         thread.start()
@@ -124,13 +124,13 @@ def test_signal_handler_can_flush_at_any_time(exporter):
         for name in names:
             end_spans(tracer, name)
             if int(name) % 100 == 0:
-                assert processor.flush(10)
+                assert processor.flush(MAX_SECONDS)
         eventually(lambda: len(results) > 20)
     finally:
         finished.set()
         thread.join()
         signal.signal(signal.SIGUSR1, previous_handler)
-    assert processor.flush(10)
+    assert processor.flush(MAX_SECONDS)
     assert all(results)
     assert ["first", *names] == exporter.names
     processor.shutdown()
@@ -142,11 +142,11 @@ def test_flush_at_exit_closes_blocked_exporter(exporter):
         exporter, queue_config=QueueConfig(batch_size=1, delay=LONG_DELAY), exit_timeout=10 * LONG_DELAY
     )
     end_spans(create_tracer(processor), "blocked", "second", "third")
-    assert exporter.was_called.wait(10)
+    exporter.was_called.wait()
     assert processor.flush_at_exit(0.1)
     assert exporter.is_closed
     assert exporter.names == ["second", "third"]
-    processor.shutdown()  # does not wait for the blocked exporter again, which would take minutes
+    processor.shutdown()  # does not wait for the blocked exporter again, which would take hours
     exporter.is_responding.set()
     eventually(lambda: sorted(exporter.names) == ["blocked", "second", "third"])
 
@@ -158,7 +158,7 @@ def test_later_exit_waits_for_reopened_exporter(exporter):
     end_spans(tracer, "a")
     processor.flush_at_exit(0.1)
     exporter.is_responding.set()
-    assert processor.flush(10)
+    assert processor.flush(MAX_SECONDS)
 
     exporter.is_closed = False
     exporter.is_responding.clear()

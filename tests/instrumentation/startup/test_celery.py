@@ -7,7 +7,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import SPANHOUSE_RUN, environment, run
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 
 PROGRAMS = Path(__file__).parent / "programs" / "mail"
 
@@ -26,7 +26,7 @@ def test_task_is_in_trace_of_producer(tmp_path):
             eventually(lambda: len(sink.spans) >= 2)
         finally:
             worker.terminate()
-            worker.wait(30)
+            worker.wait(MAX_SECONDS)
 
     producer, consumer = sink.spans
     assert [(span.service, span.span.kind) for span in (producer, consumer)] == [

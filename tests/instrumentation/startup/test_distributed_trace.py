@@ -31,7 +31,7 @@ class Shop:
         """Send a request with these headers, and return all spans of its trace."""
         trace = secrets.token_hex(16)
         headers = {name: value.format(trace=trace, parent=PARENT) for name, value in headers.items()}
-        with urlopen(Request(f"{self.url}/window/tea", headers=headers), timeout=60) as answer:
+        with urlopen(Request(f"{self.url}/window/tea", headers=headers)) as answer:
             assert answer.read().decode() == "7 of tea\n" * 2
         return eventually(lambda: self._complete_trace(trace))
 

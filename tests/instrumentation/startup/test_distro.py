@@ -18,6 +18,6 @@ def test_opentelemetry_instrument_loads_distro_and_configurator():
     variables = environment(None, OTEL_TRACES_EXPORTER="none", OTEL_METRICS_EXPORTER="none")
     variables |= {"OTEL_PYTHON_DISTRO": "spanhouse", "OTEL_PYTHON_CONFIGURATOR": "spanhouse"}
 
-    process = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=60)
+    process = subprocess.run(command, env=variables, capture_output=True, text=True)
 
     assert process.stdout == "spanhouse-instrumentation _InstrumentedFlask MultiFormatPropagator\n", process.stderr

@@ -27,8 +27,8 @@ def test_request_has_one_span_of_service_named_after_application(command, servic
     port = free_port()
     with otlp_sink() as sink:
         with serving([part.format(port=port) for part in command], port, tmp_path, environment(sink)) as log:
-            urlopen(f"http://127.0.0.1:{port}/page", timeout=60).close()
-            urlopen(f"http://127.0.0.1:{port}/page", timeout=60).close()
+            urlopen(f"http://127.0.0.1:{port}/page").close()
+            urlopen(f"http://127.0.0.1:{port}/page").close()
             eventually(lambda: len(sink.spans) >= 2)
 
         assert [(service, name, Span.SPAN_KIND_SERVER)] * 2 == [

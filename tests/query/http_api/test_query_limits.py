@@ -15,7 +15,7 @@ from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.service_map.service_map import ENDPOINTS
 from spanhouse_storage import QueryLimits
 
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 
 SLOW = "SELECT sum(sipHash64(number)) AS n FROM numbers(100000000000)"
 LARGE = "SELECT length(groupArray(number)) AS n FROM numbers(100000000)"
@@ -79,7 +79,7 @@ def serving(config):
             yield f"http://127.0.0.1:{port}"
         finally:
             server.should_exit = True
-            thread.join(10)
+            thread.join(MAX_SECONDS)
 
 
 def count_running(store):
@@ -97,11 +97,11 @@ def test_disconnect_cancels_query(store, registry, url):
     eventually(lambda: registry.get_sample_value("spanhouse_query_requests_abandoned_total", {"route": "/slow"}) == 1)
     assert registry.get_sample_value("spanhouse_query_requests_running") == 0
     assert registry.get_sample_value("spanhouse_query_clients_busy") == 0
-    assert httpx2.get(f"{url}/readyz").status_code == 200
+    assert httpx2.get(f"{url}/readyz", timeout=None).status_code == 200
 
 
 def test_slow_query_times_out(registry, url):
-    response = httpx2.get(f"{url}/slow", timeout=20)
+    response = httpx2.get(f"{url}/slow", timeout=None)
 
     assert (response.status_code, response.json()["type"]) == (504, "query-timeout")
     assert response.json()["detail"] == "the query exceeded its time limit (query_timeout); try again later"
@@ -110,7 +110,7 @@ def test_slow_query_times_out(registry, url):
 
 
 def test_query_above_memory_limit_is_rejected(url):
-    response = httpx2.get(f"{url}/large", timeout=20)
+    response = httpx2.get(f"{url}/large", timeout=None)
 
     assert (response.status_code, response.json()["type"]) == (422, "query-too-large")
     assert response.json()["detail"].endswith("memory (query_memory) or rows (query_rows); try again later")
@@ -120,7 +120,7 @@ def test_closed_store_is_unavailable(store, url):
     store.close()
 
     for path in ("/api/v1/services", "/readyz"):
-        response = httpx2.get(f"{url}{path}", timeout=20)
+        response = httpx2.get(f"{url}{path}", timeout=None)
         assert (response.status_code, response.json()["type"]) == (503, "store-unavailable")
         assert response.headers["retry-after"] == "1"
-    assert httpx2.get(f"{url}/healthz").status_code == 200
+    assert httpx2.get(f"{url}/healthz", timeout=None).status_code == 200

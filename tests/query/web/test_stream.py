@@ -33,7 +33,7 @@ def test_first_event_has_arrival_of_newest_data(service, tenant):
 
 def test_stream_reports_new_spans_and_ends_with_the_service(tmp_path):
     with running_server("up", tmp_path / "data") as running, ExitStack() as stack:
-        connection = stack.enter_context(closing(http.client.HTTPConnection(running.addresses["http"], timeout=30)))
+        connection = stack.enter_context(closing(http.client.HTTPConnection(running.addresses["http"])))
         connection.request("GET", "/api/v1/stream", headers={"Accept-Encoding": "gzip"})
         stream = stack.enter_context(connection.getresponse())
         assert (stream.getheader("Content-Encoding"), stream.getheader("X-Accel-Buffering")) == (None, "no")

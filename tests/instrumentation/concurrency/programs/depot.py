@@ -70,7 +70,7 @@ def use_queue(kind, jobs, answers, worker_class):
         if number == 1:
             worker.start()
         jobs.put(number)
-        answers.get(timeout=60)
+        answers.get()
 
     requests(kind, submit)
     jobs.put(0)

@@ -7,6 +7,7 @@ from opentelemetry.sdk.trace import TracerProvider
 from spanhouse_instrumentation.spans.processor import SpanhouseSpanProcessor
 
 from tests.instrumentation.spans.sdk_spans import decode_spans
+from tests.support.polling import MAX_SECONDS
 
 
 class PrintingExporter:
@@ -33,7 +34,7 @@ def main():
         sys.exit(status)
     exporter.process = "child"
     tracer.start_span("during").end()
-    assert processor.force_flush(10_000)
+    assert processor.force_flush(MAX_SECONDS * 1000)
 
 
 if __name__ == "__main__":

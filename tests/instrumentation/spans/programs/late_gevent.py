@@ -6,6 +6,7 @@ from opentelemetry.sdk.trace import TracerProvider
 from spanhouse_instrumentation.spans.processor import SpanhouseSpanProcessor
 
 from tests.instrumentation.spans.recording_exporter import RecordingExporter
+from tests.support.polling import MAX_SECONDS
 
 
 def main(moment):
@@ -22,8 +23,8 @@ def main(moment):
 
     monkey.patch_all()
     greenlets = [gevent.spawn(lambda name: tracer.start_span(name).end(), str(number)) for number in range(100)]
-    gevent.joinall(greenlets, timeout=10, raise_error=True)
-    assert processor.flush(10)
+    gevent.joinall(greenlets, raise_error=True)
+    assert processor.flush(MAX_SECONDS)
     print(len(exporter.names))
 
 

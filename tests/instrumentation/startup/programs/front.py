@@ -13,7 +13,7 @@ app = Flask(__name__)
 @app.get("/window/<article>")
 def window(article: str) -> str:
     url = f"{os.environ['CATALOGUE']}/articles/{article}"
-    return requests.get(url, timeout=10).text + httpx2.get(url, timeout=10).text
+    return requests.get(url).text + httpx2.get(url, timeout=None).text
 
 
 if __name__ == "__main__":
