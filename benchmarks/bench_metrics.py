@@ -1,11 +1,11 @@
 """Measure the CPU time and disk space of metric points, and queries over a day of them.
 
-Ingest: requests of 50 services with counters and histograms are validated and inserted, as the collector does.
-Transport and log are the same as for spans and not included. Queries: PromQL and the native API, over a day of a
-counter with 10,000 series and a point every 15 seconds. If `promtool` is installed, the disk space in Prometheus is
-measured as well.
+Ingest: requests of 50 services with counters and histograms are validated and inserted as the collector does, with
+spanhouse-native and through the views. Transport and log are the same as for spans and not included. Queries: PromQL
+and the native API, over a day of a counter with 10,000 series and a point every 15 seconds. If `promtool` is installed,
+the disk space in Prometheus is measured as well.
 
-    python -m benchmarks.bench_metrics --data-dir DIRECTORY   # generates data in 2 minutes, later runs reuse it
+    python -m benchmarks.bench_metrics --data-dir DIRECTORY   # later runs reuse the generated data
     python -m benchmarks.bench_metrics --series 1000          # small data set in a temporary directory
 """
 
@@ -14,8 +14,12 @@ from __future__ import annotations
 import argparse
 import shutil
 import subprocess
+import sys
 import time
+import uuid
 from collections.abc import Callable
+from contextlib import closing
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from statistics import median
@@ -24,10 +28,11 @@ from typing import Any
 import anyio
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import HistogramDataPoint, Metric
+from spanhouse_collector.exporter.series_limits import RefusedPoints
 from spanhouse_collector.signals import METRICS, Arrival
 from spanhouse_collector.validation.request import validate_request
 from spanhouse_server.process_tuning import keep_freed_memory
-from spanhouse_storage import EmbeddedConfig, Store, StoreConfig, migrate, open_store
+from spanhouse_storage import EmbeddedConfig, Store, StoreConfig, migrate, native, open_store
 
 from benchmarks.processes import data_directory
 from benchmarks.queries.client import Parameters, Query, QueryClient, format_outcome
@@ -37,7 +42,6 @@ from benchmarks.queries.metric_data import (
     TENANT,
     MetricDay,
     prepare_day,
-    roll_up,
     write_openmetrics,
 )
 from benchmarks.queries.timed_store import open_timed_store
@@ -48,12 +52,15 @@ from tests.support.spans import Value, key_values
 _PACKAGES = ("spanhouse", "chdb", "clickhouse-connect", "numpy", "promql-parser")
 _POINTS_PER_REQUEST = 200
 _REQUESTS = 500
-_INSERTS = 5
+_POINTS = _REQUESTS * _POINTS_PER_REQUEST
+_INGEST_ROUNDS = 5
 _PROMETHEUS_SERIES = 200
 
 
 def main() -> None:
     options = _parse_options()
+    if problem := native.find_problem():
+        sys.exit(problem)
     keep_freed_memory()  # as the server does
     with data_directory(options.data_dir) as directory:
         ingest = _measure_ingest()
@@ -76,35 +83,43 @@ def _parse_options() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def _measure_ingest() -> dict[str, float]:
+def _measure_ingest() -> dict[str, dict[str, float]]:
+    """Return the costs with spanhouse-native and through the views, as medians of interleaved rounds."""
     requests = [_create_request(index) for index in range(_REQUESTS)]
     bodies = [request.SerializeToString() for request in requests]
-    points = _REQUESTS * _POINTS_PER_REQUEST
-
-    def validate() -> None:
-        for body in bodies:
-            validate_request(METRICS, body, 10**6, Arrival(time.time_ns()))
-
-    validation = min(_measure_cpu(validate) for _ in range(3))
+    rounds: dict[str, list[list[float]]] = {"native": [], "views": []}
     with data_directory() as directory:
-        segments = {"all": requests, "single": requests[:1]}
-        store = open_store(StoreConfig(engine=EmbeddedConfig(path=directory / "engine")))
-        try:
+        segments = [directory / "all", directory / "single"]
+        for segment, content in zip(segments, (requests, requests[:1]), strict=True):
+            segment.write_bytes(metrics_segment(content))
+        with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=directory / "engine")))) as store:
             migrate(store)
-            inserts = {}
-            for name, content in segments.items():
-                path = directory / name
-                path.write_bytes(metrics_segment(content))
-                insert = partial(store.insert_segment, path, signal=METRICS.storage_signal)
-                inserts[name] = median(_measure_cpu(partial(insert, f"{name}{index}")) for index in range(_INSERTS))
-        finally:
-            store.close()
+            store.command("SYSTEM STOP MERGES")  # their CPU time would count for whichever step runs at the time
+            for _ in range(_INGEST_ROUNDS):
+                for way, seconds in rounds.items():
+                    steps = [partial(_validate, bodies), *(partial(_insert, store, segment) for segment in segments)]
+                    seconds.append([_measure_cpu(partial(step, use_views=way == "views")) for step in steps])
+    return {way: _summarize_ingest(*map(median, zip(*seconds, strict=True))) for way, seconds in rounds.items()}
+
+
+def _validate(bodies: list[bytes], *, use_views: bool) -> None:
+    signal = replace(METRICS, validate_natively=lambda *_: None) if use_views else METRICS
+    for body in bodies:
+        validate_request(signal, body, 10**6, Arrival(time.time_ns()))
+
+
+def _insert(store: Store, segment: Path, *, use_views: bool) -> None:
+    """Run the statements that the exporter runs for a segment."""
+    store.insert_segment(segment, uuid.uuid4().hex, METRICS.storage_signal, use_views=use_views)
+    RefusedPoints(METRICS, store).subtract_from(_POINTS)
+
+
+def _summarize_ingest(validation: float, insert: float, insert_of_one_request: float) -> dict[str, float]:
     return {
-        "check_us": round(validation / points * 1e6, 2),
-        "insert_us": round(inserts["all"] / points * 1e6, 2),
-        "points_per_cpu_second": round(points / (validation + inserts["all"])),
-        "insert_of_one_request_ms": round(inserts["single"] * 1000, 1),
-        "bytes_sent_a_point": round(sum(map(len, bodies)) / points, 1),
+        "check_us": round(validation / _POINTS * 1e6, 2),
+        "insert_us": round(insert / _POINTS * 1e6, 2),
+        "points_per_cpu_second": round(_POINTS / (validation + insert)),
+        "insert_of_one_request_ms": round(insert_of_one_request * 1000, 1),
     }
 
 
@@ -146,8 +161,7 @@ async def _measure_queries(options: argparse.Namespace, directory: Path) -> dict
     store, pool = open_timed_store(directory / "engine")
     try:
         migrate(store)
-        day = prepare_day(store, options.series)
-        await roll_up(store, day)
+        day = await prepare_day(store, options.series)
         client = QueryClient(store, pool)
         rows = [await client.measure(query, options.rounds) for query in _create_queries(day)]
         await client.close()
@@ -165,7 +179,7 @@ def _create_queries(day: MetricDay) -> list[Query]:
     by_minute: Parameters = {"query": rate, "start": day.start + 300, "end": day.end, "step": 60}
     single_series: Parameters = {"query": f'{PROMETHEUS_NAME}{{instance="7"}}', "time": day.end}
     window: Parameters = {"from": f"{day.start}000000000", "to": f"{day.end}000000000"}
-    native: Parameters = {"metric": METRIC, "aggregation": "rate", "group_by": "service", "max_points": 300, **window}
+    by_group: Parameters = {"metric": METRIC, "aggregation": "rate", "group_by": "service", "max_points": 300, **window}
     return [
         query(name=f"{rate}, a day by the minute", paths=range_query, parameters=by_minute, goal=500, is_uncached=True),
         query(name="the same, cached", paths=range_query, parameters=by_minute),
@@ -178,7 +192,7 @@ def _create_queries(day: MetricDay) -> list[Query]:
         query(
             name="native: rate by service, a day in 300 points",
             paths=["/api/v1/metrics/query_range"],
-            parameters=native,
+            parameters=by_group,
         ),
     ]
 
@@ -205,19 +219,20 @@ def _measure_prometheus(store: Store, day: MetricDay) -> float:
 
 
 def _format_report(result: dict[str, Any]) -> str:
-    ingest = result["ingest"]
-    costs = [
-        ("points per CPU-second, validation and insert", "≥ 600,000", ingest["points_per_cpu_second"]),
-        ("µs of CPU per point: validation", "", ingest["check_us"]),
-        ("µs of CPU per point: insert", "", ingest["insert_us"]),
-        ("ms of CPU: insert of 200 points", "", ingest["insert_of_one_request_ms"]),
-        *((f"bytes per point, {name}", "", size) for name, size in result["bytes_a_point"].items()),
+    figures = [
+        ("points per CPU-second, validation and insert", "≥ 600,000", "points_per_cpu_second"),
+        ("µs of CPU per point: validation", "", "check_us"),
+        ("µs of CPU per point: insert", "", "insert_us"),
+        ("ms of CPU: insert of 200 points", "", "insert_of_one_request_ms"),
     ]
+    costs = [(name, goal, *(result["ingest"][way][key] for way in ("native", "views"))) for name, goal, key in figures]
+    sizes = ", ".join(f"{size} in {name.capitalize()}" for name, size in result["bytes_a_point"].items())
     columns = ("name", "first_ms", "median_ms", "cpu_ms", "rss_mb", "goal_ms")
     queries = [(*(row[column] for column in columns), format_outcome(row)) for row in result["queries"]]
     header = ("query", "first ms", "median ms", "CPU ms", "peak MB", "goal ms", "met")
     about = f"{result['machine']}; chDB {result['versions']['chdb']}; {result['series']:,} series; {result['date']}"
-    return f"{about}\n\n{markdown_table(('', 'goal', 'measured'), costs)}\n{markdown_table(header, queries)}"
+    ingest = markdown_table(("", "goal", "with spanhouse-native", "through the views"), costs)
+    return f"{about}\n\n{ingest}\nBytes per point: {sizes}.\n\n{markdown_table(header, queries)}"
 
 
 if __name__ == "__main__":
