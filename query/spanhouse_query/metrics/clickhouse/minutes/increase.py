@@ -81,7 +81,10 @@ class _NearestSamples:
 
 
 def increases(rollup: MinuteRollup, windows: MinuteWindows) -> tuple[Floats, Bools]:
-    """Return the increase of each counter in each time window, and an array that is True where a result exists."""
+    """Return the increase of each counter in each time window, and an array that is True where a result exists.
+
+    The values of the rollup's minutes without samples are overwritten.
+    """
     shape = len(rollup.counts), windows.count
     values, present = np.empty(shape), np.empty(shape, np.bool_)
     resets = rollup.resets[np.argsort(rollup.resets.row, kind="stable")]
@@ -90,7 +93,7 @@ def increases(rollup: MinuteRollup, windows: MinuteWindows) -> tuple[Floats, Boo
             block = slice(first, first + _BLOCK_ROWS)
             own_resets = resets[slice(*np.searchsorted(resets.row, (first, first + _BLOCK_ROWS)))]
             samples = _find_nearest_samples(rollup, block)
-            values[block], present[block] = _increases(samples, own_resets, first, windows)
+            present[block] = _write_increases(values[block], samples, own_resets, first, windows)
     return values, present
 
 
@@ -101,7 +104,6 @@ def _find_nearest_samples(rollup: MinuteRollup, block: slice) -> _NearestSamples
     first_value, last_value = rollup.first_value[block], rollup.last_value[block]
     if not counts.all():
         empty, earlier, later = _find_gaps(counts)
-        first_value, last_value = first_value.copy(), last_value.copy()
         before.put(empty, before.take(later) + (later - empty) * MINUTE)
         after.put(empty, after.take(earlier) + (empty - earlier) * MINUTE)
         first_value.put(empty, first_value.take(later))
@@ -122,9 +124,10 @@ def _find_gaps(counts: NDArray[np.uint16]) -> tuple[Integers, Integers, Integers
     return empty, np.repeat(earlier, lengths), np.repeat(later, lengths)
 
 
-def _increases(
-    samples: _NearestSamples, resets: Resets, first_row: int, windows: MinuteWindows
-) -> tuple[Floats, Bools]:
+def _write_increases(
+    result: Floats, samples: _NearestSamples, resets: Resets, first_row: int, windows: MinuteWindows
+) -> Bools:
+    """Write the increases of a block of series to `result`, and return where they exist."""
     first_minutes, last_minutes = windows.first_minutes, windows.last_minutes
     first_value = samples.first_value[:, first_minutes]
     increase = samples.last_value[:, last_minutes] - first_value
@@ -135,38 +138,26 @@ def _increases(
 
     before, after = samples.before[:, first_minutes], samples.after[:, last_minutes]
     length = windows.length * MINUTE
-    sampled = length - before.astype(np.float64)
+    sampled = length - before
     sampled -= after
     count = samples.cumulative_counts[:, last_minutes] - samples.cumulative_counts[:, first_minutes]
     count += samples.counts[:, first_minutes]
     present = count >= 2
-    # Windows that need the full rule; all others are extrapolated to both ends.
-    is_special = first_value * sampled < before * increase
-    if not _are_all_sampled_to_ends(before, after, count, length):
-        is_special |= np.maximum(before, after) * (count - 1.0) >= sampled * _MAX_GAP
-        is_special &= present
-    extrapolated = increase * length
-    extrapolated /= sampled
-    if is_special.any():
-        factor = extrapolation_factor(
-            sampled=sampled[is_special] / MILLISECONDS,
-            before=before[is_special] / MILLISECONDS,
-            after=after[is_special] / MILLISECONDS,
-            count=count[is_special],
-            first_value=first_value[is_special],
-            increase=increase[is_special],
-        )
-        extrapolated[is_special] = increase[is_special] * factor
-    return extrapolated, present
-
-
-def _are_all_sampled_to_ends(
-    before: NDArray[np.int32], after: NDArray[np.int32], count: NDArray[np.int32], length: int
-) -> bool:
-    """Return whether every time window has two samples, and no gap between a sample and the window's ends.
-
-    before, after: milliseconds from the start of a window to its first sample, and from its last sample to its end.
-    length: length of a window in milliseconds.
-    """
-    first, last = int(before.max()), int(after.max())
-    return bool(count.min() >= 2 and max(first, last) * (int(count.max()) - 1) < (length - first - last) * _MAX_GAP)
+    # Most windows are extrapolated to both ends. The full rule is needed if there is a gap at one end, or if the
+    # counter would begin below zero. Without a gap, at most 1.1 times the increase is added at the start.
+    is_special = first_value < np.multiply(increase, 1.1, out=result)
+    gap = np.multiply(np.maximum(before, after), count - 1, dtype=np.float32)
+    is_special |= gap >= np.multiply(sampled, _MAX_GAP, dtype=np.float32)
+    is_special &= present
+    np.multiply(increase, length, out=result)
+    result /= sampled
+    special = np.divmod(np.flatnonzero(is_special), windows.count)
+    result[special] = increase[special] * extrapolation_factor(
+        sampled=sampled[special] / MILLISECONDS,
+        before=before[special] / MILLISECONDS,
+        after=after[special] / MILLISECONDS,
+        count=count[special],
+        first_value=first_value[special],
+        increase=increase[special],
+    )
+    return present

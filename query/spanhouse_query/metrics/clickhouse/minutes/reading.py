@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from itertools import starmap
 from typing import Any
 
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
-from spanhouse_storage.columns import Columns, Names, Table, blocks_of, columns_of
-from spanhouse_storage.concurrently import both
+from spanhouse_storage.columns import Columns, Names, Table, blocks_of
 from spanhouse_storage.counter_resets import CounterPoint, is_reset
 
 from spanhouse_query.metrics.clickhouse.points.columns import RowIndex
@@ -20,29 +20,17 @@ from spanhouse_query.store_access.reader import Reader
 
 MINUTE = 60_000
 
-_CONDITION = """
-    tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND series IN {ids:Array(UInt64)}
+# Resets are a map, because only maps may differ in length. A key contains the minutes before and after the reset.
+_HOURS = """
+SELECT series, toUnixTimestamp64Milli(version) AS version, toUnixTimestamp(until)::Int64 AS until_seconds, is_finite,
+    toUnixTimestamp64Milli(first_ts) AS first_ts, toUnixTimestamp64Milli(first_started) AS first_start_ts,
+    toUnixTimestamp64Milli(last_ts) AS last_ts,
+    samples AS counts, first_at, last_at, first AS first_value, last AS last_value,
+    mapFromArrays(arrayMap((before, after) -> toInt64(before * 60 + after), lost_in, restarted_in), lost) AS resets
+FROM metric_numbers_1m
+WHERE tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND series IN {ids:Array(UInt64)}
     AND until > fromUnixTimestamp64Milli({after:Int64}, 'UTC')
     AND until <= fromUnixTimestamp64Milli({until:Int64}, 'UTC')
-"""
-_KEY_COLUMNS = "series, toUnixTimestamp64Milli(version) AS version, toUnixTimestamp(until)::Int64 AS until_seconds"
-_HOURS = f"""
-SELECT {_KEY_COLUMNS}, is_finite, toUnixTimestamp64Milli(first_ts) AS first_ts,
-    toUnixTimestamp64Milli(first_started) AS first_start_ts, toUnixTimestamp64Milli(last_ts) AS last_ts,
-    samples AS counts, first_at, last_at, first AS first_value, last AS last_value
-FROM metric_numbers_1m WHERE {_CONDITION}
-"""
-# An hour that was rolled up twice, in smaller slices, has duplicate rows until its parts are merged.
-_RESETS = f"""
-SELECT {_KEY_COLUMNS}, lost_in, restarted_in, lost
-FROM
-(
-    SELECT series, until, version, lost_in, restarted_in, lost
-    FROM metric_numbers_1m
-    WHERE {_CONDITION} AND notEmpty(lost_in)
-    LIMIT 1 BY series, until, version
-)
-ARRAY JOIN lost_in, restarted_in, lost
 """
 # The cost of a reset grows with the number of windows that contain it.
 _MAX_RESETS = 100
@@ -95,13 +83,10 @@ async def read_minutes(
 
     ids: the stored series to read, one for each row of the result.
     """
-    parameters = {"metrics": list(metrics), "ids": list(ids), "after": after, "until": until}
-    hours, resets = await both(_read(reader, _HOURS, parameters), _read(reader, _RESETS, parameters))
-    return await to_thread.run_sync(_RollupBuilder(ids, after, until).build, hours, resets)
-
-
-async def _read(reader: Reader, sql: str, parameters: Mapping[str, object]) -> bytes:
-    return await reader.raw(sql, output="Native", settings=_SETTINGS, **parameters)
+    hours = await reader.raw(
+        _HOURS, output="Native", settings=_SETTINGS, metrics=list(metrics), ids=list(ids), after=after, until=until
+    )
+    return await to_thread.run_sync(_RollupBuilder(ids, after, until).build, hours)
 
 
 class _RollupBuilder:
@@ -112,44 +97,54 @@ class _RollupBuilder:
         self._after = after
         shape = len(ids), (until - after) // HOUR
         self._versions = np.full(shape, -1, np.int64)
+        self._sources = np.full(shape, -1, np.int64)  # number of the database row that each hour is copied from
         self._hours = {name: np.zeros(shape, np.int64) for name in ("first_ts", "last_ts", "first_start_ts")}
         self._minutes = {name: np.zeros((*shape, 60), dtype) for name, dtype in _MATRICES.items()}
         self._is_sufficient = np.ones(len(ids), np.bool_)
 
-    def build(self, hours: bytes, resets: bytes) -> MinuteRollup:
-        """Build the matrices from ClickHouse's answers to the queries `_HOURS` and `_RESETS`."""
+    def build(self, hours: bytes) -> MinuteRollup:
+        """Build the matrices from ClickHouse's answer to the query `_HOURS`."""
+        blocks = []
+        first = 0
         for block in blocks_of(hours, Names()):
-            self._copy(block)
+            sources = first + np.arange(len(block["series"]))
+            first += len(sources)
+            self._copy(block, sources)
+            blocks.append((block, sources))
         matrices = {name: matrix.reshape(len(matrix), -1) for name, matrix in self._minutes.items()}
-        all_resets = Resets.joined(
-            [self._resets_within_hours(columns_of(resets, Names())), self._resets_between_hours(matrices)]
-        )
+        all_resets = Resets.joined([*starmap(self._resets_within_hours, blocks), self._resets_between_hours(matrices)])
         self._is_sufficient &= np.bincount(all_resets.row, minlength=len(self._is_sufficient)) <= _MAX_RESETS
         return MinuteRollup(
             **matrices, resets=all_resets[self._is_sufficient[all_resets.row]], is_sufficient=self._is_sufficient
         )
 
-    def _places(self, columns: Columns) -> tuple[Integers, Integers]:
-        """Return two arrays with the matrix row and the hour to which each database row belongs."""
-        return self._index.rows_of(columns["series"]), (columns["until_seconds"] * 1000 - self._after) // HOUR - 1
+    def _places(self, block: Columns, rows: Integers | slice = slice(None)) -> tuple[Integers, Integers]:
+        """Return two arrays with the matrix row and the hour to which database rows belong."""
+        hour = (block["until_seconds"][rows] * 1000 - self._after) // HOUR - 1
+        return self._index.rows_of(block["series"][rows]), hour
 
-    def _copy(self, block: Columns) -> None:
+    def _copy(self, block: Columns, sources: Integers) -> None:
         """Copy database rows into the matrices. If an hour has several versions, only the newest is copied."""
-        places = self._places(block)
-        np.maximum.at(self._versions, places, block["version"])
-        if not (is_newest := block["version"] == self._versions[places]).all():
-            places = places[0][is_newest], places[1][is_newest]
-            block = {name: column[is_newest] for name, column in block.items()}
+        row, hour = self._places(block)
+        np.maximum.at(self._versions, (row, hour), block["version"])
+        is_newest = block["version"] == self._versions[row, hour]
+        newest = slice(None) if is_newest.all() else is_newest
+        places = row[newest], hour[newest]
+        self._sources[places] = sources[newest]
         for name, matrix in (*self._hours.items(), *self._minutes.items()):
-            matrix[places] = block[name]
-        self._is_sufficient[places[0][~block["is_finite"]]] = False
+            matrix[places] = block[name][newest]
+        self._is_sufficient[row[is_newest & ~block["is_finite"]]] = False
 
-    def _resets_within_hours(self, columns: Columns) -> Resets:
-        if not columns:
-            return _NO_RESETS
-        row, hour = self._places(columns)
-        resets = Resets(row, columns["lost_in"] + 60 * hour, columns["restarted_in"] + 60 * hour, columns["lost"])
-        return resets[columns["version"] == self._versions[row, hour]]
+    def _resets_within_hours(self, block: Columns, sources: Integers) -> Resets:
+        """Return the resets of the database rows that are in the matrices.
+
+        An hour that was rolled up twice, in smaller slices, has duplicate rows until its parts are merged.
+        """
+        rows = np.repeat(np.arange(len(sources)), block["resets.lengths"])
+        row, hour = self._places(block, rows)
+        before, after = np.divmod(block["resets.keys"], 60)
+        resets = Resets(row, before + 60 * hour, after + 60 * hour, block["resets.values"])
+        return resets[sources[rows] == self._sources[row, hour]]
 
     def _resets_between_hours(self, matrices: Mapping[str, NDArray[Any]]) -> Resets:
         """Find counter resets between the last sample of an hour and the first sample of the next hour with data."""
