@@ -9,8 +9,11 @@ _MAX_GENERATIONS = 250
 
 
 def spans_with(condition: str, columns: str) -> str:
-    """Return an SQL subquery for the spans that satisfy an SQL condition."""
-    return f"SELECT {columns} FROM all_spans WHERE {SPANS_IN_RANGE} AND {condition}"
+    """Return an SQL subquery for the spans that satisfy an SQL condition.
+
+    Without PREWHERE, ClickHouse does not use the primary keys behind `all_spans` in some subqueries of IN.
+    """
+    return f"SELECT {columns} FROM all_spans PREWHERE {SPANS_IN_RANGE} WHERE {condition}"
 
 
 def in_trace(condition: str) -> str:

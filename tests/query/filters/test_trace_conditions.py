@@ -139,7 +139,7 @@ def test_spans_that_are_their_own_ancestors_take_no_longer(service, tenant):
         search(f'{{operation = "{left}"}} >> {{operation = "{right}"}}') for left, right in ("aa", "ce", "ec")
     ]
     assert [total, circle[0], below[0], above[0]] == [1, 1, 1, 0]
-    assert max(circle[1], below[1], above[1]) < 35 * rows_of_trace
+    assert max(circle[1], below[1], above[1]) < 30 * rows_of_trace
 
 
 @pytest.mark.parametrize("sign", [">", ">>", "<", "<<", "~", "!>>"])

@@ -95,3 +95,13 @@ def test_status_counts_both_tables_without_reading_spans(service, tenant):
 
     assert (result.rows[0]["spans"], result.rows[0]["newest"]) == (before["spans"] + 1000, START + 50 * SECOND + 1)
     assert result.rows_read < 500
+
+
+@pytest.mark.parametrize("q", ['service = "web"', "{} > {}", "{} >> {}", "{} ~ {}"])
+def test_sorted_search_does_not_read_spans_outside_its_range(service, tenant, q):
+    service.feed([request({"web": [span(start=START) for _ in range(100)]})], tenant=tenant)
+    year_2020 = {"from": "2020-01-01T00:00:00Z", "to": "2020-01-02T00:00:00Z"}
+
+    answer = service.get("/api/v1/traces", {**year_2020, "q": q, "sort": "duration"}, tenant=tenant)
+
+    assert answer["meta"]["rows_read"] < 100
