@@ -49,7 +49,6 @@ def test_invalid_rate_is_reported():
     assert "rate is 0" in result.stderr
 
 
-@pytest.mark.slow
 def test_up_runs_server_and_shop_and_leaves_no_files(temporary_dir):
     result = run_command("demo", "--up", "--journeys=5", "--rate=50", *FREE_PORTS)
     assert result.returncode == 0, result.stderr
@@ -82,6 +81,7 @@ def test_signal_stops_shop_and_server_and_keeps_a_selected_data_dir(temporary_di
     assert (tmp_path / "data" / "engine").is_dir() == bool(arguments)
 
 
+@pytest.mark.slow
 def test_killed_demo_leaves_no_processes_and_files(temporary_dir, tmp_path):
     log = tmp_path / "log"
     with running_command(log, "demo", "--up", *FREE_PORTS):

@@ -55,7 +55,6 @@ def test_lists_become_data_frames(spanhouse, trace_id):
     assert set(latency["service"]) == {"cart", "web"}
 
 
-@pytest.mark.slow
 def test_traces_are_read_from_several_pages(spanhouse, shop, monkeypatch):
     for _ in range(4):
         expect_trace(spanhouse, visit(shop), SHAPE)

@@ -84,7 +84,6 @@ def test_discarded_attempt_is_removed_from_the_file(directory):
     assert (directory.parent / "stored").read_text() == ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("token", ["00000000000000000001-aaaaaaaa", "00000000000000009999-aaaaaaaa"])
 async def test_stored_segment_beyond_the_window_is_quarantined(start, store, data, caplog, token):
     original = write_segment(data, segment([request_body(), request_body()]), token)

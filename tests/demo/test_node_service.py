@@ -1,5 +1,6 @@
 import json
 
+import pytest
 from spanhouse_demo.topology import Edge
 
 from tests.demo.calls import calls_between_services
@@ -9,6 +10,7 @@ TRACES = 20
 CALL = Edge("node-web", "node-api")
 
 
+@pytest.mark.slow
 def test_each_trace_has_a_call_between_two_services(node_services, sink):
     node_services.send(sink.http_url, TRACES)
     calls, failures = calls_between_services(sink.spans)

@@ -1,10 +1,8 @@
-import os
-
 import pytest
+
+from tests.support.coverage import disable_coverage_of_children
 
 
 @pytest.fixture(autouse=True)
 def _disable_coverage(monkeypatch):
-    """Measure no coverage in child processes, because that adds threads and exit handlers."""
-    for name in [name for name in os.environ if name.startswith("COVERAGE_PROCESS")]:
-        monkeypatch.delenv(name)
+    disable_coverage_of_children(monkeypatch)

@@ -79,6 +79,7 @@ def test_unsuitable_python_variable_is_reported(checkout):
     assert "'/nowhere/python'" in result.stderr
 
 
+@pytest.mark.slow
 def test_install_is_repeated_only_after_changes(checkout):
     (checkout / ".venv/bin").mkdir(parents=True)
     for stamp in ("bin/uv", ".installed"):

@@ -99,6 +99,7 @@ def export_request(now):
     return {"resourceSpans": [{"resource": {"attributes": [service]}, "scopeSpans": [{"spans": [span]}]}]}
 
 
+@pytest.mark.slow
 def test_installed_server_stores_and_returns_a_span(running):
     addresses = running.addresses
     eventually(lambda: fetch(f"http://{addresses['http']}/readyz"))

@@ -1,7 +1,5 @@
 import shutil
 
-import pytest
-
 from tests.support.spans import SERVER, request, segment, span
 
 SPANS = 3
@@ -25,7 +23,6 @@ def count_spans(store):
     return [store.rows(query)[0]["n"] for query in queries]
 
 
-@pytest.mark.slow
 def test_only_missing_parts_are_inserted_again(tmp_path, embedded_stores, spans_table):
     engine = tmp_path / "engine"
     with embedded_stores.open(engine) as store:

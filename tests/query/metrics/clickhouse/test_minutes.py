@@ -51,7 +51,6 @@ def uses_minutes(infos):
     return any("minute" in info for info in infos)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3 if FULL_EFFORT else 1))
 def test_rollups_give_same_rates_as_points(service, tenant, seed):
     rng = random.Random(seed)
