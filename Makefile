@@ -51,10 +51,12 @@ $(STAMP): $(UV) $(PYTHON_SOURCES) $(NATIVE_SOURCES)
 	@$(MAKE) --no-print-directory --jobs=2 $(PYTHON_STAMP) $(NATIVE_STAMP)
 	@touch $@
 
-# `make install` tries again while the native module is missing. Other targets continue without it.
-ifneq ($(and $(filter install,$(MAKECMDGOALS)),$(NATIVE_SOURCES),$(if $(wildcard $(NATIVE_STAMP)),,missing)),)
-$(STAMP): FORCE
-FORCE:
+# `make install` tries again while the native module cannot be imported. Other targets continue without it.
+LACKS_NATIVE = $(shell $(BIN)/python -c 'import spanhouse_native' 2>/dev/null || echo yes)
+ifneq ($(and $(filter install,$(MAKECMDGOALS)),$(NATIVE_SOURCES),$(LACKS_NATIVE)),)
+$(STAMP): remove-native-stamp
+remove-native-stamp:
+	@rm -f $(NATIVE_STAMP)
 endif
 
 # --no-deps: the pins are complete. The build runs in an environment of its own, which gets Node.js only where it is needed.

@@ -79,7 +79,6 @@ def test_unsuitable_python_variable_is_reported(checkout):
     assert "'/nowhere/python'" in result.stderr
 
 
-@pytest.mark.slow
 def test_install_is_repeated_only_after_changes(checkout):
     (checkout / ".venv/bin").mkdir(parents=True)
     for stamp in ("bin/uv", ".installed"):
@@ -100,7 +99,9 @@ def make_with_crate(checkout, programs):
     (checkout / ".venv/bin").mkdir(parents=True)
     write_script(checkout / "maturin", "echo maturin >>calls; cargo build")
     install_maturin = "mkdir .venv/native/bin; ln maturin .venv/native/bin"
-    write_script(checkout / ".venv/bin/uv", f'echo "$*" >>calls; case "$*" in *maturin.txt) {install_maturin};; esac')
+    cases = f"*maturin.txt) {install_maturin};; *.whl) touch module;;"
+    write_script(checkout / ".venv/bin/uv", f'echo "$*" >>calls; case "$*" in {cases} esac')
+    write_script(checkout / ".venv/bin/python", "[ -e module ]")
 
     def run(*arguments):
         (checkout / "calls").write_text("")
@@ -130,6 +131,13 @@ def test_native_module_is_built_when_cargo_appears_and_after_changes(make_with_c
     _, calls = make_with_crate("install")
     assert "--reinstall .venv/native/" in calls
     assert "--editable" not in calls
+
+
+def test_removed_native_module_is_installed_again(make_with_crate, checkout, programs):
+    write_script(programs / "cargo", "exit 0")
+    make_with_crate("install")
+    (checkout / "module").unlink()
+    assert "--reinstall .venv/native/" in make_with_crate("install")[1]
 
 
 def test_failed_native_build_stops_the_installation_only_if_it_is_required(make_with_crate, programs):
