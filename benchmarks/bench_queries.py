@@ -18,7 +18,6 @@ from __future__ import annotations
 import argparse
 import os
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from statistics import median
@@ -42,16 +41,13 @@ _MAP = "/api/v1/service-map"
 _UNDER_LOAD = ("trace by id", "search, 1 hour")
 _LIVE_SPANS = 150_000
 _LIVE_TRACES = _LIVE_SPANS // SPANS_PER_TRACE
+_NEW_TRACES = 1000 // SPANS_PER_TRACE
 _ROLLUPS = 5
 _ROLLUP_GOAL_MS = 150
 # Generating the data takes a while, so the rollup may have passed the last minute. This moves it back.
 _RESET_PROGRESS = """
 INSERT INTO edge_progress (id, watermark, settled, version)
 SELECT id, watermark, toDateTime({end:Int64}, 'UTC'), version + 1 FROM edge_progress ORDER BY version DESC LIMIT 1
-"""
-# After a new span, the calls of the live minute are matched again.
-_ANNOUNCE_SPAN = """
-INSERT INTO arrivals (tenant, minute, arrived, spans) SELECT {tenant:String}, {minute:UInt32}, now64(9), 1
 """
 
 
@@ -94,7 +90,7 @@ async def _run(options: argparse.Namespace, directory: Path) -> dict[str, Any]:
         rows_under_load, loads = await measure_under_load(store, client, idle_rows, options.rounds)
         log_progress("large traces")
         large_traces = await measure_large_traces(store)
-        dataset.add_minute(store, _LIVE_TRACES)
+        dataset.add_live_traces(store, _LIVE_TRACES)
         store.command(_RESET_PROGRESS, {"end": dataset.mesh_end})
         wait_for_merges(store)
         rows[1:1] = [await _measure(client, query, options.rounds) for query in _create_live_queries(store, dataset)]
@@ -189,11 +185,18 @@ def _create_queries(store: Store, dataset: Dataset) -> list[Query]:
 def _create_live_queries(store: Store, dataset: Dataset) -> list[Query]:
     """Return map queries for an hour whose last minute is not rolled up yet."""
     hour = _window(dataset.mesh_end - (HOUR_MINUTES - 1) * MINUTE, dataset.mesh_end + MINUTE)
-    check = _expect_calls(dataset.mesh_calls(HOUR_MINUTES - 1) + _LIVE_TRACES * CALLS_PER_TRACE)
     name = "map, 1 hour, with a live minute"
-    query = Query(name=name, tenant=MESH, paths=[_MAP], parameters=hour, goal=100, check=check)
-    announce_span = partial(store.command, _ANNOUNCE_SPAN, {"tenant": MESH, "minute": dataset.mesh_end})
-    return [query, replace(query, name=f"{name} and new spans", prepare=announce_span)]
+
+    def create_query(name: str, live_traces: int, **options: Any) -> Query:
+        check = _expect_calls(dataset.mesh_calls(HOUR_MINUTES - 1) + live_traces * CALLS_PER_TRACE)
+        return Query(name=name, tenant=MESH, paths=[_MAP], parameters=hour, goal=100, check=check, **options)
+
+    add_spans = partial(dataset.add_live_traces, store, _NEW_TRACES)
+    return [
+        create_query(name, _LIVE_TRACES),
+        create_query(f"{name}, uncached", _LIVE_TRACES, is_uncached=True),
+        create_query(f"{name} and 1,000 new spans", _LIVE_TRACES + _NEW_TRACES, prepare=add_spans),
+    ]
 
 
 def _window(start: int, end: int) -> Parameters:
@@ -220,11 +223,11 @@ async def _measure_rollup(store: Store, pool: TimedPool, dataset: Dataset, direc
     minutes, step_ms = [], []
     for number in range(_ROLLUPS):
         if number:
-            dataset.add_minute(store, _LIVE_TRACES)
+            dataset.add_live_traces(store, _LIVE_TRACES)
             wait_for_merges(store)
         pool.statements.clear()
         await rollup.step()
-        dataset.mesh_traces.append(_LIVE_TRACES)
+        dataset.end_live_minute()
         dataset.save(directory)
         minutes.append(_combine_edge_statements(pool.statements))
         step_ms.append(sum(statement.wall_ms for statement in pool.statements))

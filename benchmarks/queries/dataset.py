@@ -37,6 +37,7 @@ class Dataset:
     """Describes the data in a store. All times are unix seconds and whole minutes.
 
     mesh_start: start of the first minute with spans. mesh_traces: number of traces of each minute from there.
+    live_traces: number of traces in the minute after them.
     history_end: end of the rollups. tier_costs: what their hours and days cost.
     """
 
@@ -45,6 +46,7 @@ class Dataset:
     days: int
     edges: int
     mesh_traces: list[int] = field(default_factory=list)
+    live_traces: int = 0
     tier_costs: dict[str, float] = field(default_factory=dict)
 
     @property
@@ -59,8 +61,13 @@ class Dataset:
         """Return the number of calls in `minutes` of the history, by default in all of them."""
         return (minutes or self.days * _DAY_MINUTES) * self.edges * CALLS_PER_ROW
 
-    def add_minute(self, store: Store, traces: int) -> None:
-        add_mesh_minute(store, MESH, self.mesh_end, offset=sum(self.mesh_traces), traces=traces)
+    def add_live_traces(self, store: Store, traces: int) -> None:
+        add_mesh_minute(store, MESH, self.mesh_end, offset=sum(self.mesh_traces) + self.live_traces, traces=traces)
+        self.live_traces += traces
+
+    def end_live_minute(self) -> None:
+        self.mesh_traces.append(self.live_traces)
+        self.live_traces = 0
 
     def save(self, directory: Path) -> None:
         _description(directory).write_text(json.dumps(asdict(self)), "utf-8")
@@ -94,8 +101,8 @@ async def _generate(
     now = int(time.time()) // MINUTE * MINUTE
     dataset = Dataset(mesh_start=now - HOUR_MINUTES * MINUTE, history_end=now, days=days, edges=edges)
     for number in range(1, HOUR_MINUTES + 1):
-        dataset.add_minute(store, traces_per_minute)
-        dataset.mesh_traces.append(traces_per_minute)
+        dataset.add_live_traces(store, traces_per_minute)
+        dataset.end_live_minute()
         if number % _MINUTES_PER_ROLLUP == 0:
             await create_rollup(store, dataset.mesh_end).step()
             log_progress(f"{sum(dataset.mesh_traces) * SPANS_PER_TRACE:,} spans")
