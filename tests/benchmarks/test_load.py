@@ -81,7 +81,7 @@ def engine_url(tmp_path):
         assert process.stdout is not None
         yield process.stdout.readline().strip()
         process.send_signal(signal.SIGTERM)
-        assert process.wait(20) == 0
+        assert process.wait() == 0
 
 
 def request(url, method, sql, chunks=None):

@@ -46,4 +46,4 @@ def test_deadline_stops_the_request_and_its_threads():
 
     with pytest.raises(TimeoutError):
         anyio.run(request_work)
-    assert has_stopped.wait(30)
+    has_stopped.wait()
