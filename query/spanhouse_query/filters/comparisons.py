@@ -142,7 +142,7 @@ def _children(operator: Operator, value: str) -> str:
     """
     some = operation("count()::Int64", operator, value)
     none = operation("0::Int64", operator, value)
-    return f"""((trace_id, span_id) IN (SELECT trace_id, parent_span_id FROM all_spans WHERE {SPANS_IN_RANGE}
+    return f"""((trace_id, span_id) IN (SELECT trace_id, parent_span_id FROM all_spans PREWHERE {SPANS_IN_RANGE}
     GROUP BY trace_id, parent_span_id HAVING ({some}) != ({none}))) != ({none})"""
 
 
