@@ -57,8 +57,6 @@ _RULES = f"""
     at = previous_at AND amount = previous_amount AS is_duplicate,
     at > {{from:Int64}} AND NOT is_duplicate AND (previous_at > 0 OR is_whole) AS is_known"""
 _GROUP = "transform(series, {ids:Array(UInt64)}, {groups:Array(UInt32)}, 0)::UInt32"
-# The points of a series with several IDs form one sequence.
-_FIRST_ID = "transform(series, {other_ids:Array(UInt64)}, {first_ids:Array(UInt64)}, series)"
 _WINDOW = "intDiv({at} - {{from:Int64}} - 1, {{step:Int64}})"
 
 _COMMA = ",\n    "
@@ -112,9 +110,7 @@ def increments_sql(points: PointRange) -> str:
     if not is_sum:
         neighbours.append("total")
     elif points.tier_slices:
-        # `added` covers a whole window of a rollup, so it would count points in between with another ID twice.
-        amounts, increment = f"{amounts}, added", f"ifNull(if(series = previous_series, added, NULL), {increment})"
-        neighbours.append("series")
+        amounts, increment = f"{amounts}, added", f"ifNull(added, {increment})"
     return f"""
 WITH{_RULES},
     {increment} AS increment
@@ -126,7 +122,7 @@ FROM
     *,
     {_neighbours("previous", "lagInFrame", neighbours)}
     FROM ({_points_sql(points, amounts)})
-    WINDOW neighbours AS (PARTITION BY first_id ORDER BY at, amount ROWS BETWEEN 1 PRECEDING AND CURRENT ROW)
+    WINDOW neighbours AS (PARTITION BY series ORDER BY at, amount ROWS BETWEEN 1 PRECEDING AND CURRENT ROW)
 )
 WHERE is_known
 GROUP BY _group, _window
@@ -154,8 +150,8 @@ FROM
     *,
     {_neighbours("previous", "lagInFrame", neighbours)},
     {_neighbours("next", "leadInFrame", neighbours)}
-    FROM ({_points_sql(points, f"toFloat64(count) AS amount, {columns}")} LIMIT 1 BY first_id, at)
-    WINDOW neighbours AS (PARTITION BY first_id ORDER BY at ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING)
+    FROM ({_points_sql(points, f"toFloat64(count) AS amount, {columns}")} LIMIT 1 BY series, at)
+    WINDOW neighbours AS (PARTITION BY series ORDER BY at ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING)
 )
 ARRAY JOIN arrayFilter(
     x -> x.2 != 0,
@@ -170,8 +166,7 @@ GROUP BY grp, window, layout
 
 def _points_sql(points: PointRange, columns: str) -> str:
     return f"""
-        SELECT series, {_FIRST_ID} AS first_id,
-            toUnixTimestamp64Milli(ts) AS at, toUnixTimestamp64Milli(started) AS start, {columns}
+        SELECT series, toUnixTimestamp64Milli(ts) AS at, toUnixTimestamp64Milli(started) AS start, {columns}
         FROM {points.source}
         WHERE {points.condition} AND NOT bitTest(flags, 0) AND NOT isNaN(amount)"""
 
@@ -247,14 +242,12 @@ class IncrementReader:
             rows = 2 * sum(part.rows_per_series for part in slices)  # rollups keep two points for each of their windows
         parts = []
         for batch in split_into_batches(list(zip(series, group.tolist(), strict=True)), cost * rows):
-            ids = [series_id for s, _ in batch for series_id in s.ids]
+            ids = [s.ids[0] for s, _ in batch]
             points = PointRange(TABLES[self.metric.type], [self.metric.name], ids, after, self.steps.last, slices)
             parameters = {
                 **points.parameters,
-                "groups": [number for s, number in batch for _ in s.ids],
-                "deltas": [series_id for s, _ in batch if s.metric.is_delta for series_id in s.ids],
-                "other_ids": [series_id for s, _ in batch for series_id in s.ids[1:]],
-                "first_ids": [s.ids[0] for s, _ in batch for _ in s.ids[1:]],
+                "groups": [number for _, number in batch],
+                "deltas": [s.ids[0] for s, _ in batch if s.metric.is_delta],
                 "monotonic": self.metric.monotonic or self.metric.type != "sum",
                 "from": start,
                 "step": step,

@@ -15,10 +15,6 @@ from spanhouse_query.store_access.reader import Reader
 
 _MAX_SERIES = 200_000
 _ID_LABEL = "__spanhouse_series_id__"
-# A hash that does not depend on the order of the attributes.
-_ATTRIBUTES_HASH = """arraySum(
-                (key, value, n) -> cityHash64(key, value, substring(attribute_types, n, 1)),
-                mapKeys(attributes), mapValues(attributes), arrayEnumerate(mapKeys(attributes)))"""
 
 
 async def select_series(
@@ -54,8 +50,8 @@ async def select_series(
     series = []
     for row in rows:
         labels = {name: value for name, value in zip(grouping.names, row["keys"], strict=True) if value is not None}
-        labels[_ID_LABEL] = str(row["ids"][0])
-        series.append(Series(labels, cumulative if row["cumulative"] else delta, "value", tuple(row["ids"])))
+        labels[_ID_LABEL] = str(row["series"])
+        series.append(Series(labels, cumulative if row["cumulative"] else delta, "value", (row["series"],)))
     return Selection(series)
 
 
@@ -76,30 +72,20 @@ async def series_condition(reader: Reader, q: str | None) -> tuple[str, dict[str
 
 
 def series_sql(condition: str, grouping: Grouping) -> str:
-    """Return an SQL query for the IDs, group and temporality of each series of a metric.
+    """Return an SQL query for the ID, group and temporality of each series of a metric.
 
-    A series has several IDs if the attributes of its resource arrived in different orders. condition: an additional SQL
-    condition, which is empty or begins with AND.
+    condition: an additional SQL condition, which is empty or begins with AND.
     """
-    return f"""SELECT arraySort(groupArray(s.series)) AS ids, any({grouping.sql}) AS keys,
-        temporality != 'delta' AS cumulative
+    sender = """
+    ANY LEFT JOIN (SELECT id, attributes AS sender FROM resources WHERE tenant = {tenant:String}) AS r
+    ON r.id = s.resource_id"""
+    return f"""SELECT s.series AS series, {grouping.sql} AS keys, cumulative
     FROM
     (
-        SELECT series, service, attributes, resource_id, scope_name, temporality,
-            {_ATTRIBUTES_HASH} AS attributes_hash
+        SELECT series, service, attributes, resource_id, temporality != 'delta' AS cumulative
         FROM metric_series
         WHERE tenant = {{tenant:String}} AND metric = {{metric:String}} AND type = {{type:String}}
             AND unit = {{unit:String}} AND monotonic = {{monotonic:UInt8}}
             AND last_seen >= fromUnixTimestamp64Milli({{seen_from:Int64}}, 'UTC'){condition}
         LIMIT 1 BY series
-    ) AS s
-    ANY LEFT JOIN
-    (
-        SELECT id, attributes AS sender, cityHash64(dropped_attributes, schema_url,
-            {_ATTRIBUTES_HASH}) AS sender_hash
-        FROM resources
-        WHERE tenant = {{tenant:String}} AND id IN (
-            SELECT resource_id FROM metric_series WHERE tenant = {{tenant:String}} AND metric = {{metric:String}})
-    ) AS r ON r.id = s.resource_id
-    GROUP BY if(sender_hash = 0, resource_id, sender_hash), scope_name, temporality, attributes_hash
-    ORDER BY ids[1]"""
+    ) AS s{sender if "sender" in grouping.sql else ""}"""

@@ -61,7 +61,6 @@ def bucket_increments(service, tenant, *, is_delta):
     start = START // 1_000_000
     points = PointRange("metric_histograms", ["h"], ids, start - LOOKBACK - 1, start + 360_000)
     parameters = {"groups": [0] * len(ids), "deltas": ids if is_delta else [], "monotonic": True}
-    parameters |= {"other_ids": [], "first_ids": []}
     return service.store.rows(
         buckets_sql(points), {**points.parameters, **parameters, "tenant": tenant, "from": start, "step": 60_000}
     )
