@@ -16,6 +16,7 @@ from spanhouse_calls.edges import EDGE
 from spanhouse_calls.spans import EXTERNAL, SERVICE
 from spanhouse_storage.concurrently import both
 
+from spanhouse_query.filters.related_spans import spans_with
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.service_map.answer import Place
@@ -68,7 +69,7 @@ class Selection:
     @property
     def trace_ids(self) -> str | None:
         """SQL subquery for the ids of the selected traces. None if all traces are selected."""
-        return f"SELECT DISTINCT trace_id FROM all_spans WHERE {self.traces.sql}" if self.traces else None
+        return spans_with(self.traces.sql, "DISTINCT trace_id") if self.traces else None
 
 
 async def parse_selection(

@@ -7,6 +7,7 @@ from typing import Any
 
 from pydantic import BaseModel, Field
 
+from spanhouse_query.filters.related_spans import spans_with
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Duration, Parameters, RangeParameters, align_to_step
 from spanhouse_query.store_access.reader import Meta
@@ -149,6 +150,7 @@ def exceptions_sql(where: SpanFilter, *, with_callers: bool = False) -> str:
     if with_callers:
         # A gRPC server does not mark its span as failed for codes like FAILED_PRECONDITION. Only the client's span has
         # the message.
+        without_text = spans_with(f"{failed} AND status_message = ''", "trace_id, parent_span_id")
         spans = f"""
     SELECT {_COLUMNS}, if(own_text = '', caller_text, own_text) AS status_text
     FROM
@@ -163,7 +165,7 @@ def exceptions_sql(where: SpanFilter, *, with_callers: bool = False) -> str:
         FROM all_spans
         WHERE {SPANS_IN_RANGE} AND status_message != ''
             AND (trace_id, span_id) IN
-            (SELECT trace_id, parent_span_id FROM all_spans WHERE {failed} AND status_message = '')
+            ({without_text})
     ) AS callers ON trace_id = of_trace AND parent_span_id = caller"""
     return f"""
     SELECT

@@ -8,9 +8,10 @@ from typing import Any, Generic, Literal, TypeVar
 
 from pydantic import BaseModel, Field
 
+from spanhouse_query.filters.related_spans import spans_with
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.span_filter import SpanFilter
-from spanhouse_query.store_access.time_range import DAY, MAX_INT64, SPANS_IN_RANGE, TimeRange
+from spanhouse_query.store_access.time_range import DAY, MAX_INT64, TimeRange
 from spanhouse_query.traces.cursor import TracePosition
 from spanhouse_query.traces.extent import CORRECTED_SPANS, TRACE_ID_IN, TRUNCATED_SPANS, bind_trace_ids
 
@@ -122,10 +123,7 @@ def _summary(trace_id: bytes, root: Mapping[str, Any], services: list[str], **me
 
 
 def page_sql(where: SpanFilter, sort: Sort, limit: int) -> str:
-    """Build the query that counts the matching traces, and returns the positions after {key} and {id}.
-
-    Without PREWHERE, ClickHouse does not use the primary keys behind `all_spans` in this subquery, and reads all spans.
-    """
+    """Build the query that counts the matching traces, and returns the positions after {key} and {id}."""
     return f"""
 SELECT
     count() AS total,
@@ -135,8 +133,7 @@ FROM
 (
     SELECT trace_id, {_MEASURES}, -{_SORT_COLUMNS[sort]} AS key
     FROM trace_index AS i
-    WHERE {_IN_DAYS}
-        AND trace_id IN (SELECT trace_id FROM all_spans PREWHERE {SPANS_IN_RANGE} WHERE {where.sql})
+    WHERE {_IN_DAYS} AND trace_id IN ({spans_with(where.sql, "trace_id")})
     GROUP BY trace_id
     HAVING {_HAVING}
 )

@@ -1,0 +1,60 @@
+"""The cost of a request depends on its tenant and time range, not on other stored spans."""
+
+import time
+
+import pytest
+
+from tests.query.service import fresh_tenant
+from tests.support.spans import CLIENT, SECOND, SERVER, request, span
+
+OTHER_SPANS = 20_000
+NOW = time.time_ns()
+RANGE = {"from": NOW // SECOND - 300, "to": NOW // SECOND}
+FILTERS = ["status = error", *(f"{{kind = server}} {sign} {{status = error}}" for sign in (">", ">>", "<", "<<", "~"))]
+TRACEQL = ["{span:childCount > 0}", "{kind = client} >> {status = error}", "{} | count() > 1"]
+REQUESTS = [
+    *(("/api/v1/traces", {"q": q, "sort": sort}) for q in FILTERS for sort in ("recent", "duration")),
+    *((f"/api/v1/{path}", {"q": FILTERS[0]}) for path in ("service-map", "errors", "latency", "latency/heatmap")),
+    *((f"/api/v1/{path}", {}) for path in ("attributes", "errors", "service-map", "services", "topology")),
+    ("/api/v1/select/critical-path", {"q": FILTERS[0]}),
+]
+
+
+@pytest.fixture(scope="module")
+def tenant(service):
+    """Store a call, and many spans of an earlier time and of another tenant, each in a part of its own."""
+    tenant = fresh_tenant()
+    service.store.command("SYSTEM STOP MERGES")
+    client = span("call", kind=CLIENT, start=NOW - 60 * SECOND)
+    server = span("GET", parent=client, kind=SERVER, start=NOW - 60 * SECOND, error=True)
+    server.events.add(name="exception")
+    service.feed([request({"web": [client], "cart": [server]})], tenant=tenant)
+    for owner, start in ((tenant, NOW - 7200 * SECOND), (fresh_tenant(), NOW - 60 * SECOND)):
+        root = span("other", start=start)
+        service.feed([request({"web": [span(parent=root, start=start) for _ in range(OTHER_SPANS)]})], tenant=owner)
+    return tenant
+
+
+def count_rows_read(service, path, parameters, tenant):
+    sql = "SELECT sum(value) AS rows FROM system.events WHERE event = 'SelectedRows'"
+    (before,) = service.store.rows(sql)
+    service.get(path, parameters, tenant=tenant)
+    (after,) = service.store.rows(sql)
+    return after["rows"] - before["rows"]
+
+
+def test_spans_in_the_time_range_are_read(service, tenant):
+    parameters = {**RANGE, "from": RANGE["from"] - 7200, "q": "duration >= 0ms", "sort": "duration"}
+    assert count_rows_read(service, "/api/v1/traces", parameters, tenant) >= OTHER_SPANS
+
+
+@pytest.mark.parametrize(("path", "parameters"), REQUESTS, ids=str)
+def test_other_spans_are_not_read(service, tenant, path, parameters):
+    assert count_rows_read(service, path, RANGE | parameters, tenant) < OTHER_SPANS
+
+
+@pytest.mark.parametrize("query", TRACEQL)
+@pytest.mark.parametrize(("path", "suffix"), [("search", ""), ("metrics/query_range", " | rate()")])
+def test_traceql_does_not_read_other_spans(service, tenant, path, suffix, query):
+    parameters = {"q": query + suffix, "start": RANGE["from"], "end": RANGE["to"]}
+    assert count_rows_read(service, f"/tempo/api/{path}", parameters, tenant) < OTHER_SPANS
