@@ -149,7 +149,8 @@ async def _match_live(context: RequestContext, live: TimeRange | None, *, is_req
         if is_required:
             raise
         return None
-    if not edges.depends_on_time:
+    # A replica may have `arrivals` before the spans.
+    if not edges.depends_on_time and edges.native_spans.total() >= announced:
         cache.put(key, edges)
     return edges
 

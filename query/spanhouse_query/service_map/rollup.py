@@ -184,7 +184,7 @@ async def _read_announced(read: Callable[[], Awaitable[EdgeTable]], announced: i
         table = await read()
         if table.counts["rows"].sum() >= announced:
             return table
-    raise StoreUnavailable("stored edges of the service map are missing; check whether a replica of ClickHouse lags")
+    raise StoreUnavailable("stored edges of the service map are missing: a replica lags, or they were deleted")
 
 
 async def read_rollup(

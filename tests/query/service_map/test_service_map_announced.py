@@ -33,3 +33,8 @@ def test_map_waits_for_announced_edges(service, tenant, monkeypatch):
 
     catches_up = True
     assert [edge["server"] for edge in service.get(MAP, window, tenant=tenant)["edges"]] == ["cart", "web"]
+
+    store.command(f"DELETE FROM {CART}", values)
+    store.command("ALTER TABLE service_edges_1m UPDATE announced = 0 WHERE stamp > 0 SETTINGS mutations_sync = 1")
+    window["from"] -= 60 * SECOND  # not cached
+    assert [edge["server"] for edge in service.get(MAP, window, tenant=tenant)["edges"]] == ["web"]

@@ -117,5 +117,4 @@ def test_segment_is_read_again_until_it_has_all_announced_spans(service, tenant)
 
     store.command("INSERT INTO spans_v2 SELECT * FROM lagging")
     store.command("DROP TABLE lagging")
-    service.feed([request({"mail": [span(kind=SERVER, start=now)]})], tenant=tenant)
-    assert len(service.get(MAP, around(now), tenant=tenant)["edges"]) == 3
+    assert len(service.get(MAP, around(now), tenant=tenant)["edges"]) == 2
