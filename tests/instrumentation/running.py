@@ -49,7 +49,7 @@ def serving(command, port, folder, variables):
         finally:
             process.terminate()
             try:
-                process.wait(MAX_SECONDS)
+                process.wait(120)  # before pytest-timeout ends the test, so that no process is left
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
