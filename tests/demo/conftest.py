@@ -3,7 +3,6 @@ import pytest
 from tests.demo.finished_run import finish_run
 from tests.demo.node_service import installed_services
 from tests.demo.otlp_sink import otlp_sink
-from tests.support.coverage import disable_coverage_of_children
 
 
 @pytest.fixture
@@ -14,9 +13,7 @@ def sink():
 
 @pytest.fixture(scope="session")
 def finished_run(tmp_path_factory):
-    with pytest.MonkeyPatch.context() as monkeypatch:
-        disable_coverage_of_children(monkeypatch)
-        return finish_run(tmp_path_factory.mktemp("shop"))
+    return finish_run(tmp_path_factory.mktemp("shop"))
 
 
 @pytest.fixture(scope="session")

@@ -1,6 +1,5 @@
 """Runs `python -m spanhouse_demo` for a test."""
 
-import os
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -8,6 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Protocol
 
+from tests.instrumentation.running import environment
 from tests.support.polling import MAX_SECONDS, eventually
 
 
@@ -28,7 +28,7 @@ class ShopProcess:
         with self._output.open("wb") as output:
             self._process = subprocess.Popen(
                 [sys.executable, "-m", "spanhouse_demo", *arguments],
-                env={**os.environ, "TMPDIR": str(self.scratch)},
+                env=environment(TMPDIR=str(self.scratch)),
                 stdout=output,
                 stderr=subprocess.STDOUT,
             )

@@ -1,8 +1,10 @@
-import pytest
+import os
 
-from tests.support.coverage import disable_coverage_of_children
+import pytest
 
 
 @pytest.fixture(autouse=True)
 def _disable_coverage(monkeypatch):
-    disable_coverage_of_children(monkeypatch)
+    """Measure no coverage in child processes, because that adds threads and exit handlers."""
+    for name in [name for name in os.environ if name.startswith("COVERAGE_PROCESS")]:
+        monkeypatch.delenv(name)

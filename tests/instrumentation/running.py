@@ -13,7 +13,10 @@ SPANHOUSE_RUN = str(Path(sys.executable).with_name("spanhouse-run"))
 
 
 def environment(sink=None, **variables):
-    """Return the environment of this process without settings for telemetry, which is sent to `sink`."""
+    """Return the environment of this process without settings for telemetry, which is sent to `sink`.
+
+    Coverage is not measured either, because it is saved with SQLite, which would create spans.
+    """
     prefixes = ("OTEL_", "SPANHOUSE_", "DJANGO_", "FLASK_", "COVERAGE_PROCESS")
     base = {name: value for name, value in os.environ.items() if not name.startswith(prefixes)}
     base["PATH"] = os.pathsep.join([str(Path(sys.executable).parent), base.get("PATH", "")])
