@@ -66,7 +66,7 @@ def _day_of_year(seconds: Floats) -> Floats:
 
 def _days_in_month(seconds: Floats) -> Floats:
     months = _dates(seconds, "M")
-    length = (months + 1).astype("datetime64[D]") - months.astype("datetime64[D]")
+    length = (months + np.timedelta64(1, "M")).astype("datetime64[D]") - months.astype("datetime64[D]")
     return np.asarray(length.astype(np.int64), dtype=np.float64)
 
 
