@@ -12,7 +12,8 @@ from spanhouse_calls.span_sources import HALF_COLUMNS
 from spanhouse_collector.frame import encode_frame
 from spanhouse_storage.columns import Names
 
-_RED = "* EXCEPT tenant REPLACE (round(duration_sum / 1e3, 2) AS duration_sum)"
+_RED = "* EXCEPT (tenant, duration_sum)"
+_RED_PERIODS = {"red_1m": "minute", "red_1h": "hour", "red_1d": "day"}
 _COLUMNS = {
     "all_spans": "* EXCEPT (tenant, arrived, sides, operation, peer_type, peer)",
     "trace_index FINAL": "* EXCEPT tenant REPLACE (arraySort(services::Array(String)) AS services)",
@@ -49,7 +50,18 @@ def assert_same_rows(store, tenant, other_tenant):
             first, second = (str(list(difference)[:2])[:3000] for difference in (rows - other_rows, other_rows - rows))
             pytest.fail(f"{table} differs:\nonly in the first: {first}\nonly in the second: {second}")
         counts[table.split()[0]] = rows.total()
+    for table in _RED_PERIODS:
+        sums, other_sums = read_duration_sums(store, table, tenant), read_duration_sums(store, table, other_tenant)
+        assert sums == pytest.approx(other_sums, rel=1e-12), table
     return counts
+
+
+def read_duration_sums(store, table, tenant):
+    """Return the sums of durations, whose last digits depend on the order of the additions."""
+    sql = f"""
+        SELECT duration_sum FROM {table} FINAL WHERE tenant = {{tenant:String}}
+        ORDER BY {_RED_PERIODS[table]}, service, operation, kind, entry"""
+    return [row["duration_sum"] for row in store.rows(sql, {"tenant": tenant})]
 
 
 def read_rows(store, table, tenant):
