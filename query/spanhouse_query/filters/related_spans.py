@@ -6,14 +6,16 @@ from spanhouse_query.filters.ast import Relative
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
 _MAX_GENERATIONS = 250
+_HAS_PARENT = "parent_span_id != toFixedString('', 8)"
 
 
 def spans_with(condition: str, columns: str) -> str:
     """Return an SQL subquery for the spans that satisfy an SQL condition.
 
     Without PREWHERE, ClickHouse does not use the primary keys behind `all_spans` in some subqueries of IN.
+    With both PREWHERE and WHERE, its query condition cache makes later reads skip granules that have matching rows.
     """
-    return f"SELECT {columns} FROM all_spans PREWHERE {SPANS_IN_RANGE} WHERE {condition}"
+    return f"SELECT {columns} FROM all_spans PREWHERE {SPANS_IN_RANGE} AND ({condition})"
 
 
 def in_trace(condition: str) -> str:
@@ -46,15 +48,12 @@ def has_ancestor(condition: str, candidates: str) -> str:
 
 def _has_sibling(condition: str) -> str:
     """Return an SQL condition for spans with a sibling, other than the span itself, that satisfies `condition`."""
+    children = spans_with(_HAS_PARENT, f"trace_id, span_id, parent_span_id, {condition} AS satisfies")
     return f"""(trace_id, span_id) IN (
     SELECT trace_id, child.1 FROM
     (
         SELECT trace_id, groupArray((span_id, satisfies)) AS children, sum(satisfies) AS satisfying
-        FROM
-        (
-            SELECT trace_id, span_id, parent_span_id, {condition} AS satisfies
-            FROM all_spans WHERE {SPANS_IN_RANGE} AND parent_span_id != toFixedString('', 8)
-        )
+        FROM ({children})
         GROUP BY trace_id, parent_span_id
         HAVING satisfying > 0
     )
@@ -70,16 +69,15 @@ def _climbing(condition: str) -> str:
     Brent's algorithm ends such a circle: `met` is the ancestor after 1, 2, 4, … steps, and reaching it again ends the
     search.
     """
-    has_parent = "parent_span_id != toFixedString('', 8)"
     return f"""
     WITH RECURSIVE climbing AS
     (
         SELECT trace_id AS trace, span_id AS origin, parent_span_id AS at, 1 AS steps, at AS met
-        FROM all_spans WHERE {SPANS_IN_RANGE} AND {has_parent} AND {condition}
+        FROM all_spans WHERE {SPANS_IN_RANGE} AND {_HAS_PARENT} AND {condition}
         UNION ALL
         SELECT c.trace, c.origin, s.parent_span_id, c.steps + 1,
             if(bitCount(c.steps + 1) = 1, s.parent_span_id, c.met)
-        FROM (SELECT trace_id, span_id, parent_span_id FROM all_spans WHERE {SPANS_IN_RANGE} AND {has_parent}) AS s
+        FROM (SELECT trace_id, span_id, parent_span_id FROM all_spans WHERE {SPANS_IN_RANGE} AND {_HAS_PARENT}) AS s
         INNER JOIN climbing AS c ON s.trace_id = c.trace AND s.span_id = c.at
         WHERE c.steps < {_MAX_GENERATIONS} AND s.parent_span_id != c.met
     )"""

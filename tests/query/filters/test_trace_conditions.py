@@ -121,6 +121,16 @@ def test_finds_the_traces_that_satisfy_the_condition(service, batch, queries):
         assert {trace["trace_id"] for trace in answer["traces"]} == expected, text
 
 
+@pytest.mark.parametrize("query", ['not trace.services has ("cart")', 'trace.services in ("web")', "{} !> {}"])
+def test_subquery_without_rows_does_not_hide_traces(service, tenant, query):
+    """ClickHouse caches the granules in which a condition selected no row."""
+    service.feed([request({"web": [span(start=NOW)]})], tenant=tenant)
+
+    totals = [service.get("/api/v1/traces", {**RANGE, "q": q}, tenant=tenant)["total"] for q in ("{}", query, query)]
+
+    assert totals == [1, 1, 1]
+
+
 def test_spans_that_are_their_own_ancestors_take_no_longer(service, tenant):
     ids = {name: bytes([number]) * 8 for number, name in enumerate("abcde", 1)}
     trace_id = secrets.token_bytes(16)
