@@ -12,7 +12,7 @@ NATIVE_STAMP := $(VENV)/.native
 PYTHON_SOURCES := constraints-demo.txt pyproject.toml instrumentation/pyproject.toml $(shell git ls-files query/ui 2>/dev/null)
 NATIVE_SOURCES := $(wildcard native/Cargo.* native/pyproject.toml native/*.pyi native/src/*.rs native/src/*/*.rs)
 HAS_CARGO := cargo --version >/dev/null 2>&1
-PACKAGES := calls cli collector demo instrumentation query server storage
+PACKAGES := alerting calls cli collector demo instrumentation query server storage
 IN_RANGE := import sys, venv, ensurepip; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 13))
 
 # The first interpreter that really runs, is in range and can make a virtual environment. `make PYTHON=…` overrides.

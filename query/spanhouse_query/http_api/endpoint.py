@@ -33,12 +33,15 @@ from spanhouse_query.store_access.tiers import points_retention_start, spans_ret
 
 @dataclass(frozen=True, slots=True)
 class RequestContext:
-    """What a handler needs to answer an HTTP request. cache: query results, which all requests share."""
+    """What a handler needs to answer a request.
+
+    cache: query results, which all requests share. accept: media types that the client accepts.
+    """
 
     reader: Reader
-    request: Request
     settings: QueryConfig
     cache: QueryCache
+    accept: str = "*/*"
 
     def spans_missing_before(self, start: int) -> int | None:
         """Return the time before which spans may be deleted, or None if `start` is later and no span is missing."""
@@ -168,7 +171,7 @@ class EndpointAdapter:
         parameters = await self._parse_parameters(request, now)
         tenant = get_tenant(request)
         reader = Reader(self._store, tenant, now, points_start=points_retention_start(self._settings.retention, now))
-        context = RequestContext(reader, request, self._settings, self._cache)
+        context = RequestContext(reader, self._settings, self._cache, request.headers.get("Accept", "*/*"))
         with limit_computation(tenant, self._store.queries.limits.seconds):
             response = await self._endpoint.handler(context, parameters)
         if isinstance(response, Response):

@@ -62,7 +62,7 @@ def probe_endpoints(ingest: Callable[[], dict[str, Any]] | None) -> list[Endpoin
 def metrics_endpoint(registry: CollectorRegistry) -> Endpoint:
 
     async def metrics(context: RequestContext, parameters: NoParameters) -> Response:
-        encode, media_type = choose_encoder(context.request.headers.get("Accept", ""))
+        encode, media_type = choose_encoder(context.accept)
         return Response(encode(registry), headers={"Content-Type": media_type})
 
     return Endpoint(

@@ -43,7 +43,7 @@ class TraceParameters(Parameters):
 
 async def trace(context: RequestContext, parameters: TraceParameters) -> Response:
     """Return the spans that have arrived so far. An error after the first chunk ends the response early."""
-    media_type = negotiate_media_type(context.request.headers.get("Accept", "*/*"))
+    media_type = negotiate_media_type(context.accept)
     extent = await locate_trace(context.reader, parameters.trace_id)
     page = await _find_page(context, parameters, extent)
     headers = {

@@ -133,7 +133,7 @@ class QueryService:
         headers = [(key.encode(), value.encode()) for key, value in pairs]
         request = Request({"type": "http", "headers": headers})
         reader = Reader(self._store, get_tenant(request), time.time_ns())
-        return RequestContext(reader, request, self._settings, self._cache)
+        return RequestContext(reader, self._settings, self._cache)
 
 
 def _parse_request(method: str, request: bytes) -> Message:

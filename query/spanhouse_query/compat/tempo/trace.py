@@ -39,7 +39,7 @@ async def tempo_trace_v2(context: RequestContext, parameters: TraceParameters) -
 
 async def _extent(context: RequestContext, parameters: TraceParameters) -> tuple[TraceExtent, str]:
     """Return where the requested trace is stored, and the accepted media type. Raises Problem (404) without a trace."""
-    media_type = negotiate_media_type(context.request.headers.get("Accept", "*/*"))
+    media_type = negotiate_media_type(context.accept)
     trace_extents = await locate_traces(context.reader, [parameters.trace_id])
     if not trace_extents:
         raise not_found("trace not found")

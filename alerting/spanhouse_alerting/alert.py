@@ -1,0 +1,91 @@
+"""Alerts and their severities."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import ClassVar, Literal, TypeAlias
+
+import xxhash
+
+from spanhouse_alerting.record import Record
+
+Labels: TypeAlias = Mapping[str, str]
+Severity: TypeAlias = Literal["info", "warning", "error", "critical"]
+AlertState: TypeAlias = Literal["pending", "firing", "resolved"]
+Resolution: TypeAlias = Literal["recovered", "no data", "rule deleted", "expired"]
+
+SEVERITIES: tuple[Severity, ...] = ("info", "warning", "error", "critical")
+"""In ascending order."""
+SEVERITY_ALIASES: Mapping[str, Severity] = {
+    **{severity: severity for severity in SEVERITIES},
+    "none": "info",
+    "low": "info",
+    "medium": "warning",
+    "high": "error",
+    "page": "critical",
+}
+RESOLVED_RETENTION = 3_600_000
+"""How long a resolved alert stays in the current state, for notifications, flapping and its incident."""
+
+
+def fingerprint(labels: Labels) -> str:
+    """Return 16 hexadecimal digits that identify a label set."""
+    fields = (text.encode(errors="surrogatepass") for pair in sorted(labels.items()) for text in pair)
+    return xxhash.xxh3_64_hexdigest(b"\xff".join(fields))
+
+
+def severity_of(labels: Labels, aliases: Mapping[str, Severity] = SEVERITY_ALIASES) -> Severity:
+    """Return the severity that the label `severity` names, or `warning` if it is missing or unknown."""
+    return aliases.get(labels.get("severity", "").lower(), "warning")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Alert(Record):
+    """The state of an alert.
+
+    labels: its identity, with `alertname`. active_at: since when its condition is true. fired_at: None if it has not
+    fired. value: the last value of its expression. group: key of its rule group; empty if another program sent it.
+    incident: id of its incident. false_since: since when it fires only because of `keep_firing_for`. missing_since:
+    since when its series are missing. ends_at: when an alert of another program resolves unless it is sent again.
+    recent_firings: when it began to fire in the last hour.
+    """
+
+    kind: ClassVar[str] = "alert"
+
+    labels: Labels
+    state: AlertState
+    active_at: int
+    fired_at: int | None = None
+    resolved_at: int | None = None
+    resolution: Resolution | None = None
+    severity: Severity = "warning"
+    value: float | None = None
+    annotations: Labels = field(default_factory=dict)
+    group: str = ""
+    generator_url: str = ""
+    incident: str = ""
+    false_since: int | None = None
+    missing_since: int | None = None
+    ends_at: int | None = None
+    recent_firings: tuple[int, ...] = ()
+    is_flapping: bool = False
+
+    @property
+    def key(self) -> str:
+        return fingerprint(self.labels)
+
+    @property
+    def expires_at(self) -> int | None:
+        if self.resolved_at is None:
+            return None
+        return self.resolved_at + (0 if self.fired_at is None else RESOLVED_RETENTION)
+
+    @property
+    def name(self) -> str:
+        return self.labels.get("alertname", "")
+
+    @property
+    def routed_labels(self) -> Labels:
+        """The labels that routes, silences and receivers see: those of the alert, and the id of its incident."""
+        return {**self.labels, "incident": self.incident} if self.incident else self.labels

@@ -1,0 +1,113 @@
+"""YAML documents that are validated against a model, with errors that name the file and the line."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Annotated, Any, TypeVar
+
+import yaml
+from pydantic import BaseModel, BeforeValidator, ConfigDict, ValidationError
+from pydantic_core import ErrorDetails
+
+_UNITS = {"y": 31_536_000_000, "w": 604_800_000, "d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
+_DURATION = re.compile("".join(rf"(?:([0-9]+){unit})?" for unit in _UNITS))
+
+
+class InvalidFile(Exception):
+    """Raised if a file cannot be used. Each line of the message names one problem and its position."""
+
+
+class Section(BaseModel):
+    """A mapping in a configuration file. Unknown keys are errors."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+
+Model = TypeVar("Model", bound=Section)
+
+
+def parse_duration(text: object) -> int:
+    """Convert a duration in the format of Prometheus, such as `1h30m`, to milliseconds."""
+    if text in ("0", 0):
+        return 0
+    match = _DURATION.fullmatch(text) if isinstance(text, str) and text else None
+    if match is None:
+        raise ValueError(f"{text!r} is not a duration such as 30s or 1h30m")
+    return sum(int(number) * unit for number, unit in zip(match.groups("0"), _UNITS.values(), strict=True))
+
+
+def format_duration(milliseconds: int) -> str:
+    """Return a duration in the format of Prometheus."""
+    text = ""
+    for name, unit in _UNITS.items():
+        number, milliseconds = divmod(milliseconds, unit)
+        text += f"{number}{name}" if number else ""
+    return text or "0s"
+
+
+Duration = Annotated[int, BeforeValidator(parse_duration)]
+"""Milliseconds, which files write as `1h30m`."""
+
+
+def read_document(path: Path, model: type[Model]) -> Model:
+    """Read a YAML file. Validators find its directory in their context, as `directory`. Raises InvalidFile."""
+    try:
+        content = path.read_bytes()
+    except OSError as error:
+        raise InvalidFile(f"{path}: {error.strerror}") from error
+    return parse_document(content, model, str(path), path.parent)
+
+
+def parse_document(content: bytes | str, model: type[Model], name: str, directory: Path | None = None) -> Model:
+    """Parse YAML or JSON. All scalars are texts until the model converts them, so the label `no` stays `no`."""
+    try:
+        root = yaml.compose(content, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+        return model.model_validate(_value(root) or {}, context={"directory": directory})
+    except yaml.MarkedYAMLError as error:
+        line = error.problem_mark.line + 1 if error.problem_mark else 1
+        raise InvalidFile(f"{name}:{line}: {error.problem}") from error
+    except (yaml.YAMLError, RecursionError) as error:
+        raise InvalidFile(f"{name}: not valid YAML: {error}") from error
+    except ValidationError as error:
+        raise InvalidFile("\n".join(_describe(name, root, problem) for problem in error.errors())) from error
+
+
+def _value(node: yaml.Node | None) -> Any:
+    """Convert a node to texts, lists and dictionaries. Keys without a value are left out."""
+    if isinstance(node, yaml.SequenceNode):
+        return [_value(item) for item in node.value]
+    if not isinstance(node, yaml.MappingNode):
+        return None if node is None or node.tag.endswith(":null") else node.value
+    merged: dict[str, Any] = {}
+    own: dict[str, Any] = {}
+    for key, value in node.value:
+        if key.tag.endswith(":merge"):
+            for source in reversed(value.value) if isinstance(value, yaml.SequenceNode) else [value]:
+                merged |= _value(source) if isinstance(source, yaml.MappingNode) else {}
+        elif not isinstance(key, yaml.ScalarNode) or key.value in own:
+            raise yaml.MarkedYAMLError(problem="a key is repeated or is not text", problem_mark=key.start_mark)
+        else:
+            own[key.value] = _value(value)
+    return {key: value for key, value in (merged | own).items() if value is not None}
+
+
+def _describe(name: str, root: yaml.Node | None, problem: ErrorDetails) -> str:
+    path = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in problem["loc"]).lstrip(".")
+    reasons = {"extra_forbidden": "this key is unknown or not supported", "missing": "this key is missing"}
+    reason = reasons.get(problem["type"], problem["msg"].removeprefix("Value error, "))
+    return f"{name}:{_line(root, problem['loc'])}: {path}{': ' if path else ''}{reason}"
+
+
+def _line(node: yaml.Node | None, path: Sequence[int | str]) -> int:
+    """Return the line of the deepest node on a path that exists."""
+    line = 0
+    for step in path:
+        if isinstance(node, yaml.SequenceNode) and isinstance(step, int) and step < len(node.value):
+            node = node.value[step]
+            line = node.start_mark.line
+        elif isinstance(node, yaml.MappingNode) and (pairs := [pair for pair in node.value if pair[0].value == step]):
+            key, node = pairs[0]
+            line = key.start_mark.line
+    return line + 1

@@ -1,0 +1,70 @@
+"""Notifications and the attempts to deliver them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import ClassVar, Literal, TypeAlias
+
+from spanhouse_alerting.alert import Alert, Labels
+from spanhouse_alerting.record import Record
+
+Reason: TypeAlias = Literal["changed", "repeated", "escalated", "flapping", "test", "failure"]
+Outcome: TypeAlias = Literal["due", "delivered", "failed", "superseded"]
+
+MAX_ALERTS = 100
+FINISHED_RETENTION = 3_600_000
+"""How long a notification with an outcome stays in the current state."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Attempt:
+    """An attempt to deliver a notification.
+
+    integration: entry of the receiver, such as `webhook[0]`. response: the recipient's answer or the error, without
+    secrets. is_permanent: whether a retry would fail too.
+    """
+
+    integration: str
+    at: int
+    is_delivered: bool
+    response: str
+    is_permanent: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Notification(Record):
+    """A message to a receiver about a group of alerts.
+
+    id: derived from what changed and since when, so recipients can recognize a repetition. alerts: at most MAX_ALERTS,
+    the most severe first. omitted_alerts: number of the others. title, cause: of the incident, if all alerts have the
+    same. retry_interval: time between attempts after the first quick ones.
+    """
+
+    kind: ClassVar[str] = "notification"
+
+    id: str
+    receiver: str
+    group_key: str
+    reason: Reason
+    created_at: int
+    alerts: tuple[Alert, ...]
+    omitted_alerts: int = 0
+    group_labels: Labels = field(default_factory=dict)
+    title: str = ""
+    cause: str = ""
+    retry_interval: int = 300_000
+    outcome: Outcome = "due"
+    finished_at: int | None = None
+    attempts: tuple[Attempt, ...] = ()
+
+    @property
+    def key(self) -> str:
+        return self.id
+
+    @property
+    def expires_at(self) -> int | None:
+        return None if self.finished_at is None else self.finished_at + FINISHED_RETENTION
+
+    @property
+    def status(self) -> Literal["firing", "resolved"]:
+        return "firing" if any(alert.state == "firing" for alert in self.alerts) else "resolved"

@@ -1,0 +1,34 @@
+"""Access to the traces and metrics of a tenant, outside of HTTP requests."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+
+from spanhouse_query import QueryConfig
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.store_access.compute_budget import limit_computation
+from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.tiers import points_retention_start
+from spanhouse_storage import Store
+
+
+@dataclass(frozen=True, slots=True)
+class TenantQueries:
+    """The data of one tenant, with the limits of API requests."""
+
+    store: Store
+    tenant: str
+    config: QueryConfig = field(default_factory=QueryConfig)
+    cache: QueryCache = field(default_factory=QueryCache)
+
+    @contextmanager
+    def context(self, now: int) -> Iterator[RequestContext]:
+        """Provide what the functions of the query service need for one request."""
+        now_ns = now * 1_000_000
+        points_start = points_retention_start(self.config.retention, now_ns)
+        with limit_computation(self.tenant, self.store.queries.limits.seconds):
+            reader = Reader(self.store, self.tenant, now_ns, points_start=points_start)
+            yield RequestContext(reader, self.config, self.cache)

@@ -1,0 +1,29 @@
+"""The base class of everything that alerting stores."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from typing import ClassVar
+
+
+class Record(ABC):
+    """An immutable version of an alert, incident, silence or other object of one tenant.
+
+    Subclasses are frozen dataclasses, which are stored as JSON. A new field therefore needs a default.
+
+    kind: name of the class in the store.
+    """
+
+    __slots__ = ()
+
+    kind: ClassVar[str]
+
+    @property
+    @abstractmethod
+    def key(self) -> str:
+        """Identity among the records of this kind. A record replaces the previous one with its key."""
+
+    @property
+    def expires_at(self) -> int | None:
+        """Time from which the record belongs only to the history, or None while no end is known."""
+        return None

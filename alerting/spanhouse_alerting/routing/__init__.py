@@ -1,0 +1,1 @@
+"""Routing decides which receivers are notified of which alerts, and when."""

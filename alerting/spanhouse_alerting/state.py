@@ -1,0 +1,31 @@
+"""The current records of a tenant, in memory."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from typing import Any, TypeVar
+
+from spanhouse_alerting.record import Record
+
+R = TypeVar("R", bound=Record)
+
+
+class TenantState:
+    """The latest version of each record that has not expired. `state[Alert]` has the alerts by key."""
+
+    def __init__(self) -> None:
+        self._records: defaultdict[str, dict[str, Any]] = defaultdict(dict)
+
+    def __getitem__(self, record_type: type[R]) -> Mapping[str, R]:
+        return self._records[record_type.kind]
+
+    def apply(self, records: Iterable[Record]) -> None:
+        for record in records:
+            self._records[record.kind][record.key] = record
+
+    def remove_expired(self, now: int) -> None:
+        for records in self._records.values():
+            for key, record in list(records.items()):
+                if record.expires_at is not None and record.expires_at <= now:
+                    del records[key]
