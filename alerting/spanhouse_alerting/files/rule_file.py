@@ -15,8 +15,8 @@ class Rule(Section):
     expr: str
     for_: Duration = Field(0, alias="for")
     keep_firing_for: Duration = 0
-    labels: dict[str, str] = {}
-    annotations: dict[str, str] = {}
+    labels: dict[str, str] = Field(default_factory=dict)
+    annotations: dict[str, str] = Field(default_factory=dict)
 
     @property
     def name(self) -> str:
@@ -33,7 +33,7 @@ class RuleGroup(Section):
     interval: Duration = 30_000
     query_offset: Duration | None = None
     limit: int = 0
-    labels: dict[str, str] = {}
+    labels: dict[str, str] = Field(default_factory=dict)
     rules: tuple[Rule, ...] = ()
 
 
