@@ -1,0 +1,194 @@
+"""The configuration file of Alertmanager."""
+
+from __future__ import annotations
+
+import glob
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Annotated, Self
+
+from pydantic import AfterValidator, Field, PrivateAttr, ValidationInfo, field_validator, model_validator
+
+from spanhouse_alerting.files.documents import Duration, Section, read_document
+from spanhouse_alerting.files.receivers import GlobalSettings, Receiver
+from spanhouse_alerting.routing.matchers import Matcher, Matchers
+from spanhouse_alerting.routing.regex import compile_regex
+from spanhouse_alerting.routing.time_intervals import TimeInterval
+
+ALL_LABELS = "..."
+
+
+def _check_regex(expression: str) -> str:
+    compile_regex(expression)
+    return expression
+
+
+_Regex = Annotated[str, AfterValidator(_check_regex)]
+
+
+def _combine(
+    matchers: tuple[Matcher, ...], match: Mapping[str, str], match_re: Mapping[str, str]
+) -> tuple[Matcher, ...]:
+    """Join the current and the deprecated forms of matchers, in an order that does not depend on the file."""
+    equalities = (Matcher(name, "=", value) for name, value in match.items())
+    expressions = (Matcher(name, "=~", value) for name, value in match_re.items())
+    return tuple(sorted({*matchers, *equalities, *expressions}, key=str))
+
+
+class Route(Section):
+    """A node of the routing tree. It inherits the receiver, `group_by` and the timers, but not time intervals."""
+
+    receiver: str = ""
+    matchers: Matchers = ()
+    match: dict[str, str] = Field(default_factory=dict)
+    match_re: dict[str, _Regex] = Field(default_factory=dict)
+    continue_: bool = Field(False, alias="continue")
+    group_by: tuple[str, ...] | None = None
+    group_wait: Duration | None = None
+    group_interval: Duration | None = None
+    repeat_interval: Duration | None = None
+    mute_time_intervals: tuple[str, ...] = ()
+    active_time_intervals: tuple[str, ...] = ()
+    routes: tuple[Route, ...] = ()
+
+    @field_validator("group_by")
+    @classmethod
+    def _check_group_by(cls, names: tuple[str, ...] | None) -> tuple[str, ...] | None:
+        if names and ALL_LABELS in names and len(names) > 1:
+            raise ValueError(f"{ALL_LABELS!r} means all labels and cannot be combined with others")
+        if names and len(set(names)) < len(names):
+            raise ValueError("a label is repeated")
+        return names
+
+    @field_validator("group_interval", "repeat_interval")
+    @classmethod
+    def _check_interval(cls, interval: int | None) -> int | None:
+        if interval == 0:
+            raise ValueError("the interval cannot be zero")
+        return interval
+
+    @property
+    def all_matchers(self) -> tuple[Matcher, ...]:
+        return _combine(self.matchers, self.match, self.match_re)
+
+    def walk(self, path: str = "route") -> Iterator[tuple[str, Route]]:
+        """Yield this route and all below it, each with its position in the file."""
+        yield path, self
+        for index, child in enumerate(self.routes):
+            yield from child.walk(f"{path}.routes[{index}]")
+
+
+class InhibitRule(Section):
+    """A rule that suppresses target alerts while a source alert fires that has the same `equal` labels."""
+
+    name: str = ""
+    source_matchers: Matchers = ()
+    source_match: dict[str, str] = Field(default_factory=dict)
+    source_match_re: dict[str, _Regex] = Field(default_factory=dict)
+    target_matchers: Matchers = ()
+    target_match: dict[str, str] = Field(default_factory=dict)
+    target_match_re: dict[str, _Regex] = Field(default_factory=dict)
+    equal: tuple[str, ...] = ()
+
+    @property
+    def source(self) -> tuple[Matcher, ...]:
+        return _combine(self.source_matchers, self.source_match, self.source_match_re)
+
+    @property
+    def target(self) -> tuple[Matcher, ...]:
+        return _combine(self.target_matchers, self.target_match, self.target_match_re)
+
+
+def _apply_defaults(receiver: Receiver, info: ValidationInfo) -> Receiver:
+    # The settings are missing if they are invalid, which is reported for them.
+    return receiver.with_defaults(info.data["global_"]) if "global_" in info.data else receiver
+
+
+class AlertmanagerFile(Section):
+    """A whole file. Its receivers already contain the defaults from `global`."""
+
+    global_: GlobalSettings = Field(default_factory=GlobalSettings, alias="global")
+    templates: tuple[str, ...] = ()
+    route: Route
+    receivers: tuple[Annotated[Receiver, AfterValidator(_apply_defaults)], ...] = ()
+    inhibit_rules: tuple[InhibitRule, ...] = ()
+    time_intervals: tuple[TimeInterval, ...] = ()
+    mute_time_intervals: tuple[TimeInterval, ...] = ()
+
+    _template_patterns: tuple[str, ...] = PrivateAttr(())
+    _template_texts: tuple[str, ...] = PrivateAttr(())
+
+    @property
+    def template_patterns(self) -> tuple[str, ...]:
+        """The globs of `templates`, as absolute paths."""
+        return self._template_patterns
+
+    @property
+    def template_texts(self) -> tuple[str, ...]:
+        """The content of the template files, in the order in which later definitions replace earlier ones."""
+        return self._template_texts
+
+    @property
+    def receivers_by_name(self) -> dict[str, Receiver]:
+        return {receiver.name: receiver for receiver in self.receivers}
+
+    @property
+    def intervals_by_name(self) -> dict[str, TimeInterval]:
+        return {interval.name: interval for interval in (*self.mute_time_intervals, *self.time_intervals)}
+
+    @field_validator("route")
+    @classmethod
+    def _check_root(cls, root: Route) -> Route:
+        if not root.receiver:
+            raise ValueError("the root route needs a receiver")
+        if root.all_matchers or root.continue_ or root.mute_time_intervals or root.active_time_intervals:
+            raise ValueError("the root route cannot have matchers, time intervals or continue")
+        return root
+
+    @model_validator(mode="after")
+    def _check_names(self) -> Self:
+        receivers = [receiver.name for receiver in self.receivers]
+        intervals = [interval.name for interval in (*self.mute_time_intervals, *self.time_intervals)]
+        for kind, names in (("receiver", receivers), ("time interval", intervals)):
+            if repeated := [name for name, count in Counter(names).items() if count > 1]:
+                raise ValueError(f"the {kind} {repeated[0]!r} is defined more than once")
+        for path, route in self.route.walk():
+            if route.receiver and route.receiver not in receivers:
+                raise ValueError(f"{path}: the receiver {route.receiver!r} is not defined")
+            for name in (*route.mute_time_intervals, *route.active_time_intervals):
+                if name not in intervals:
+                    raise ValueError(f"{path}: the time interval {name!r} is not defined")
+        return self
+
+    @model_validator(mode="after")
+    def _read_templates(self, info: ValidationInfo) -> Self:
+        directory = ((info.context or {}).get("directory") or Path()).absolute()
+        self._template_patterns = tuple(str(Path(glob.escape(str(directory)), pattern)) for pattern in self.templates)
+        self._template_texts = tuple(
+            _read_template(Path(name))
+            for pattern in self._template_patterns
+            for name in sorted(glob.glob(pattern))  # noqa: PTH207 - Path.glob accepts no absolute patterns
+            if not Path(name).is_dir()
+        )
+        return self
+
+
+def _read_template(path: Path) -> str:
+    try:
+        return path.read_text(encoding="utf-8", errors="replace")
+    except OSError as error:
+        raise ValueError(f"templates: {path}: {error.strerror}") from error
+
+
+def read_alertmanager_file(path: Path) -> AlertmanagerFile:
+    """Read a file and its templates. Raises InvalidFile."""
+    return read_document(path, AlertmanagerFile)
+
+
+def default_alertmanager_file() -> AlertmanagerFile:
+    """Return the configuration that applies without a file: one notification per incident, to the log."""
+    receiver = {"name": "log", "log_configs": [{}]}
+    return AlertmanagerFile.model_validate(
+        {"route": {"receiver": "log", "group_by": ["incident"]}, "receivers": [receiver]}
+    )

@@ -1,0 +1,57 @@
+"""The sections of `alerting_file` that concern routing: maintenance windows and escalations."""
+
+from __future__ import annotations
+
+from typing import Self
+
+from pydantic import Field, model_validator
+
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.files.documents import Duration, Section
+from spanhouse_alerting.routing.matchers import Matcher, Matchers
+
+_FIRINGS_RETENTION = 3_600_000
+_DEFAULT_DELAY = 900_000
+
+
+class Maintenance(Section):
+    """Recurring periods in which no receiver is notified of the matching alerts, or of any alert without matchers.
+
+    time_intervals: names of time intervals in the Alertmanager file.
+    """
+
+    matchers: Matchers = ()
+    time_intervals: tuple[str, ...] = Field(min_length=1)
+
+
+class Escalation(Section):
+    """An additional receiver for alerts that nobody has acknowledged. By default, critical ones after 15 minutes.
+
+    after: how long an alert must have fired. repeats, within: how often it must have begun to fire in that time. If
+    both conditions are given, either is enough.
+    """
+
+    receiver: str
+    matchers: Matchers = (Matcher("severity", "=", "critical"),)
+    after: Duration | None = None
+    repeats: int | None = Field(None, ge=2)
+    within: Duration = _FIRINGS_RETENTION
+
+    @model_validator(mode="after")
+    def _check_window(self) -> Self:
+        if self.repeats is None and "within" in self.model_fields_set:
+            raise ValueError("within needs repeats")
+        if not 0 < self.within <= _FIRINGS_RETENTION:
+            raise ValueError("within must be more than 0s and at most 1h")
+        return self
+
+    def due_at(self, alert: Alert) -> int | None:
+        """Return when the latest firing of a matching alert escalates, or None if it does not."""
+        if alert.fired_at is None:
+            return None
+        if self.repeats is None:
+            return alert.fired_at + (_DEFAULT_DELAY if self.after is None else self.after)
+        firings = {alert.fired_at, *(at for at in alert.recent_firings if at >= alert.fired_at - self.within)}
+        if len(firings) >= self.repeats:
+            return alert.fired_at
+        return None if self.after is None else alert.fired_at + self.after
