@@ -1,0 +1,94 @@
+"""Alerts that other programs evaluate and send, as Prometheus sends them to an Alertmanager."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import ClassVar
+
+from spanhouse_alerting.alert import (
+    RESOLVED_RETENTION,
+    SEVERITY_ALIASES,
+    Alert,
+    Labels,
+    Severity,
+    fingerprint,
+    severity_of,
+)
+from spanhouse_alerting.record import Record
+from spanhouse_alerting.state import TenantState
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExternalAlert(Record):
+    """The latest message of another program about an alert.
+
+    ends_at: when the alert resolves unless it is sent again. It is not after `received_at` if the sender resolved it.
+    """
+
+    kind: ClassVar[str] = "external_alert"
+
+    labels: Labels
+    starts_at: int
+    ends_at: int
+    received_at: int
+    annotations: Labels = field(default_factory=dict)
+    generator_url: str = ""
+
+    @property
+    def key(self) -> str:
+        return fingerprint(self.labels)
+
+    @property
+    def expires_at(self) -> int:
+        return self.ends_at + RESOLVED_RETENTION
+
+
+def merge_external_alerts(
+    state: TenantState, now: int, severities: Mapping[str, Severity] = SEVERITY_ALIASES
+) -> list[Alert]:
+    """Return the alerts that change because other programs sent them, or stopped sending them.
+
+    While a rule has an active alert with the same labels, the rule decides.
+    """
+    alerts, externals = state[Alert], state[ExternalAlert]
+    merged = ((key, _merge(external, alerts.get(key), now, severities)) for key, external in externals.items())
+    changes = [alert for key, alert in merged if alert is not None and alert != alerts.get(key)]
+    # The message itself has expired if there was no leader for an hour.
+    return changes + [
+        replace(alert, state="resolved", resolved_at=alert.ends_at, resolution="expired")
+        for key, alert in alerts.items()
+        if alert.ends_at is not None and alert.ends_at <= now and alert.state == "firing" and key not in externals
+    ]
+
+
+def _merge(external: ExternalAlert, alert: Alert | None, now: int, severities: Mapping[str, Severity]) -> Alert | None:
+    """Return the alert that a message describes, or None if the message has no effect."""
+    has_ended = external.ends_at <= now
+    if alert is None or alert.resolved_at is not None:
+        previous_end = 0 if alert is None else alert.resolved_at or 0
+        if has_ended and (external.starts_at < previous_end or external.ends_at <= previous_end):
+            return None
+        if external.expires_at <= now:
+            return None
+        # A sender that was silent for too long still names the start of the episode that has expired since.
+        start = min(external.starts_at if external.starts_at >= previous_end else external.received_at, now)
+        alert = Alert(labels=external.labels, state="firing", active_at=start, fired_at=start)
+    elif alert.group:
+        return None
+    alert = replace(
+        alert,
+        severity=severity_of(external.labels, severities),
+        annotations=external.annotations,
+        generator_url=external.generator_url,
+        ends_at=external.ends_at,
+    )
+    if not has_ended:
+        return alert
+    is_reported = external.ends_at <= external.received_at
+    return replace(
+        alert,
+        state="resolved",
+        resolved_at=max(external.ends_at, alert.active_at),
+        resolution="recovered" if is_reported else "expired",
+    )

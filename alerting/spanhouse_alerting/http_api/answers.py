@@ -1,0 +1,309 @@
+"""Response models of the native API. Instants are strings of nanoseconds since 1970, durations are nanoseconds."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal, TypeAlias
+
+from pydantic import BaseModel, ConfigDict, Field, PlainSerializer
+
+from spanhouse_alerting.alert import Resolution, Severity
+from spanhouse_alerting.incidents.incident import Basis, Verdict
+from spanhouse_alerting.notification import Outcome, Reason
+
+MILLISECOND = 1_000_000
+
+Time = Annotated[int, PlainSerializer(lambda milliseconds: str(milliseconds * MILLISECOND), return_type=str)]
+"""Unix milliseconds in Python, a string of nanoseconds in JSON."""
+Status: TypeAlias = Literal["pending", "firing", "acknowledged", "resolved"]
+Health: TypeAlias = Literal["ok", "no data", "error", "unknown"]
+
+
+class Answer(BaseModel):
+    """Base of the response models. Numbers that are not finite become null."""
+
+    # Built with the first request, as the models of parameters are.
+    model_config = ConfigDict(defer_build=True, from_attributes=True, json_schema_serialization_defaults_required=True)
+
+
+class ListMeta(Answer):
+    """How complete a list is."""
+
+    total: int = Field(description="Number of matching items before the limit.")
+    truncated: bool = Field(description="Whether a limit left out results.")
+
+
+class AcknowledgementAnswer(Answer):
+    """Who works on an alert or incident. Repetitions and escalations stop until `until`."""
+
+    by: str
+    comment: str
+    at: Time
+    until: Time
+
+
+class AlertAnswer(Answer):
+    """An alert."""
+
+    fingerprint: str = Field(description="Hash of the labels, which identifies the alert.")
+    name: str
+    state: Status
+    severity: Severity
+    started: Time = Field(description="Since when the condition is true.")
+    fired: Time | None
+    ended: Time | None
+    resolution: Resolution | None
+    value: float | None
+    labels: dict[str, str]
+    annotations: dict[str, str]
+    nodes: list[str] = Field(description="Nodes of the service map that the labels name.")
+    incident: str | None
+    group: str | None = Field(description="Key of the rule group; null if another program sent the alert.")
+    generator_url: str
+    flapping: bool
+    acknowledged: AcknowledgementAnswer | None = None
+    silenced_by: list[str] = Field([], description="Ids of silences. Like the next two fields, only for the present.")
+    inhibited_by: list[str] = Field([], description="Fingerprints of inhibiting alerts.")
+    muted_by: list[str] = Field([], description="Time intervals of maintenance.")
+
+
+class AlertsAnswer(Answer):
+    """Alerts: the firing ones first, then by severity and start."""
+
+    alerts: list[AlertAnswer]
+    meta: ListMeta
+
+
+class AttemptAnswer(Answer):
+    """An attempt to deliver a notification."""
+
+    integration: str = Field(description="Entry of the receiver, such as webhook[0].")
+    at: Time
+    delivered: bool
+    response: str = Field(description="The recipient's answer or the error, without secrets.")
+    permanent: bool = Field(description="Whether a retry would fail too.")
+
+
+class NotificationAnswer(Answer):
+    """A message to a receiver."""
+
+    id: str
+    receiver: str
+    reason: Reason
+    status: Literal["firing", "resolved"]
+    outcome: Outcome
+    failing: bool = Field(description="Whether it has failed, or is still due after a failed attempt.")
+    title: str
+    cause: str
+    created: Time
+    finished: Time | None
+    group_labels: dict[str, str]
+    alerts: int = Field(description="Number of its alerts.")
+    alert_names: list[str]
+    incidents: list[str]
+    attempts: list[AttemptAnswer]
+
+
+class NotificationsAnswer(Answer):
+    """Notifications: the failing ones first, then the latest."""
+
+    notifications: list[NotificationAnswer]
+    receivers: list[str] = Field(description="Names of all configured receivers.")
+    meta: ListMeta
+
+
+class CandidateAnswer(Answer):
+    """A node at which an incident may have begun."""
+
+    node: str
+    share: float = Field(description="Its share of the failures or of the additional time, from 0 to 1.")
+
+
+class NewVersionAnswer(Answer):
+    """A version of a service that appeared shortly before an incident."""
+
+    service: str
+    version: str
+    since: Time
+
+
+class NewEdgeAnswer(Answer):
+    """An edge of the service map that appeared shortly before an incident."""
+
+    client: str
+    server: str
+
+
+class CauseAnswer(Answer):
+    """The probable cause of an incident, with the evidence."""
+
+    node: str
+    verdict: Verdict
+    basis: Basis
+    summary: str
+    failed_traces: int
+    began_here: int = Field(description="Failed traces in which the failure began at the node.")
+    added_ms: float = Field(description="Additional time per request in the node.")
+    traces: list[str] = Field(description="Ids of examples.")
+    candidates: list[CandidateAnswer]
+    changes: list[NewVersionAnswer]
+    new_edges: list[NewEdgeAnswer]
+
+
+class IncidentAnswer(Answer):
+    """Alerts that probably have one cause."""
+
+    id: str
+    status: Literal["firing", "acknowledged", "resolved"]
+    severity: Severity
+    title: str
+    started: Time
+    ended: Time | None
+    alerts: int = Field(description="Number of its alerts.")
+    services: list[str]
+    acknowledged: AcknowledgementAnswer | None
+    cause: CauseAnswer | None
+    merged_into: str | None = Field(description="Id of the incident that took over its alerts.")
+
+
+class IncidentsAnswer(Answer):
+    """Incidents: the open ones first, by severity, then the latest."""
+
+    incidents: list[IncidentAnswer]
+    meta: ListMeta
+
+
+class EventAnswer(Answer):
+    """An event in the history of an incident."""
+
+    at: Time
+    type: Literal["opened", "fired", "resolved", "severity", "cause", "acknowledged", "notified", "ended"]
+    text: str
+
+
+class IncidentDetailsAnswer(Answer):
+    """An incident with its alerts, its history in the order of time, and its notifications."""
+
+    incident: IncidentAnswer
+    alerts: list[AlertAnswer]
+    history: list[EventAnswer]
+    notifications: list[NotificationAnswer]
+    truncated: bool = Field(description="Whether a limit left out parts of the history.")
+
+
+class RuleAnswer(Answer):
+    """A rule, with the result of its last evaluation."""
+
+    id: str = Field(description="Hash of the key of the group, and the name and labels of the rule.")
+    name: str
+    type: Literal["alert", "record"]
+    expr: str
+    for_ns: int
+    keep_firing_for_ns: int
+    labels: dict[str, str]
+    annotations: dict[str, str]
+    health: Health = Field(description="unknown: not evaluated yet.")
+    error: str | None
+    value: float | None
+    nearness: float | None = Field(description="Value divided by the threshold.")
+    firing: int = Field(description="Number of firing alerts.")
+    pending: int
+
+
+class RuleGroupAnswer(Answer):
+    """A group of rules."""
+
+    key: str = Field(description="Source and name, separated by a semicolon.")
+    name: str
+    source: str = Field(description="Path of the file, or builtin, analysis or api.")
+    interval_ns: int
+    paused: bool
+    evaluated: Time | None = Field(description="The last evaluated instant.")
+    behind: bool = Field(description="Whether evaluations are overdue.")
+    rules: list[RuleAnswer]
+
+
+class RulesAnswer(Answer):
+    """Groups of rules. The limit and `meta` count rules."""
+
+    groups: list[RuleGroupAnswer]
+    meta: ListMeta
+
+
+class ConfiguredGroupAnswer(RuleGroupAnswer):
+    """A rule group after a change through the API."""
+
+    configured: bool = Field(description="True once the group is stored, false once it is deleted.")
+
+
+class ReplayAnswer(Answer):
+    """What a rule group would have done in the past."""
+
+    alerts: list[AlertAnswer] = Field(description="One entry for each time that an alert was active, by start.")
+    notifications: list[NotificationAnswer] = Field(
+        description="What the current routes would have sent, without silences and incidents."
+    )
+    total_notifications: int
+    errors: list[str] = Field(description="Errors of rules.")
+    meta: ListMeta
+
+
+class SloAnswer(Answer):
+    """A service level objective and its error budget."""
+
+    name: str
+    service: str | None
+    objective: float = Field(description="Percentage of requests that must be good.")
+    window_ns: int
+    total: float | None = Field(description="Requests in the window; null without data.")
+    errors: float | None
+    remaining: float | None = Field(description="Share of the budget that is left; negative if it is overspent.")
+    burn_rates: dict[str, float | None] = Field(description="By window, such as 1h. At 1, the budget just suffices.")
+
+
+class SlosAnswer(Answer):
+    """All service level objectives."""
+
+    slos: list[SloAnswer]
+
+
+class InsightAnswer(Answer):
+    """A result of an analysis."""
+
+    analysis: str
+    type: str
+    category: str
+    summary: str
+    series: dict[str, str] = Field(description="Labels of the series.")
+    started: Time
+    ended: Time
+
+
+class InsightsAnswer(Answer):
+    """Results of analyses, the latest first."""
+
+    insights: list[InsightAnswer]
+    meta: ListMeta
+
+
+class FailingReceiver(Answer):
+    """A receiver whose last delivery has failed."""
+
+    receiver: str
+    since: Time
+    response: str
+
+
+class SummaryAnswer(Answer):
+    """The state of alerting."""
+
+    incidents: dict[Severity, int] = Field(description="Number of open incidents by severity.")
+    firing: int = Field(description="Number of firing alerts.")
+    nodes: dict[str, Severity] = Field(description="Highest severity of the firing alerts of each node of the map.")
+    failing_receivers: list[FailingReceiver]
+    configuration_error: str | None = Field(description="Why the files are not in use; the previous ones still are.")
+    leader: str | None = Field(description="The process that evaluates rules; null if there is none.")
+    is_leader: bool = Field(description="Whether that is the process that answers.")
+    files_differ: bool = Field(description="Whether the leader has other files than the process that answers.")
+    groups_behind: list[str] = Field(description="Keys of the rule groups whose evaluations are overdue.")
+    can_write: bool = Field(description="Whether this client may acknowledge, silence and change rules.")
+    changed: Time | None = Field(description="Latest change of an alert, acknowledgement or notification.")
