@@ -1,0 +1,104 @@
+"""Receivers in the format of Alertmanager."""
+
+from __future__ import annotations
+
+from importlib.metadata import entry_points
+from typing import Any, Self
+
+from pydantic import ConfigDict, Field, TypeAdapter, ValidationInfo, model_validator
+
+from spanhouse_alerting.files.documents import Section
+from spanhouse_alerting.files.integrations import (
+    AlertmanagerConfig,
+    DiscordConfig,
+    EmailConfig,
+    GlobalSettings,
+    Integration,
+    LogConfig,
+    PagerDutyConfig,
+    SlackConfig,
+    WebhookConfig,
+)
+
+__all__ = ["GlobalSettings", "Receiver"]
+
+_SUFFIX = "_configs"
+
+
+class Receiver(Section):
+    """The integrations that get a notification. A receiver without any discards its notifications.
+
+    A package adds the key `NAME_configs` with the entry point `NAME` in the group `spanhouse.receivers`. It names a
+    subclass of `Integration` with the method `send(self, message: Message) -> str`, which runs in a worker thread and
+    returns the recipient's response or raises `DeliveryError`.
+    """
+
+    # The extra keys are those of custom types.
+    model_config = ConfigDict(extra="allow", hide_input_in_errors=True)
+
+    name: str = Field(min_length=1)
+    email_configs: tuple[EmailConfig, ...] = ()
+    webhook_configs: tuple[WebhookConfig, ...] = ()
+    slack_configs: tuple[SlackConfig, ...] = ()
+    discord_configs: tuple[DiscordConfig, ...] = ()
+    pagerduty_configs: tuple[PagerDutyConfig, ...] = ()
+    log_configs: tuple[LogConfig, ...] = ()
+    alertmanager_configs: tuple[AlertmanagerConfig, ...] = ()
+
+    @model_validator(mode="before")
+    @classmethod
+    def _parse_custom_types(cls, keys: object, info: ValidationInfo) -> object:
+        if not isinstance(keys, dict):
+            return keys
+        parsed = dict(keys)
+        for key in [key for key in keys if key not in cls.model_fields]:
+            if not key.endswith(_SUFFIX):
+                raise ValueError(f"the key {key} is unknown")
+            entries = {key: parsed.pop(key)}
+            if entries[key]:
+                # Validating a mapping puts the key into the positions of errors.
+                parsed |= _load_custom_type(key).validate_python(entries, context=info.context)
+        return parsed
+
+    @property
+    def integrations(self) -> dict[str, Integration]:
+        """All entries by their names, such as `webhook[0]`."""
+        return {
+            f"{key.removesuffix(_SUFFIX)}[{index}]": entry
+            for key, entries in self._entries().items()
+            for index, entry in enumerate(entries)
+        }
+
+    @property
+    def sends_resolved(self) -> bool:
+        return any(entry.send_resolved for entry in self.integrations.values())
+
+    def with_defaults(self, global_settings: GlobalSettings) -> Self:
+        """Return a copy whose entries inherit the global settings. Raises ValueError if an entry is incomplete."""
+        completed: dict[str, tuple[Integration, ...]] = {}
+        for key, entries in self._entries().items():
+            for index, entry in enumerate(entries):
+                try:
+                    completed[key] = (*completed.get(key, ()), entry.with_defaults(global_settings))
+                except ValueError as error:
+                    raise ValueError(f"receiver {self.name!r}: {key}[{index}]: {error}") from error
+        return self.model_copy(update=completed)
+
+    def _entries(self) -> dict[str, tuple[Integration, ...]]:
+        return {key: entries for key, entries in self if key.endswith(_SUFFIX)}
+
+
+def _load_custom_type(key: str) -> TypeAdapter[dict[str, Any]]:
+    """Return a validator of the entries of a custom type. Raises ValueError if no package provides the type."""
+    entry_point = next(iter(entry_points(group="spanhouse.receivers", name=key.removesuffix(_SUFFIX))), None)
+    if entry_point is None:
+        raise ValueError(
+            f"{key} is not supported; use webhook_configs, or send alerts to an Alertmanager with `alertmanagers`"
+        )
+    try:
+        entry_type = entry_point.load()
+    except Exception as error:
+        raise ValueError(f"{key}: cannot load {entry_point.value}: {error}") from error
+    if not (isinstance(entry_type, type) and issubclass(entry_type, Integration) and hasattr(entry_type, "send")):
+        raise ValueError(f"{key}: {entry_point.value} is not a subclass of Integration with the method `send`")
+    return TypeAdapter(dict[str, tuple[entry_type, ...]])  # type: ignore[valid-type]
