@@ -8,7 +8,9 @@ from typing import ClassVar, Literal, TypeAlias
 from spanhouse_alerting.alert import Alert, Labels
 from spanhouse_alerting.record import Record
 
-Reason: TypeAlias = Literal["changed", "repeated", "escalated", "flapping", "test", "failure"]
+Reason: TypeAlias = Literal["changed", "resolved", "past", "repeated", "escalated", "flapping", "test", "failure"]
+"""resolved: the only news is that alerts resolved, so integrations without `send_resolved` do not get it, even if other
+alerts still fire. past: alerts fired and resolved before the receiver was notified, so all integrations get it."""
 Outcome: TypeAlias = Literal["due", "delivered", "failed", "superseded"]
 
 MAX_ALERTS = 100
