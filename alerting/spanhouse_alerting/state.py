@@ -24,6 +24,13 @@ class TenantState:
         for record in records:
             self._records[record.kind][record.key] = record
 
+    def updated(self, records: Iterable[Record]) -> TenantState:
+        """Return a copy with some changes that are not committed yet."""
+        copy = TenantState()
+        copy._records.update({kind: dict(by_key) for kind, by_key in self._records.items()})
+        copy.apply(records)
+        return copy
+
     def remove_expired(self, now: int) -> None:
         for records in self._records.values():
             for key, record in list(records.items()):

@@ -1,0 +1,168 @@
+"""The configuration of all tenants, which is read from `alerting_file` and the files that it names."""
+
+from __future__ import annotations
+
+import glob
+import logging
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+import xxhash
+
+from spanhouse_alerting.alert import SEVERITY_ALIASES
+from spanhouse_alerting.delivery.sending import Destinations
+from spanhouse_alerting.evaluation.evaluator import EvaluationOptions
+from spanhouse_alerting.files.alerting_file import AlertingFile, TenantSection
+from spanhouse_alerting.files.alertmanager_file import (
+    AlertmanagerFile,
+    default_alertmanager_file,
+    read_alertmanager_file,
+)
+from spanhouse_alerting.files.documents import InvalidFile, read_document
+from spanhouse_alerting.files.rule_file import RuleFile, RuleGroup
+from spanhouse_alerting.routing.router import Router
+from spanhouse_alerting.rules import builtin_groups
+from spanhouse_alerting.templates import NotificationTemplates, TemplateError
+
+logger = logging.getLogger("spanhouse")
+
+
+@dataclass(frozen=True, slots=True)
+class TenantConfig:
+    """Everything that the files say about one tenant. groups: by `SOURCE;NAME`."""
+
+    settings: TenantSection
+    groups: Mapping[str, RuleGroup]
+    evaluation: EvaluationOptions
+    alertmanager_file: AlertmanagerFile
+    router: Router
+    destinations: Destinations
+
+
+class Configuration:
+    """The configuration of all tenants. The constructor raises InvalidFile.
+
+    url: address of the web UI, unless the file has another. error: why the last reload failed, or empty.
+    digest: equal in processes whose files have equal contents.
+    """
+
+    def __init__(self, path: Path | None, url: str = "") -> None:
+        self._path = path
+        self._url = url
+        self._versions: dict[Path, list[tuple[Path, int, int, int]]] = {}
+        self.error = ""
+        self._load()
+
+    @property
+    def tenants(self) -> Mapping[str, TenantConfig]:
+        """The tenants that have settings of their own."""
+        return self._tenants
+
+    @property
+    def fallbacks(self) -> dict[str, str]:
+        """The receiver `fallback` of each tenant that has one of its own."""
+        return {tenant: section.fallback for tenant, section in self._sections.items() if section.fallback}
+
+    def of(self, tenant: str) -> TenantConfig:
+        return self._tenants.get(tenant, self._other_tenants)
+
+    def has_changed(self) -> bool:
+        """Return whether a file has changed since it was read."""
+        return any(_read_versions(pattern) != versions for pattern, versions in self._versions.items())
+
+    def reload(self) -> bool:
+        """Read all files, and return whether they are valid. If not, the previous configuration stays. Blocks."""
+        try:
+            self._load()
+        except InvalidFile as error:
+            self.error = str(error)
+            logger.error("cannot reload alerting_file, the previous values stay in use: %s", error)
+            return False
+        self.error = ""
+        logger.info("reloaded alerting_file")
+        return True
+
+    def _load(self) -> None:
+        self._versions = {}
+        file = read_document(self._watch(self._path), AlertingFile) if self._path else AlertingFile()
+        url = file.external_url or self._url
+        tenants = {tenant: self._load_tenant(section, url) for tenant, section in file.sections.items()}
+        others = TenantSection(builtin_rules=file.builtin_rules, disabled_rules=file.disabled_rules)
+        self._tenants, self._other_tenants = tenants, self._load_tenant(others, url)
+        self._sections = {"default": file, **file.tenants}
+        self.digest = _digest(path for versions in self._versions.values() for path, *_ in versions)
+
+    def _load_tenant(self, section: TenantSection, url: str) -> TenantConfig:
+        file = default_alertmanager_file()
+        if section.config_file:
+            file = read_alertmanager_file(self._watch(section.config_file))
+            for pattern in file.template_patterns:
+                self._watch(Path(pattern))
+        receivers = {receiver.name: receiver for receiver in file.receivers}
+        if section.fallback and section.fallback not in receivers:
+            raise InvalidFile(f"{self._path}: fallback: config_file has no receiver {section.fallback!r}")
+        try:
+            destinations = Destinations(receivers, NotificationTemplates(file.template_texts), url, section.fallback)
+        except TemplateError as error:
+            raise InvalidFile(f"{section.config_file}: {error}") from error
+        try:
+            router = Router(file, section.maintenance, section.escalations)
+        except ValueError as error:
+            raise InvalidFile(f"{self._path}: {error}") from error
+        evaluation = EvaluationOptions(
+            missing_data=section.missing_data,
+            query_offset=section.query_offset,
+            severities={**SEVERITY_ALIASES, **{name.lower(): value for name, value in section.severities.items()}},
+            external_url=url,
+            external_labels=section.external_labels,
+        )
+        return TenantConfig(section, self._load_groups(section), evaluation, file, router, destinations)
+
+    def _load_groups(self, section: TenantSection) -> dict[str, RuleGroup]:
+        groups = _enabled_builtin_groups(section, self._path)
+        for pattern in section.rule_files:
+            # A pattern may match nothing, as in Prometheus. A plain name without a file is a mistake.
+            paths = _expand(self._watch(pattern))
+            for path in paths if glob.has_magic(str(pattern)) else [pattern]:
+                groups |= {f"{path};{group.name}": group for group in read_document(path, RuleFile).groups}
+        for analysis in section.analyses if section.analysis else ():
+            if group := analysis.rule_group():
+                groups[f"analysis;{group.name}"] = group
+        return groups
+
+    def _watch(self, pattern: Path) -> Path:
+        """Remember the versions of the files before they are read, so that no later change is missed."""
+        self._versions.setdefault(pattern, _read_versions(pattern))
+        return pattern
+
+
+def _enabled_builtin_groups(section: TenantSection, path: Path | None) -> dict[str, RuleGroup]:
+    groups = builtin_groups().values()
+    if unknown := set(section.disabled_rules) - {rule.name for group in groups for rule in group.rules}:
+        raise InvalidFile(f"{path}: disabled_rules: there is no built-in rule {min(unknown)!r}")
+    enabled = {}
+    for group in groups if section.builtin_rules else ():
+        if rules := tuple(rule for rule in group.rules if rule.name not in section.disabled_rules):
+            enabled[f"builtin;{group.name}"] = group.model_copy(update={"rules": rules})
+    return enabled
+
+
+def _expand(pattern: Path) -> list[Path]:
+    # Path.glob does not accept absolute patterns.
+    return [pattern] if pattern.exists() else sorted(map(Path, glob.glob(str(pattern))))  # noqa: PTH207
+
+
+def _read_versions(pattern: Path) -> list[tuple[Path, int, int, int]]:
+    """Return the files that match a pattern, each with its inode, modification time and size."""
+    try:
+        return [(path, (stat := path.stat()).st_ino, stat.st_mtime_ns, stat.st_size) for path in _expand(pattern)]
+    except OSError:
+        return []
+
+
+def _digest(paths: Iterable[Path]) -> str:
+    try:
+        return xxhash.xxh3_64_hexdigest(b"\0".join(path.read_bytes() for path in paths))
+    except OSError as error:
+        raise InvalidFile(f"{error.filename}: {error.strerror}") from error

@@ -1,0 +1,123 @@
+"""The file of the option `alerting_file`, which names the other files and has the settings that they lack."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated, Self
+
+from pydantic import AfterValidator, Field, SecretStr, ValidationInfo, model_validator
+from spanhouse_storage.tenant import tenant_of
+
+from spanhouse_alerting.alert import Severity
+from spanhouse_alerting.analysis import Baseline, Capacity, Count, Slo
+from spanhouse_alerting.files.documents import Duration, Section
+from spanhouse_alerting.routing.policies import Escalation, Maintenance
+
+OWN_TENANT = "_spanhouse"
+
+
+def _resolve(path: Path, info: ValidationInfo) -> Path:
+    directory: Path | None = (info.context or {}).get("directory")
+    return directory / path if directory else path
+
+
+def _check_url(url: str) -> str:
+    if not url.startswith(("http://", "https://")):
+        raise ValueError("a URL must begin with http:// or https://")
+    return url.rstrip("/")
+
+
+def _check_tenant(name: str) -> str:
+    try:
+        return tenant_of(name)
+    except ValueError:  # its message is about the HTTP header
+        raise ValueError("a tenant has 1 to 64 letters, digits and . _ -") from None
+
+
+RelativePath = Annotated[Path, AfterValidator(_resolve)]
+Url = Annotated[str, AfterValidator(_check_url)]
+
+
+class Heartbeat(Section):
+    """An address that is requested as long as rules are evaluated and their results are stored."""
+
+    url: SecretStr | None = None
+    url_file: RelativePath | None = None
+    every: Duration = Field(60_000, ge=1000)
+
+    @model_validator(mode="after")
+    def _check_address(self) -> Self:
+        if (self.url is None) == (self.url_file is None):
+            raise ValueError("set either url or url_file")
+        return self
+
+    def read_url(self) -> str:
+        """Return the address. Raises OSError."""
+        if self.url_file:
+            return self.url_file.read_text("utf-8-sig", "replace").strip()
+        return self.url.get_secret_value() if self.url else ""
+
+
+class TenantSection(Section):
+    """The settings of one tenant. docs/alerting.md explains the keys."""
+
+    rule_files: tuple[RelativePath, ...] = ()
+    config_file: RelativePath | None = None
+    alertmanagers: tuple[Url, ...] = ()
+    fallback: str = ""
+    heartbeat: Heartbeat | None = None
+    maintenance: tuple[Maintenance, ...] = ()
+    escalations: tuple[Escalation, ...] = ()
+    slos: tuple[Slo, ...] = ()
+    baselines: tuple[Baseline, ...] = ()
+    capacities: tuple[Capacity, ...] = ()
+    counts: tuple[Count, ...] = ()
+    analysis: bool = True
+    builtin_rules: bool = True
+    disabled_rules: tuple[str, ...] = ()
+    missing_data: Duration = 300_000
+    query_offset: Duration = 10_000
+    severities: dict[str, Severity] = Field(default_factory=dict)
+    external_labels: dict[str, str] = Field(default_factory=dict)
+
+    @model_validator(mode="after")
+    def _check_consistency(self) -> Self:
+        if self.alertmanagers and (self.maintenance or self.escalations):
+            raise ValueError("maintenance and escalations have no effect with alertmanagers, which route all alerts")
+        names = [analysis.name for analysis in self.analyses]
+        if repeated := {name for name in names if names.count(name) > 1}:
+            raise ValueError(f"slos, baselines, capacities and counts need unique names: {min(repeated)!r} is repeated")
+        return self
+
+    @property
+    def analyses(self) -> tuple[Slo | Baseline | Capacity | Count, ...]:
+        return (*self.slos, *self.baselines, *self.capacities, *self.counts)
+
+    @property
+    def has_own_work(self) -> bool:
+        """Whether something has to be done even if the tenant receives no data."""
+        return bool(self.rule_files or self.analyses or self.heartbeat)
+
+
+class AlertingFile(TenantSection):
+    """The settings of all tenants. The keys at the top level apply to the tenant `default`.
+
+    external_url: address of the web UI for links in notifications.
+    """
+
+    external_url: Url | None = None
+    tenants: dict[Annotated[str, AfterValidator(_check_tenant)], TenantSection] = Field(default_factory=dict)
+
+    @model_validator(mode="after")
+    def _check_default_tenant(self) -> Self:
+        if "default" in self.tenants:
+            raise ValueError("write the settings of the tenant `default` at the top level, not under `tenants`")
+        return self
+
+    @property
+    def sections(self) -> dict[str, TenantSection]:
+        """The settings by tenant. Alerts about Spanhouse itself go to the receivers of `default`, unless it has own."""
+        shared = ("config_file", "alertmanagers", "fallback", "maintenance", "escalations", "external_labels")
+        shared += ("builtin_rules", "disabled_rules")
+        own = TenantSection.model_construct(**{key: getattr(self, key) for key in shared})
+        return {"default": self, OWN_TENANT: own, **self.tenants}

@@ -1,0 +1,86 @@
+"""Delivery of the stored notifications of one tenant."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from dataclasses import replace
+
+from spanhouse_storage import StoreError
+
+from spanhouse_alerting.commits.journal import LeaseLost
+from spanhouse_alerting.delivery.sending import deliver, due_notifications, next_attempt_at
+from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.runtime import Runtime
+
+logger = logging.getLogger("spanhouse")
+
+# A recipient has five seconds to respond. Another leader must not begin to send the same notification meanwhile.
+_MIN_LEASE_SECONDS = 6.0
+_RETRY_SECONDS = 1.0
+
+
+class Outbox:
+    """Sends the notifications that are due, in one task per receiver, and commits their outcomes.
+
+    slots: limits the concurrent deliveries of all tenants. on_finished: called after each delivery.
+    lock: held by whoever derives new versions of notifications from the state, until they are committed.
+    """
+
+    def __init__(
+        self, runtime: Runtime, tenant: str, slots: asyncio.Semaphore, on_finished: Callable[[], None]
+    ) -> None:
+        self._runtime = runtime
+        self._tenant = tenant
+        self._slots = slots
+        self._on_finished = on_finished
+        self.tasks: dict[str, asyncio.Task[None]] = {}
+        self.lock = asyncio.Lock()
+
+    def start_due(self, now: int) -> None:
+        for notification in due_notifications(self._runtime.journal.states[self._tenant], now):
+            if notification.receiver not in self.tasks:
+                self.tasks[notification.receiver] = asyncio.create_task(self._send(notification), name="notification")
+
+    def next_due(self, now: int) -> int | None:
+        """Return the time of the next retry."""
+        notifications = self._runtime.journal.states[self._tenant][Notification].values()
+        times = (next_attempt_at(notification) for notification in notifications if notification.outcome == "due")
+        return min((at for at in times if at > now), default=None)
+
+    async def _send(self, notification: Notification) -> None:
+        options = self._runtime.options
+        try:
+            async with self._slots:
+                if self._runtime.journal.lease_seconds_left < _MIN_LEASE_SECONDS:
+                    await asyncio.sleep(_RETRY_SECONDS)
+                    return
+                destinations = options.configuration.of(self._tenant).destinations
+                result, *reports = await deliver(notification, destinations, options.clock)
+            for attempt in set(result.attempts) - set(notification.attempts):
+                self._runtime.metrics.count_attempt(result.receiver, attempt)
+            await self._commit(result, reports)
+        except Exception:
+            logger.exception("cannot send a notification to %s; trying again", notification.receiver)
+            await asyncio.sleep(_RETRY_SECONDS)
+        finally:
+            del self.tasks[notification.receiver]
+            self._on_finished()
+
+    async def _commit(self, result: Notification, reports: list[Notification]) -> None:
+        """Store an outcome. Retry as long as this process leads, because otherwise the notification is repeated."""
+        journal = self._runtime.journal
+        while journal.is_leader:
+            try:
+                async with self.lock:
+                    current = journal.states[self._tenant][Notification].get(result.key)
+                    if current and current.outcome == "superseded" and result.outcome == "due":
+                        result = replace(current, attempts=result.attempts)
+                    await journal.commit({self._tenant: [result, *reports]}, journal.note)
+            except LeaseLost:
+                return
+            except StoreError:
+                await asyncio.sleep(_RETRY_SECONDS)
+            else:
+                return

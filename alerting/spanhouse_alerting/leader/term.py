@@ -1,0 +1,69 @@
+"""The time in which this process is the leader."""
+
+from __future__ import annotations
+
+import asyncio
+
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.files.stored_group import StoredGroup
+from spanhouse_alerting.incidents.incident import Incident
+from spanhouse_alerting.leader.worker import TenantWorker
+from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.runtime import Runtime
+
+_MAX_DELIVERIES = 16
+_DISCOVERY_INTERVAL = 20_000
+# Longer than the windows of the built-in rules, which also notice a service that has stopped sending.
+_ACTIVE_TENANTS = "SELECT DISTINCT tenant FROM resources WHERE last_seen >= fromUnixTimestamp64Milli({since:Int64})"
+_ACTIVE_TIME = 2 * 3_600_000
+
+
+class Term:
+    """Runs a worker for each tenant that has own rules, recent data or unfinished alerts."""
+
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._delivery_slots = asyncio.Semaphore(_MAX_DELIVERIES)
+        self._tenants_with_data: set[str] = set()
+        self._discovered_at: int | None = None
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+        self.workers: dict[str, TenantWorker] = {}
+
+    async def discover_tenants(self) -> None:
+        now = self._runtime.options.clock()
+        if self._discovered_at is None or abs(now - self._discovered_at) >= _DISCOVERY_INTERVAL:
+            self._discovered_at = now
+            result = await self._runtime.store.queries.rows(_ACTIVE_TENANTS, {"since": now - _ACTIVE_TIME})
+            self._tenants_with_data = {row["tenant"] for row in result.rows}
+
+    def update_workers(self) -> None:
+        """Create workers for new tenants, and stop those that have nothing to do."""
+        configs, states = self._runtime.options.configuration.tenants, self._runtime.journal.states
+        record_types = (Alert, ExternalAlert, Incident, Notification, StoredGroup)
+        tenants = self._tenants_with_data.union(
+            (tenant for tenant, config in configs.items() if config.settings.has_own_work),
+            (tenant for tenant, state in states.items() if any(state[type_] for type_ in record_types)),
+        )
+        for tenant in tenants - self.workers.keys():
+            self.workers[tenant] = TenantWorker(self._runtime, tenant, self._delivery_slots)
+        for tenant in self.workers.keys() - tenants:
+            del self.workers[tenant]
+            if task := self._tasks.pop(tenant, None):
+                task.cancel()
+
+    def start_workers(self) -> None:
+        for tenant, worker in self.workers.items():
+            if tenant not in self._tasks or self._tasks[tenant].done():
+                self._tasks[tenant] = asyncio.create_task(worker.run(), name="alerting-worker")
+
+    async def end(self, seconds: float = 0.0) -> None:
+        """Stop all work. Running deliveries get some seconds to store their outcome, so that they are not repeated."""
+        for task in self._tasks.values():
+            task.cancel()
+        deliveries = [task for worker in self.workers.values() for task in worker.outbox.tasks.values()]
+        if deliveries:
+            await asyncio.wait(deliveries, timeout=seconds)
+        for task in deliveries:
+            task.cancel()
+        await asyncio.gather(*self._tasks.values(), *deliveries, return_exceptions=True)

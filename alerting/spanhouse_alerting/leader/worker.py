@@ -1,0 +1,180 @@
+"""The rounds in which the leader processes one tenant, from its rules to its notifications."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+
+from spanhouse_storage import StoreError
+
+from spanhouse_alerting.analysis.runner import run_analyses
+from spanhouse_alerting.commits.journal import LeaseLost
+from spanhouse_alerting.configuration import TenantConfig
+from spanhouse_alerting.evaluation.evaluator import RuleEvaluator
+from spanhouse_alerting.external_alerts import merge_external_alerts
+from spanhouse_alerting.incidents.correlation import correlate, next_correlation
+from spanhouse_alerting.incidents.incident import Incident
+from spanhouse_alerting.leader.outbox import Outbox
+from spanhouse_alerting.leader.outside import OutsideRequests
+from spanhouse_alerting.record import Record
+from spanhouse_alerting.routing.dispatch import dispatch, next_dispatch
+from spanhouse_alerting.runtime import Runtime
+from spanhouse_alerting.state import TenantState
+
+logger = logging.getLogger("spanhouse.alerts")
+
+_MAX_PAUSE = 5000
+_MIN_PAUSE = 100
+
+
+class TenantWorker:
+    """Does all work for one tenant. Tenants have separate tasks, so slow rules of one do not delay another."""
+
+    def __init__(self, runtime: Runtime, tenant: str, delivery_slots: asyncio.Semaphore) -> None:
+        self._runtime = runtime
+        self._tenant = tenant
+        self._clock = runtime.options.clock
+        self._queries = runtime.queries(tenant)
+        self._awake = asyncio.Event()
+        self._failing_tasks: set[str] = set()
+        self.evaluator = RuleEvaluator(self._queries)
+        self.outbox = Outbox(runtime, tenant, delivery_slots, self.wake)
+        self.outside = OutsideRequests(runtime.metrics)
+
+    @property
+    def _config(self) -> TenantConfig:
+        return self._runtime.options.configuration.of(self._tenant)
+
+    @property
+    def _state(self) -> TenantState:
+        return self._runtime.journal.states[self._tenant]
+
+    def wake(self) -> None:
+        """Start the next round now, because the files or the state have changed."""
+        self._awake.set()
+
+    async def run(self) -> None:
+        """Work until the task is cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self._repeat("analyse", self._analyse))
+            tasks.create_task(self._repeat("send requests", self._send_requests))
+            while True:
+                self._awake.clear()
+                is_done = await self._attempt("evaluate rules", self._advance)
+                with suppress(TimeoutError):
+                    async with asyncio.timeout((self._pause() if is_done else _MAX_PAUSE) / 1000):
+                        await self._awake.wait()
+
+    async def step(self) -> None:
+        """Do everything that is due, once."""
+        await self._analyse()
+        await self._advance()
+        await asyncio.gather(*self.outbox.tasks.values())
+        await self._send_requests()
+
+    async def _advance(self) -> None:
+        """Evaluate the rules that are due, and commit the alerts together with their incidents and notifications."""
+        config, groups = self._config, self._runtime.rule_groups(self._tenant)
+        self.outbox.start_due(self._clock())
+        due_at = self.evaluator.next_due(groups, self._state, self._clock())
+        if (catch_up := self._runtime.options.catch_up) and due_at is not None and due_at <= self._clock():
+            await catch_up()
+        now = self._clock()
+        self._state.remove_expired(now)
+        try:
+            changes = await self.evaluator.evaluate(groups, self._state, now, config.evaluation)
+            changes += merge_external_alerts(self._state.updated(changes), now, config.evaluation.severities)
+            changes += await correlate(self._queries, self._state.updated(changes), now)
+            async with self.outbox.lock:
+                if not config.settings.alertmanagers:
+                    changes += dispatch(config.router, self._state.updated(changes), now)
+                await self._commit(changes)
+        except Exception:
+            self.evaluator = RuleEvaluator(self._queries)  # which repeats the instants that were not stored
+            self._runtime.metrics.failed_rounds.inc()
+            raise
+        self.outbox.start_due(self._clock())
+
+    async def _analyse(self) -> None:
+        settings = self._config.settings
+        if settings.analysis:
+            changes = await run_analyses(
+                self._queries,
+                slos=settings.slos,
+                baselines=settings.baselines,
+                capacities=settings.capacities,
+                counts=settings.counts,
+                state=self._state,
+                now=self._clock(),
+            )
+            await self._commit(changes)
+
+    async def _send_requests(self) -> None:
+        await self.outside.forward_alerts(self._config, self._state, self._clock())
+        if self.is_working():
+            await self.outside.send_heartbeat(self._config, self._clock())
+
+    def is_working(self) -> bool:
+        """Return whether rules are evaluated in time and their results are stored."""
+        has_lease = self._runtime.journal.lease_seconds_left > 0
+        return has_lease and "evaluate rules" not in self._failing_tasks and not self.find_groups_behind()
+
+    def find_groups_behind(self) -> list[str]:
+        """Return the keys of the groups whose evaluation is late by more than an interval."""
+        now, statuses = self._clock(), self.evaluator.statuses
+        groups = self._runtime.rule_groups(self._tenant).items()
+        return [key for key, group in groups if key in statuses and statuses[key].is_behind(group, now)]
+
+    async def _commit(self, changes: Sequence[Record]) -> None:
+        if not changes:
+            return
+        incidents = {change.key: change for change in changes if isinstance(change, Incident)}
+        previous = {key: self._state[Incident].get(key) for key in incidents}
+        await self._runtime.journal.commit({self._tenant: changes}, self._runtime.journal.note)
+        for key, incident in incidents.items():
+            _log_incident(self._tenant, incident, previous[key])
+
+    def _pause(self) -> int:
+        """Return the time until something is due."""
+        config, state, now = self._config, self._state, self._clock()
+        times = (
+            self.evaluator.next_due(self._runtime.rule_groups(self._tenant), state, now),
+            next_correlation(state, now),
+            None if config.settings.alertmanagers else next_dispatch(config.router, state, now),
+            self.outbox.next_due(now),
+        )
+        return max(_MIN_PAUSE, min([_MAX_PAUSE, *(at - now for at in times if at is not None)]))
+
+    async def _repeat(self, name: str, work: Callable[[], Awaitable[None]]) -> None:
+        while True:
+            await asyncio.sleep(_MAX_PAUSE / 1000)
+            await self._attempt(name, work)
+
+    async def _attempt(self, name: str, work: Callable[[], Awaitable[None]]) -> bool:
+        """Run some work, and return whether it succeeded. Of consecutive failures, only the first is logged."""
+        try:
+            await work()
+        except LeaseLost:
+            return False
+        except Exception as error:  # of any kind: alerting must go on
+            if name not in self._failing_tasks:
+                is_unexpected = not isinstance(error, StoreError)
+                fields = {"tenant": self._tenant}
+                logger.error("cannot %s, trying again: %s", name, error, exc_info=is_unexpected, extra=fields)
+            self._failing_tasks.add(name)
+            return False
+        self._failing_tasks.discard(name)
+        return True
+
+
+def _log_incident(tenant: str, incident: Incident, previous: Incident | None) -> None:
+    """Log when an incident begins or ends, and when its cause changes."""
+    fields = {"incident": incident.id, "severity": incident.severity, "tenant": tenant}
+    cause, previous_cause = incident.cause, previous.cause if previous else None
+    if incident.ended_at is not None:
+        if not incident.merged_into and (previous is None or previous.ended_at is None):
+            logger.info("incident ended: %s", incident.title, extra=fields)
+    elif previous is None or (cause and cause.node != (previous_cause and previous_cause.node)):
+        logger.warning("incident: %s. %s", incident.title, cause.summary if cause else "", extra=fields)

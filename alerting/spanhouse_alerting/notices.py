@@ -1,0 +1,96 @@
+"""Notifications that no rule causes: tests of receivers, and reports that alerting itself does not work."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from dataclasses import replace
+
+from spanhouse_alerting.alert import Alert, Severity, fingerprint
+from spanhouse_alerting.delivery.sending import deliver
+from spanhouse_alerting.notification import Notification, Reason
+from spanhouse_alerting.runtime import AlertingOptions
+
+logger = logging.getLogger("spanhouse")
+
+_OUTAGE_DELAY = 120_000
+_RETRY_INTERVAL = 30_000
+
+
+def create_alert(name: str, summary: str, severity: Severity, since: int) -> Alert:
+    return Alert(
+        labels={"alertname": name, "severity": severity},
+        annotations={"summary": summary},
+        state="firing",
+        severity=severity,
+        active_at=since,
+        fired_at=since,
+    )
+
+
+def resolve(alert: Alert, at: int) -> Alert:
+    return replace(alert, state="resolved", resolved_at=at, resolution="recovered")
+
+
+def create_notice(receiver: str, reason: Reason, alert: Alert, now: int) -> Notification:
+    identity = {**alert.labels, "receiver": receiver, "state": alert.state, "since": str(alert.active_at)}
+    return Notification(
+        id=fingerprint(identity),
+        receiver=receiver,
+        group_key=f"{alert.name}:{alert.active_at}",
+        reason=reason,
+        created_at=now,
+        alerts=(alert,),
+        group_labels={"alertname": alert.name},
+    )
+
+
+class StoreOutage:
+    """Tells the `fallback` receivers when the store has failed for two minutes, and when it has recovered.
+
+    Each process does this by itself, because there is no leader without the store. error: the current one, or empty.
+    """
+
+    def __init__(self, options: AlertingOptions) -> None:
+        self._options = options
+        self._since = 0
+        self._alert: Alert | None = None
+        self._unsent: dict[str, Notification] = {}
+        self._attempted_at = 0
+        self.error = ""
+
+    def record_failure(self, error: Exception) -> None:
+        now = self._options.clock()
+        if not self.error:
+            self._since = now
+            logger.error("alerting does not work until the store recovers: %s", error)
+        self.error = str(error)
+        if self._alert is None and now - self._since >= _OUTAGE_DELAY:
+            summary = f"Spanhouse evaluates no rules, because its store fails: {error}"
+            self._alert = create_alert("SpanhouseAlertingDown", summary, "critical", self._since)
+            self._announce(self._alert)
+
+    def record_success(self) -> None:
+        if self.error:
+            logger.info("alerting works again")
+        if self._alert is not None:
+            self._announce(resolve(self._alert, self._options.clock()))
+        self.error, self._alert = "", None
+
+    async def send_notices(self) -> None:
+        now = self._options.clock()
+        if self._unsent and now - self._attempted_at >= _RETRY_INTERVAL:
+            self._attempted_at = now
+            await asyncio.gather(*(self._send(tenant, notice) for tenant, notice in self._unsent.items()))
+
+    def _announce(self, alert: Alert) -> None:
+        self._attempted_at = 0
+        for tenant, receiver in self._options.configuration.fallbacks.items():
+            self._unsent[tenant] = create_notice(receiver, "failure", alert, self._options.clock())
+
+    async def _send(self, tenant: str, notice: Notification) -> None:
+        result, *_ = await deliver(notice, self._options.configuration.of(tenant).destinations, self._options.clock)
+        if result.outcome == "due":
+            self._unsent[tenant] = result
+        else:
+            del self._unsent[tenant]

@@ -1,0 +1,55 @@
+"""What all tasks of alerting in one process share."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
+
+from spanhouse_query import QueryConfig
+from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_storage import Store
+
+from spanhouse_alerting.commits.journal import Journal
+from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.files.rule_file import RuleGroup
+from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
+from spanhouse_alerting.metrics import AlertingMetrics
+from spanhouse_alerting.queries import TenantQueries
+
+
+def current_time() -> int:
+    return time.time_ns() // 1_000_000
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AlertingOptions:
+    """Options of alerting.
+
+    is_only_process: whether the store is embedded. catch_up: function that waits until the data that this process has
+    received is stored.
+    """
+
+    configuration: Configuration = field(default_factory=lambda: Configuration(None))
+    query: QueryConfig = field(default_factory=QueryConfig)
+    is_only_process: bool = True
+    catch_up: Callable[[], Awaitable[None]] | None = None
+    clock: Callable[[], int] = current_time
+
+
+@dataclass(frozen=True, slots=True)
+class Runtime:
+    store: Store
+    journal: Journal
+    options: AlertingOptions
+    metrics: AlertingMetrics
+    cache: QueryCache = field(default_factory=QueryCache)
+
+    def queries(self, tenant: str) -> TenantQueries:
+        return TenantQueries(self.store, tenant, self.options.query, self.cache)
+
+    def rule_groups(self, tenant: str) -> Mapping[str, RuleGroup]:
+        """Return the groups of the files and of the API by `SOURCE;NAME`, without paused ones."""
+        stored_groups = self.journal.states[tenant][StoredGroup].values() if tenant in self.journal.states else ()
+        active = {f"{SOURCE};{stored.name}": stored.group for stored in stored_groups if not stored.is_paused}
+        return {**self.options.configuration.of(tenant).groups, **active}

@@ -1,0 +1,239 @@
+"""Alerting in one process, which follows the stored state and does the work while it is the leader."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+
+from prometheus_client import CollectorRegistry
+from spanhouse_storage import Store, StoreError
+
+from spanhouse_alerting.acknowledgement import Acknowledgement
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.analysis import runner
+from spanhouse_alerting.commits.journal import Journal, LeaseLost
+from spanhouse_alerting.configuration import TenantConfig
+from spanhouse_alerting.delivery.sending import deliver
+from spanhouse_alerting.evaluation.status import GroupStatus
+from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.files.documents import format_duration
+from spanhouse_alerting.files.rule_file import RuleGroup
+from spanhouse_alerting.files.stored_group import StoredGroup
+from spanhouse_alerting.incidents.incident import Incident
+from spanhouse_alerting.leader.term import Term
+from spanhouse_alerting.metrics import AlertingMetrics
+from spanhouse_alerting.notices import StoreOutage, create_alert, create_notice, resolve
+from spanhouse_alerting.notification import Attempt, Notification
+from spanhouse_alerting.queries import TenantQueries
+from spanhouse_alerting.record import Record
+from spanhouse_alerting.routing import dispatch
+from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.runtime import AlertingOptions, Runtime
+from spanhouse_alerting.state import TenantState
+
+logger = logging.getLogger("spanhouse")
+
+RECORD_TYPES = tuple(
+    dict.fromkeys(
+        (
+            *(Acknowledgement, Alert, ExternalAlert, GroupStatus, Incident, Notification, Silence, StoredGroup),
+            *dispatch.RECORD_TYPES,
+            *runner.RECORD_TYPES,
+        )
+    )
+)
+_FOLLOW_SECONDS = 2.0
+_RENEW_INTERVAL = 4000
+_CLEAN_UP_INTERVAL = 1_800_000
+# The note of the lease has the time in such steps, so that an embedded store rarely needs a commit only for it.
+_NOTE_RESOLUTION = 600_000
+_MAX_CATCH_UP = 3_600_000
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AlertingStatus:
+    """The state of alerting in this process.
+
+    leader: the process that evaluates rules. files_differ: whether it has other files than this process.
+    """
+
+    leader: str | None
+    is_leader: bool
+    files_differ: bool
+    configuration_error: str | None
+    store_error: str | None
+
+
+class Alerting:
+    """Alerting in one process. All methods must be called in the same event loop."""
+
+    def __init__(self, store: Store, options: AlertingOptions, registry: CollectorRegistry) -> None:
+        self.clock = options.clock
+        self.journal = Journal(store, RECORD_TYPES, is_only_process=options.is_only_process, clock=options.clock)
+        self._configuration = options.configuration
+        self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry))
+        self._outage = StoreOutage(options)
+        self._term: Term | None = None
+        self._renewed_at = 0
+        self._cleaned_at = self.clock()
+        self._task: asyncio.Task[None] | None = None
+        self._awake = asyncio.Event()
+
+    async def start(self) -> None:
+        """Load the stored state, and begin to work in the background."""
+        with suppress(StoreError):  # the background task tries again, and reports it
+            await self.journal.refresh()
+        self._task = asyncio.create_task(self._run(), name="alerting")
+
+    async def stop(self, seconds: float = 1.0) -> None:
+        """Stop the work, and let another process become the leader at once."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.gather(self._task, return_exceptions=True)
+        if self._term is not None:
+            await self._term.end(seconds / 2)
+            with suppress(StoreError, LeaseLost, TimeoutError):
+                await asyncio.wait_for(self.journal.step_down(), seconds / 2)
+
+    async def step(self) -> None:
+        """Do everything that is due, once. This replaces `start` for callers with their own clock."""
+        await self._follow()
+        for worker in self._term.workers.values() if self._term else ():
+            await worker.step()
+
+    def state(self, tenant: str) -> TenantState:
+        return self.journal.states.get(tenant) or TenantState()
+
+    def config(self, tenant: str) -> TenantConfig:
+        return self._configuration.of(tenant)
+
+    def queries(self, tenant: str) -> TenantQueries:
+        return self._runtime.queries(tenant)
+
+    def rule_groups(self, tenant: str) -> Mapping[str, RuleGroup]:
+        """Return the groups by `SOURCE;NAME`, without paused ones."""
+        return self._runtime.rule_groups(tenant)
+
+    def group_statuses(self, tenant: str) -> Mapping[str, GroupStatus]:
+        """Return the results of the last evaluations. Only the leader has them all; others have the stored ones."""
+        worker = self._term.workers.get(tenant) if self._term else None
+        return {**self.state(tenant)[GroupStatus], **(worker.evaluator.statuses if worker else {})}
+
+    def groups_behind(self, tenant: str) -> list[str]:
+        """Return the keys of the groups whose evaluation is late. Only the leader knows them."""
+        worker = self._term.workers.get(tenant) if self._term else None
+        return worker.find_groups_behind() if worker else []
+
+    def failing_requests(self, tenant: str) -> Mapping[str, Attempt]:
+        """Return the first failed attempt of the heartbeat and of each of `alertmanagers`, while they fail."""
+        worker = self._term.workers.get(tenant) if self._term else None
+        return worker.outside.failures if worker else {}
+
+    def status(self) -> AlertingStatus:
+        digest = self.journal.note.partition(" ")[2]
+        return AlertingStatus(
+            leader=self.journal.leader or None,
+            is_leader=self._term is not None,
+            files_differ=self._term is None and digest not in ("", self._configuration.digest),
+            configuration_error=self._configuration.error or None,
+            store_error=self._outage.error or None,
+        )
+
+    async def write(self, tenant: str, records: Sequence[Record]) -> None:
+        """Store what a user or another program has sent. Raises StoreError."""
+        await self.journal.write(tenant, records)
+        if self._term is not None and tenant in self._term.workers:
+            self._term.workers[tenant].wake()
+        else:
+            self._awake.set()
+
+    async def send_test(self, tenant: str, receiver: str) -> Notification:
+        """Try once to send a test notification, and return it with the attempts."""
+        now = self.clock()
+        alert = create_alert("SpanhouseTest", "This is a test of the receiver. Nothing is wrong.", "info", now)
+        notice = create_notice(receiver, "test", alert, now)
+        result, *_ = await deliver(notice, self.config(tenant).destinations, self.clock)
+        if result.outcome == "due":
+            result = replace(result, outcome="failed", finished_at=self.clock())
+        await self.journal.write(tenant, [result])
+        return result
+
+    async def _run(self) -> None:
+        while True:
+            self._awake.clear()
+            try:
+                await self._follow()
+            except Exception:  # of any kind: alerting must go on
+                logger.exception("alerting failed; trying again")
+            if self._term is not None:
+                self._term.start_workers()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_FOLLOW_SECONDS):
+                    await self._awake.wait()
+
+    async def _follow(self) -> None:
+        """Read what has changed in the files and in the store, and take or keep the lease."""
+        is_reloaded = self._configuration.has_changed() and await asyncio.to_thread(self._configuration.reload)
+        changed_tenants: set[str] = set()
+        try:
+            changed_tenants = await self.journal.refresh()
+            await self._lead()
+        except LeaseLost:
+            pass
+        except StoreError as error:
+            self._outage.record_failure(error)
+        else:
+            self._outage.record_success()
+        if self._term is not None and not self.journal.is_leader:
+            logger.warning("this process no longer evaluates alert rules; another one takes over")
+            term, self._term = self._term, None
+            await term.end()
+        for state in self.journal.states.values():
+            state.remove_expired(self.clock())
+        if self._term is not None:
+            self._term.update_workers()
+            for tenant, worker in self._term.workers.items():
+                if is_reloaded or tenant in changed_tenants:
+                    worker.wake()
+        self._update_metrics()
+        await self._outage.send_notices()
+
+    async def _lead(self) -> None:
+        if not self.journal.is_leader and not await self.journal.try_to_lead():
+            return
+        now = self.clock()
+        if self._term is None or abs(now - self._renewed_at) >= _RENEW_INTERVAL:
+            await self.journal.commit(
+                self._report_gap(now), f"{now - now % _NOTE_RESOLUTION} {self._configuration.digest}"
+            )
+            self._renewed_at = now
+        if self._term is None:
+            self._term = Term(self._runtime)
+            logger.log(
+                logging.DEBUG if self._runtime.options.is_only_process else logging.INFO, "evaluating alert rules"
+            )
+        await self._term.discover_tenants()
+        if now - self._cleaned_at >= _CLEAN_UP_INTERVAL:
+            self._cleaned_at = now
+            await self.journal.clean_up()
+
+    def _report_gap(self, now: int) -> dict[str, list[Record]]:
+        """Return notifications for the `fallback` receivers if rules were not evaluated for longer than is caught up."""
+        noted = self.journal.note.partition(" ")[0]
+        since = int(noted) + _NOTE_RESOLUTION if noted.isdigit() else now
+        if now - since <= _MAX_CATCH_UP:
+            return {}
+        duration = format_duration((now - since) // 60_000 * 60_000)
+        summary = f"Spanhouse evaluated no rules for {duration}. Only the last hour of this time is evaluated now."
+        alert = resolve(create_alert("SpanhouseAlertingGap", summary, "warning", since), now)
+        fallbacks = self._configuration.fallbacks.items()
+        return {tenant: [create_notice(receiver, "failure", alert, now)] for tenant, receiver in fallbacks}
+
+    def _update_metrics(self) -> None:
+        metrics, workers = self._runtime.metrics, self._term.workers.values() if self._term else ()
+        metrics.leader.set(self._term is not None)
+        metrics.configuration_valid.set(not self._configuration.error)
+        metrics.groups_behind.set(sum(len(worker.find_groups_behind()) for worker in workers))
