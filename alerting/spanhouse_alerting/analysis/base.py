@@ -1,0 +1,151 @@
+"""What all analyses have in common: their schedule, their result and their configuration."""
+
+from __future__ import annotations
+
+import re
+from abc import abstractmethod
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Annotated, Any, ClassVar, Protocol, Self, TypeAlias
+
+import promql_parser as nodes
+from pydantic import AfterValidator, Field, ValidationError, model_validator
+from spanhouse_query.metrics.promql import BadExpression, parse
+from spanhouse_query.metrics.promql.parser import is_range_vector, strip_parentheses
+from spanhouse_query.metrics.series import METRIC_NAME, Matrix
+from spanhouse_query.metrics.series.labels import drop_name, identity
+
+from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.analysis.insight import Finding
+from spanhouse_alerting.files.documents import Section
+from spanhouse_alerting.files.rule_file import RuleGroup
+from spanhouse_alerting.queries import TenantQueries
+from spanhouse_alerting.record import Record
+from spanhouse_alerting.state import TenantState
+
+MINUTE = 60_000
+HOUR = 60 * MINUTE
+DAY = 24 * HOUR
+STEP = 5 * MINUTE
+"""Time between the runs of an analysis, and the window of the finest rollup of metrics."""
+DELAY = 30_000
+"""How long after a step it is analysed, so that its data has arrived."""
+MAX_SERIES = 200
+
+Sample: TypeAlias = tuple[Labels, int, float]
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """The result of one run of an analysis.
+
+    records: what its next run needs. next_at: when that run is due, if not after the next step.
+    """
+
+    findings: Sequence[Finding] = ()
+    samples: Sequence[Sample] = ()
+    records: Sequence[Record] = ()
+    next_at: int | None = None
+
+
+class Analysis(Protocol):
+    """Something that the runner runs. definition: a text that changes when the configuration does."""
+
+    @property
+    def id(self) -> str: ...
+
+    @property
+    def definition(self) -> str: ...
+
+    async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result: ...
+
+
+class ConfiguredAnalysis(Section):
+    """An analysis in `alerting_file`."""
+
+    type: ClassVar[str]
+
+    name: str = Field(min_length=1)
+
+    @property
+    def id(self) -> str:
+        return f"{self.type}/{self.name}"
+
+    @property
+    def definition(self) -> str:
+        return self.model_dump_json()
+
+    @abstractmethod
+    def rule_group(self) -> RuleGroup | None:
+        """Return the alerts of the analysis, and the series that they need, as ordinary rules."""
+
+
+class AlertingAnalysis(ConfiguredAnalysis):
+    """An analysis that has alerts. labels: added to them, as in a rule. They can replace `severity`."""
+
+    labels: dict[str, str] = Field(default_factory=dict)
+
+    @model_validator(mode="after")
+    def _check_labels(self) -> Self:
+        try:
+            self._group([self._alert("Check", "vector(1)", "info", "check")])
+        except ValidationError as error:
+            raise ValueError(f"labels: {error.errors()[0]['msg'].removeprefix('Value error, ')}") from None
+        return self
+
+    def _group(self, rules: Sequence[Mapping[str, Any]]) -> RuleGroup:
+        return RuleGroup.model_validate({"name": self.id, "interval": "1m", "rules": rules})
+
+    def _alert(self, name: str, expr: str, severity: str, summary: str, **labels: str) -> dict[str, Any]:
+        labels = {"severity": severity, "type": self.type, **labels, **self.labels}
+        return {"alert": name, "expr": expr, "labels": labels, "annotations": {"summary": summary}}
+
+
+def parse_expression(text: str) -> Any:
+    """Return the syntax tree of a PromQL expression. Raises ValueError."""
+    try:
+        return strip_parentheses(parse(text))
+    except BadExpression as error:
+        raise ValueError(str(error).replace('invalid parameter "query"', "invalid PromQL")) from None
+
+
+def _check_expression(text: str) -> str:
+    tree = parse_expression(text)
+    if is_range_vector(tree) or isinstance(tree, nodes.StringLiteral):
+        raise ValueError("the expression must return one number per series, as rate(orders_total[5m]) does")
+    return text
+
+
+def check_series_name(name: str) -> str:
+    if not re.fullmatch(r"[a-zA-Z][a-zA-Z0-9]*([_:][a-zA-Z0-9]+)*", name):
+        raise ValueError(f"{name!r} cannot name a series; use letters, digits and single underscores, as in disk_usage")
+    return name
+
+
+Expression = Annotated[str, AfterValidator(_check_expression)]
+SeriesName = Annotated[str, AfterValidator(check_series_name)]
+
+
+def latest_step(now: int) -> int:
+    """Return the end of the latest step whose data has arrived."""
+    return (now - DELAY) // STEP * STEP
+
+
+def step_samples(name: str, labels: Labels, step: int, value: float) -> Iterable[Sample]:
+    """Return samples that keep a value visible until the next step is analysed.
+
+    PromQL sees a sample for five minutes, and the next one is stored later than that. So the value is repeated ahead.
+    """
+    return [({**labels, METRIC_NAME: name}, at, float(value)) for at in (step, step + STEP - MINUTE)]
+
+
+def series_labels(matrix: Matrix) -> list[Labels]:
+    """Return the labels that the series derived from a query result have. Raises ValueError if they cannot be used."""
+    labels = [drop_name(own) for own in matrix.labels]
+    if len(labels) > MAX_SERIES:
+        raise ValueError(f"expr returns {len(labels)} series, more than {MAX_SERIES}; aggregate them or select fewer")
+    if len(set(map(identity, labels))) < len(labels):
+        raise ValueError("expr returns series that differ only in their metric name")
+    if matrix.histograms is not None and matrix.histograms.present.any():
+        raise ValueError("expr returns histograms; apply a function such as histogram_quantile")
+    return labels

@@ -1,0 +1,170 @@
+"""Capacities, which forecast when a series reaches its limit."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from typing import ClassVar, Literal, Self
+
+import numpy as np
+from anyio import to_thread
+from pydantic import FiniteFloat, model_validator
+from spanhouse_query.metrics.series import Matrix, Steps
+from spanhouse_query.metrics.series.arrays import Floats
+from spanhouse_query.metrics.trends import fit_trend
+
+from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.analysis.base import (
+    DAY,
+    HOUR,
+    MINUTE,
+    STEP,
+    AlertingAnalysis,
+    Expression,
+    Result,
+    Sample,
+    SeriesName,
+    latest_step,
+    series_labels,
+    step_samples,
+)
+from spanhouse_alerting.analysis.insight import Finding, Insight
+from spanhouse_alerting.evaluation.promql import evaluate_expression
+from spanhouse_alerting.files.documents import Duration, format_duration
+from spanhouse_alerting.files.rule_file import RuleGroup
+from spanhouse_alerting.queries import TenantQueries
+from spanhouse_alerting.state import TenantState
+
+_MAX_DEFAULT_HISTORY = 28 * DAY
+_MAX_STEPS = 28 * 24
+_MIN_VALUES = 6
+
+
+@dataclass(frozen=True, slots=True)
+class Crossing:
+    """The numbers of steps after which a series reaches its limit, or infinity if it does not within the forecast."""
+
+    earliest: float = math.inf
+    likely: float = math.inf
+
+
+def find_crossing(values: Floats, limit: float, steps: int) -> Crossing:
+    """Return when evenly spaced values rise to a limit, if they have a significant upward trend.
+
+    The forecast continues from the present level, not from the fitted line, so a cleanup takes effect at once. The
+    level is the last value, or the median of the last three if that is lower, so a single spike has no effect.
+    """
+    fit = fit_trend(values)
+    if fit is None or fit.slope_low <= 0:
+        return Crossing()
+    residuals = fit.model.residuals[-3:] * fit.scale
+    shift = min(residuals[-1], float(np.median(residuals)))
+    if values[fit.last] - residuals[-1] + shift >= limit:
+        return Crossing(0, 0)
+    forecast = fit.forecast(steps)
+    reached = (np.flatnonzero(path + shift >= limit) for path in (forecast.high, forecast.value))
+    return Crossing(*(float(numbers[0] + 1) if numbers.size else math.inf for numbers in reached))
+
+
+class Capacity(AlertingAnalysis):
+    """A forecast of when each series of `expr` reaches `limit`, with an alert if that is likely within `horizon`.
+
+    The series are `NAME:seconds_to_limit` and `NAME:earliest_seconds_to_limit` (95 % prediction interval). They are
+    +Inf without a significant trend towards the limit, or if it is more than two horizons away. A series is learning,
+    and has neither, until it covers a quarter of the horizon or half of the history.
+
+    direction: in which the series approaches the limit; by default `down` for a limit of 0, otherwise `up`.
+    history: from which the trend is computed; by default four horizons, at most four weeks.
+    """
+
+    type: ClassVar[str] = "capacity"
+
+    name: SeriesName
+    expr: Expression
+    limit: FiniteFloat
+    horizon: Duration = 7 * DAY
+    history: Duration | None = None
+    direction: Literal["up", "down"] | None = None
+
+    @model_validator(mode="after")
+    def _check_durations(self) -> Self:
+        if not 15 * MINUTE <= self.horizon <= 366 * DAY:
+            raise ValueError("horizon must be between 15m and 1y")
+        if self.history is not None and self.history < max(HOUR, self.horizon // 20):
+            raise ValueError("history must be at least 1h, and at least a twentieth of the horizon")
+        return self
+
+    def rule_group(self) -> RuleGroup:
+        expr = f"{self.name}:seconds_to_limit <= {self.horizon // 1000}"
+        summary = f"{self.name} will probably reach {self.limit:g} in {{{{ $value | humanizeDuration }}}}"
+        return self._group([self._alert("CapacityLimit", expr, "warning", summary, capacity=self.name)])
+
+    async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
+        history = self.history or max(HOUR, min(4 * self.horizon, _MAX_DEFAULT_HISTORY))
+        step, end = -(-history // (_MAX_STEPS * STEP)) * STEP, latest_step(now)
+        steps = Steps(end - history // step * step, end, step)
+        matrix = await evaluate_expression(queries, self.expr, steps, now)
+        return await to_thread.run_sync(self._forecast, matrix, steps, min(self.horizon // 4, history // 2))
+
+    def _forecast(self, matrix: Matrix, steps: Steps, min_age: int) -> Result:
+        matrix = matrix.take(np.flatnonzero(matrix.has_sample[:, -1]))
+        sign = -1 if self.direction == "down" or (self.direction is None and self.limit == 0) else 1
+        findings: list[Finding] = []
+        samples: list[Sample] = []
+        learning = 0
+        for labels, values in zip(series_labels(matrix), matrix.nan_filled, strict=True):
+            present = np.flatnonzero(np.isfinite(values))
+            if present.size < _MIN_VALUES or (present[-1] - present[0]) * steps.step < min_age:
+                learning += 1
+                continue
+            crossing = find_crossing(sign * values, sign * self.limit, 2 * self.horizon // steps.step + 1)
+            earliest, likely = crossing.earliest * steps.step, crossing.likely * steps.step
+            samples += step_samples(f"{self.name}:seconds_to_limit", labels, steps.last, likely / 1000)
+            samples += step_samples(f"{self.name}:earliest_seconds_to_limit", labels, steps.last, earliest / 1000)
+            if earliest <= self.horizon:
+                findings.append(self._finding(labels, earliest, likely, steps.last))
+        return Result([self._overview(len(matrix.labels), learning, len(findings), steps), *findings], samples)
+
+    def _finding(self, labels: Labels, earliest: float, likely: float, at: int) -> Finding:
+        summary = f"{self.name} may reach {self.limit:g} in {_approximately(earliest)} at the earliest"
+        values = {"limit": self.limit, "earliest_seconds_to_limit": earliest / 1000}
+        if math.isfinite(likely):
+            summary += f", most likely in {_approximately(likely)}"
+            values["seconds_to_limit"] = likely / 1000
+        return Finding(
+            type=self.type,
+            category="limit likely" if likely <= self.horizon else "limit possible",
+            summary=summary if likely else f"{self.name} has reached {self.limit:g}",
+            labels=labels,
+            start=at + int(earliest),
+            end=at + int(likely) if math.isfinite(likely) else None,
+            values=values,
+        )
+
+    def _overview(self, series: int, learning: int, at_risk: int, steps: Steps) -> Finding:
+        category = "learning" if learning else "active" if series else "no data"
+        summary = f"{self.name}: {at_risk} of {series} series may reach {self.limit:g}"
+        summary += f" within {format_duration(self.horizon)}"
+        summary += f"; {learning} have too little history for a forecast" if learning else ""
+        return Finding(
+            type="capacity status",
+            category=category,
+            summary=summary if series else f"{self.name} has no series",
+            start=steps.start,
+            end=steps.last,
+            values={"series": series, "learning": learning, "at_risk": at_risk},
+        )
+
+
+async def forecast_capacity(queries: TenantQueries, capacity: Capacity, now: int) -> list[Insight]:
+    """Return an overview, and an insight for each series that may reach the limit within the horizon.
+
+    Nothing is stored. Raises ValueError if the series cannot be used, and the errors of PromQL queries.
+    """
+    result = await capacity.run(queries, TenantState(), now)
+    return [Insight.from_finding(finding, capacity.id, now) for finding in result.findings]
+
+
+def _approximately(milliseconds: float) -> str:
+    unit, name = (DAY, "d") if milliseconds >= 2 * DAY else (HOUR, "h") if milliseconds >= 2 * HOUR else (MINUTE, "m")
+    return f"{milliseconds / unit:.0f}{name}"

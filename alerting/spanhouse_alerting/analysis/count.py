@@ -1,0 +1,212 @@
+"""Counters of the spans that match a filter."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, ClassVar
+
+from pydantic import Field, field_validator
+from spanhouse_query.filters import ast, parse, parse_names
+from spanhouse_query.filters.values import Bindings, has_value, value_of
+from spanhouse_query.metrics.series import METRIC_NAME
+from spanhouse_query.metrics.series.prometheus_names import label_name
+from spanhouse_query.store_access.span_filter import build_span_filter
+from spanhouse_query.store_access.time_range import MILLISECOND, TimeRange
+
+from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.analysis.base import DAY, DELAY, MINUTE, ConfiguredAnalysis, Result, Sample, SeriesName
+from spanhouse_alerting.analysis.insight import Finding
+from spanhouse_alerting.files.documents import Duration
+from spanhouse_alerting.queries import TenantQueries
+from spanhouse_alerting.record import Record
+from spanhouse_alerting.state import TenantState
+
+_MINUTES_PER_RUN = 10
+_MAX_DELAY = 3 * MINUTE
+_MAX_LABEL_LENGTH = 200
+_OVERFLOW_KEY = 0
+_OVERFLOW_LABELS = {"otel_metric_overflow": "true"}
+
+# Known groups keep their series. The free ones go to the new groups with the most spans.
+_SQL = """
+SELECT if(is_known OR rank <= {{free:UInt32}}, hash, 0) AS key, any(groups) AS label_values, minute, sum(n) AS spans
+FROM
+(
+    SELECT *, dense_rank() OVER (PARTITION BY is_known ORDER BY group_total DESC, hash) AS rank
+    FROM
+    (
+        SELECT groups, bitShiftRight(sipHash64(groups), 12) + 1 AS hash, has({{known:Array(UInt64)}}, hash) AS is_known,
+            minute, sum(weight) AS n, sum(sum(weight)) OVER (PARTITION BY groups) AS group_total
+        FROM
+        (
+            SELECT [{groups}]::Array(String) AS groups, adjusted_count AS weight,
+                intDiv(toUnixTimestamp64Nano(ts) + duration, 60000000000)::Int64 * 60000 AS minute
+            FROM all_spans
+            WHERE {where} AND duration <= {{max_duration:UInt64}}
+                AND minute >= {{first_minute:Int64}} AND minute < {{until:Int64}}
+            LIMIT 1 BY trace_id, span_id, kind
+        )
+        GROUP BY groups, minute
+    )
+)
+GROUP BY key, minute
+"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GroupTotal:
+    """The counter of a group of spans. key: hash of its values. increased_at: end of the last minute with a span."""
+
+    key: int
+    labels: Labels
+    total: float
+    increased_at: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CountTotals(Record):
+    """The counters of a count, which include the spans that ended before `until`.
+
+    Time and totals are committed together, after the samples are stored. If the leader fails in between, the next one
+    adds the same minutes to the same totals, so no span counts twice.
+    """
+
+    kind: ClassVar[str] = "count_totals"
+
+    analysis: str
+    group_by: tuple[str, ...]
+    until: int
+    groups: tuple[GroupTotal, ...] = ()
+
+    @property
+    def key(self) -> str:
+        return self.analysis
+
+    @property
+    def expires_at(self) -> int:
+        return self.until + DAY
+
+
+class Count(ConfiguredAnalysis):
+    """A counter `NAME_total` of the spans that match the filter `q`, with a sample for each minute.
+
+    A span counts in the minute in which it ends, for all spans that it represents. Each minute is counted once, `delay`
+    after its end. Spans that are stored later, or that take longer than `max_duration`, are not counted. Minutes that
+    were missed are counted afterwards, unless the interruption lasts for a day.
+
+    group_by: fields and attributes that become labels. max_groups: further groups count together, in the series with
+    `otel_metric_overflow="true"`. A group without spans for a day gives up its series.
+    """
+
+    type: ClassVar[str] = "count"
+
+    name: SeriesName
+    q: str
+    group_by: tuple[str, ...] = ()
+    max_groups: int = Field(100, ge=1, le=1000)
+    delay: Duration = DELAY
+    max_duration: Duration = 15 * MINUTE
+
+    @field_validator("q")
+    @classmethod
+    def _check_filter(cls, text: str) -> str:
+        parse(text)
+        return text
+
+    @field_validator("group_by", mode="before")
+    @classmethod
+    def _accept_text(cls, value: object) -> object:
+        return [value] if isinstance(value, str) else value
+
+    @field_validator("group_by")
+    @classmethod
+    def _check_names(cls, texts: tuple[str, ...]) -> tuple[str, ...]:
+        _parse_groups(texts)
+        return texts
+
+    @field_validator("delay")
+    @classmethod
+    def _check_delay(cls, delay: int) -> int:
+        if delay > _MAX_DELAY:
+            raise ValueError("delay can be at most 3m, because PromQL sees a sample for only five minutes")
+        return delay
+
+    @field_validator("max_duration")
+    @classmethod
+    def _check_max_duration(cls, duration: int) -> int:
+        if not 0 < duration <= DAY:
+            raise ValueError("max_duration must be longer than 0s and at most 1d")
+        return duration
+
+    def rule_group(self) -> None:
+        return None
+
+    async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
+        latest = (now - self.delay) // MINUTE * MINUTE
+        totals = state[CountTotals].get(self.id)
+        if totals is None or totals.group_by != self.group_by or totals.expires_at <= now:
+            totals = CountTotals(analysis=self.id, group_by=self.group_by, until=latest - MINUTE)
+        until = max(totals.until, min(latest, totals.until + _MINUTES_PER_RUN * MINUTE))
+        groups = {group.key: group for group in totals.groups if group.increased_at > until - DAY}
+        increases: dict[tuple[int, int], float] = {}
+        samples: list[Sample] = []
+        for row in await self._read(queries, totals.until, until, [*groups.keys() - {_OVERFLOW_KEY}], now):
+            key = int(row["key"])
+            increases[key, int(row["minute"])] = row["spans"]
+            if key not in groups:
+                labels = _OVERFLOW_LABELS if key == _OVERFLOW_KEY else self._labels(row["label_values"])
+                groups[key] = GroupTotal(key=key, labels=labels, total=0.0, increased_at=until)
+                # A counter begins at 0, so that `increase` sees its first spans.
+                samples.append(self._sample(labels, totals.until, 0.0))
+        for minute in range(totals.until, until, MINUTE):
+            for key, group in groups.items():
+                if increase := increases.get((key, minute)):
+                    group = groups[key] = replace(group, total=group.total + increase, increased_at=minute + MINUTE)
+                samples.append(self._sample(group.labels, minute + MINUTE, group.total))
+            if not groups and not self.group_by:
+                samples.append(self._sample({}, minute + MINUTE, 0.0))
+        summary = f"{self.name} has more than {self.max_groups} groups; the others are counted together"
+        findings = [Finding(type=self.type, category="overflow", summary=summary)] if _OVERFLOW_KEY in groups else []
+        totals = replace(totals, until=until, groups=tuple(groups.values()))
+        return Result(findings, samples, [totals], next_at=until + MINUTE + self.delay)
+
+    async def _read(
+        self, queries: TenantQueries, start: int, until: int, known: Sequence[int], now: int
+    ) -> list[dict[str, Any]]:
+        """Return the number of spans by group and minute. known: keys of the groups that have a series."""
+        bind = Bindings("group")
+        values = (value_of(name, bind) for name in _parse_groups(self.group_by).values())
+        # A value begins with a letter for its type.
+        groups = ", ".join(f"toValidUTF8(substringUTF8({value}, 2, {_MAX_LABEL_LENGTH}))" for value in values)
+        starts = TimeRange((start - self.max_duration) * MILLISECOND, until * MILLISECOND)
+        with queries.context(now) as context:
+            where = await build_span_filter(context.reader, starts, q=self.q)
+            return await context.reader.rows(
+                _SQL.format(groups=groups, where=where.sql),
+                where.parameters | bind.parameters,
+                known=known,
+                free=max(0, self.max_groups - len(known)),
+                max_duration=self.max_duration * MILLISECOND,
+                first_minute=start,
+                until=until,
+            )
+
+    def _labels(self, values: Sequence[str]) -> Labels:
+        return {name: value for name, value in zip(_parse_groups(self.group_by), values, strict=True) if value}
+
+    def _sample(self, labels: Labels, at: int, value: float) -> Sample:
+        return {**labels, METRIC_NAME: f"{self.name.removesuffix('_total')}_total"}, at, value
+
+
+def _parse_groups(texts: Sequence[str]) -> Mapping[str, ast.Field | ast.Attribute]:
+    """Return the fields and attributes by the names of their labels. Raises ValueError."""
+    groups: dict[str, ast.Field | ast.Attribute] = {}
+    for name in (name for text in texts for name in parse_names(text)):
+        label = label_name(name.name if isinstance(name, ast.Field) else name.key)
+        if isinstance(name, ast.Field) and not has_value(name):
+            raise ValueError(f"spans cannot be grouped by {label}, which depends on other spans")
+        if label in groups or label in _OVERFLOW_LABELS or label.startswith("__"):
+            raise ValueError(f"the label {label} is used twice or is reserved")
+        groups[label] = name
+    return groups

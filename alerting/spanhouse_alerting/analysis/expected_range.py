@@ -1,0 +1,84 @@
+"""The range in which a series is expected to be, estimated from its last four weeks in steps of five minutes.
+
+The threshold does not assume a distribution or independent steps. Each past week is predicted from the other three,
+and the threshold is extrapolated from the highest deviations that lasted for three steps (peaks over threshold).
+"""
+
+from __future__ import annotations
+
+import math
+
+import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
+from spanhouse_query.metrics.series.arrays import Floats
+
+WEEKS = 4
+STEPS_PER_HOUR = 12
+STEPS_PER_DAY = 24 * STEPS_PER_HOUR
+HISTORY_STEPS = WEEKS * 7 * STEPS_PER_DAY
+CONSECUTIVE_STEPS = 3
+_PEAKS = 60
+# A constant series has no usual deviation, but a rounding error is not an anomaly.
+_MIN_RELATIVE_MARGIN = 0.01
+_MIN_MARGIN = 1e-9
+
+
+def fit_range(history: Floats, days_per_false_alarm: float) -> tuple[Floats, Floats]:
+    """Return for each step of the next week the expected value and the deviation from it that is still normal.
+
+    history: HISTORY_STEPS values, NaN for missing ones. A step has a result if at least two weeks have its value.
+    """
+    weeks = np.where(np.isfinite(history), history, np.nan).reshape(WEEKS, -1)
+    residuals = np.stack([weeks[week] - _median(np.delete(weeks, week, axis=0)) for week in range(WEEKS)])
+    expected = _median(weeks)
+    usual = np.maximum(_usual_deviation(np.abs(residuals)), _MIN_MARGIN)
+    threshold = _threshold(np.abs(lasting_deviation((residuals / usual).ravel())), days_per_false_alarm)
+    return expected, np.maximum(threshold * usual, _MIN_RELATIVE_MARGIN * np.abs(expected))
+
+
+def lasting_deviation(deviations: Floats) -> Floats:
+    """Return for each three consecutive steps the deviation that all of them reach in the same direction.
+
+    The result is NaN where a step is missing.
+    """
+    windows = sliding_window_view(deviations, CONSECUTIVE_STEPS)
+    lasting: Floats = np.maximum(windows.min(axis=1), 0) + np.minimum(windows.max(axis=1), 0)
+    return lasting
+
+
+def _median(rows: Floats) -> Floats:
+    """Return the median of each column without its missing values, or NaN if fewer than two remain."""
+    ordered, count = np.sort(rows, axis=0), np.isfinite(rows).sum(axis=0)
+    columns = np.arange(rows.shape[1])
+    return np.where(count >= 2, (ordered[(count - 1) // 2, columns] + ordered[count // 2, columns]) / 2, np.nan)
+
+
+def _usual_deviation(deviations: Floats) -> Floats:
+    """Return the usual deviation for each step of the week: the greater one of its hour of the week and of the day.
+
+    An hour of the week has so few values that its deviation is often too low by chance. Hours in which the series is
+    mostly constant, such as a rate of rare errors, get the mean deviation of the whole series.
+    """
+    hours = deviations.reshape(WEEKS, 7, 24, STEPS_PER_HOUR).transpose(0, 3, 1, 2)
+    of_week = _median(hours.reshape(-1, 7 * 24))
+    of_day = np.tile(_median(hours.reshape(-1, 24)), 7)
+    usual = np.fmax(of_week, of_day)
+    mean = np.nansum(deviations) / max(1, np.isfinite(deviations).sum())
+    return np.repeat(np.where(usual > 0, usual, mean), STEPS_PER_HOUR)
+
+
+def _threshold(scores: Floats, days_per_false_alarm: float) -> float:
+    """Return the score that is exceeded once in the given time, if the highest peaks have an exponential tail.
+
+    The scale of the tail comes from a quantile, so a few incidents in the history hardly raise the threshold.
+    """
+    days = np.isfinite(scores).sum() / STEPS_PER_DAY
+    # One peak for each two hours, because an episode causes one alarm however long it lasts.
+    blocks = np.pad(np.nan_to_num(scores), (0, CONSECUTIVE_STEPS - 1)).reshape(-1, 2 * STEPS_PER_HOUR)
+    peaks = np.sort(blocks.max(axis=1))[::-1]
+    count = min(_PEAKS, np.count_nonzero(peaks))
+    if not count:
+        return 1.0
+    base = peaks[count]
+    scale = np.quantile(peaks[:count] - base, 0.75) / math.log(4)
+    return max(1.0, float(base + scale * math.log(count / days * days_per_false_alarm)))
