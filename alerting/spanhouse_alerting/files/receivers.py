@@ -69,10 +69,6 @@ class Receiver(Section):
             for index, entry in enumerate(entries)
         }
 
-    @property
-    def sends_resolved(self) -> bool:
-        return any(entry.send_resolved for entry in self.integrations.values())
-
     def with_defaults(self, global_settings: GlobalSettings) -> Self:
         """Return a copy whose entries inherit the global settings. Raises ValueError if an entry is incomplete."""
         completed: dict[str, tuple[Integration, ...]] = {}

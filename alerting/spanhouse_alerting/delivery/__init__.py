@@ -1,0 +1,1 @@
+"""Delivery sends notifications to their receivers, retries them, and reports failures."""

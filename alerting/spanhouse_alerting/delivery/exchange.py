@@ -1,0 +1,140 @@
+"""One exchange with a recipient: its worker thread, time limit, connections and secrets."""
+
+from __future__ import annotations
+
+import socket
+import ssl
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+import anyio
+from pydantic import SecretStr
+
+from spanhouse_alerting.files.connections import TlsConfig
+from spanhouse_alerting.notification import Attempt
+
+TIMEOUT_SECONDS: float = 5
+"""The limit for a whole exchange, from resolving the name to the last byte of the response."""
+_MAX_RESPONSE_LENGTH = 300
+
+
+class DeliveryError(Exception):
+    """Raised if a recipient did not accept a message. is_permanent: whether a retry would fail too."""
+
+    def __init__(self, response: str, *, is_permanent: bool = False) -> None:
+        super().__init__(response)
+        self.is_permanent = is_permanent
+
+
+class Exchange:
+    """Opens the connections and reads the secrets of an attempt, so that it can end the former and mask the latter."""
+
+    def __init__(self) -> None:
+        self._deadline = time.monotonic() + TIMEOUT_SECONDS
+        self._sockets: list[socket.socket] = []
+        self._secrets: set[str] = set()
+        self._lock = threading.Lock()
+
+    def connect(self, host: str, port: int) -> socket.socket:
+        """Open a connection that is shut down when the exchange ends."""
+        connection = socket.create_connection((host, port), TIMEOUT_SECONDS)
+        with self._lock:
+            # Name resolution cannot be interrupted. After the deadline, another process may be the leader.
+            if time.monotonic() >= self._deadline:
+                connection.close()
+                raise TimeoutError
+            # TLS detaches the original from its descriptor.
+            self._sockets.append(connection.dup())
+        return connection
+
+    def close(self) -> None:
+        """Shut down all connections. This ends a thread that waits for a recipient, also for one that trickles."""
+        with self._lock:
+            self._deadline = -float("inf")
+            for connection in self._sockets:
+                with connection, suppress(OSError):
+                    connection.shutdown(socket.SHUT_RDWR)
+
+    def reveal(self, secret: SecretStr | None, file: Path | None = None) -> str:
+        """Return a secret or the content of its file, or an empty text if neither is set."""
+        text = read_file(file) if file else secret.get_secret_value() if secret else ""
+        self.conceal(text)
+        return text
+
+    def conceal(self, *secrets: str) -> None:
+        """Mask these texts in the response. Recipients and libraries quote requests in their errors."""
+        with self._lock:
+            # Masking a text of a few characters would mangle the response, and reveal the text by that.
+            self._secrets.update(secret for secret in secrets if len(secret) > 3)
+
+    def mask(self, response: str) -> str:
+        with self._lock:
+            for secret in sorted(self._secrets, key=len, reverse=True):
+                response = response.replace(secret, "<secret>")
+        return response
+
+
+async def run_exchange(integration: str, send: Callable[[Exchange], str], clock: Callable[[], int]) -> Attempt:
+    """Run `send` in a worker thread, and describe its response or error as an attempt."""
+    exchange = Exchange()
+    is_delivered = is_permanent = False
+    try:
+        with anyio.fail_after(TIMEOUT_SECONDS):
+            # With a limiter of its own, the thread does not wait for those of queries.
+            limiter = anyio.CapacityLimiter(1)
+            response = await anyio.to_thread.run_sync(send, exchange, abandon_on_cancel=True, limiter=limiter)
+        is_delivered = True
+    except DeliveryError as error:
+        response, is_permanent = str(error), error.is_permanent
+    except TimeoutError:
+        response = f"no response within {TIMEOUT_SECONDS:g} s"
+    except Exception as error:  # Custom receivers can raise anything, and must not stop the others.
+        response = f"{type(error).__name__}: {error}"
+    finally:
+        exchange.close()
+    response = truncate(single_line(exchange.mask(str(response))), _MAX_RESPONSE_LENGTH)
+    return Attempt(
+        integration=integration, at=clock(), is_delivered=is_delivered, response=response, is_permanent=is_permanent
+    )
+
+
+def read_file(path: Path) -> str:
+    """Return the content of a file without surrounding whitespace. A missing file may be about to be replaced."""
+    try:
+        return path.read_text(encoding="utf-8").strip()
+    except OSError as error:
+        raise DeliveryError(f"cannot read {path}: {error.strerror}") from error
+
+
+def create_tls_context(config: TlsConfig) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if config.min_version == "TLS13":
+        context.minimum_version = ssl.TLSVersion.TLSv1_3
+    try:
+        if config.insecure_skip_verify:
+            context.check_hostname = False
+            context.verify_mode = ssl.CERT_NONE
+        elif config.ca or config.ca_file:
+            context.load_verify_locations(config.ca_file, cadata=config.ca or None)
+        else:
+            context.load_default_certs()
+        if config.cert_file:
+            # Without a password, OpenSSL would ask for that of an encrypted key on the terminal.
+            context.load_cert_chain(config.cert_file, config.key_file, password="")
+    except OSError as error:
+        raise DeliveryError(f"cannot load the certificates of tls_config: {error}") from error
+    return context
+
+
+def single_line(text: str) -> str:
+    """Replace each run of whitespace and control characters with one space."""
+    return " ".join("".join(character if character.isprintable() else " " for character in text).split())
+
+
+def truncate(text: str, length: int) -> str:
+    """Shorten a text to `length` UTF-16 units, in which some services count. They are never fewer than characters."""
+    units = text.encode("utf-16-le", "replace")
+    return text if len(units) <= 2 * length else units[: 2 * (length - 1)].decode("utf-16-le", "ignore") + "…"

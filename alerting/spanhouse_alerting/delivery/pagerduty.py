@@ -1,0 +1,72 @@
+"""Events for PagerDuty's Events API."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+
+from spanhouse_alerting.alert import SEVERITY_ALIASES
+from spanhouse_alerting.delivery.exchange import truncate
+from spanhouse_alerting.delivery.http import request
+from spanhouse_alerting.delivery.message import Message, without_empty
+from spanhouse_alerting.files.integrations import PAGERDUTY_URL, PagerDutyConfig
+
+_VERSION_1_URL = "https://events.pagerduty.com/generic/2010-04-15/create_event.json"
+# An event may have 512 KB. The remainder is for its other fields.
+_MAX_DETAILS_BYTES = 400_000
+_DEFAULT_DETAILS = {
+    "firing": '{{ template "pagerduty.default.instances" .Alerts.Firing }}',
+    "resolved": '{{ template "pagerduty.default.instances" .Alerts.Resolved }}',
+    "num_firing": "{{ .Alerts.Firing | len }}",
+    "num_resolved": "{{ .Alerts.Resolved | len }}",
+}
+
+
+def send_pagerduty(config: PagerDutyConfig, message: Message) -> str:
+    """Trigger or resolve the PagerDuty alert of a group. All notifications of the group have the same `dedup_key`."""
+    exchange, render = message.exchange, message.render
+    url = exchange.reveal(config.url)
+    action = "trigger" if message.notification.status == "firing" else "resolve"
+    dedup_key = hashlib.sha256(message.notification.group_key.encode(errors="replace")).hexdigest()
+    summary = truncate(render(config.description).strip() or message.subject, 1024)
+    client = render(config.client)
+    event = without_empty(client=client, client_url=render(config.client_url))
+    if config.service_key or config.service_key_file:
+        url = _VERSION_1_URL if url == PAGERDUTY_URL else url
+        event |= {
+            "service_key": render(exchange.reveal(config.service_key, config.service_key_file)),
+            "event_type": action,
+            "incident_key": dedup_key,
+            "description": summary,
+            "details": _render_details(config, message),
+        }
+    else:
+        links = [without_empty(href=render(link.href), text=render(link.text)) for link in config.links]
+        images = [without_empty(**{name: render(text) for name, text in image}) for image in config.images]
+        event |= without_empty(
+            routing_key=render(exchange.reveal(config.routing_key, config.routing_key_file)),
+            event_action=action,
+            dedup_key=dedup_key,
+            payload=without_empty(
+                summary=summary,
+                source=truncate(render(config.source) or client or "Spanhouse", 255),
+                # PagerDuty rejects an event with any other severity than its four.
+                severity=SEVERITY_ALIASES.get(render(config.severity).strip().lower(), "error"),
+                component=render(config.component),
+                group=render(config.group),
+                custom_details=_render_details(config, message),
+                **{"class": render(config.class_)},
+            ),
+            links=[link for link in links if "href" in link],
+            images=[image for image in images if "src" in image],
+        )
+    return request(exchange, url, config.http_config, event)
+
+
+def _render_details(config: PagerDutyConfig, message: Message) -> dict[str, str]:
+    details = {name: message.render(text) for name, text in (_DEFAULT_DETAILS | config.details).items()}
+    length = _MAX_DETAILS_BYTES
+    while length > 1 and len(json.dumps(details)) > _MAX_DETAILS_BYTES:
+        length //= 2
+        details = {name: truncate(text, length) for name, text in details.items()}
+    return details

@@ -1,0 +1,174 @@
+"""Attempts to deliver a notification, and reports of their failure."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+import anyio
+import xxhash
+
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.delivery.alertmanagers import forward_alerts
+from spanhouse_alerting.delivery.chat import send_discord, send_slack
+from spanhouse_alerting.delivery.email import send_email
+from spanhouse_alerting.delivery.exchange import Exchange, run_exchange
+from spanhouse_alerting.delivery.log import write_log
+from spanhouse_alerting.delivery.message import Message, subject_of
+from spanhouse_alerting.delivery.pagerduty import send_pagerduty
+from spanhouse_alerting.delivery.schedule import RETRY_DELAYS, due_notifications, next_attempt_at, next_delivery
+from spanhouse_alerting.delivery.webhook import send_webhook
+from spanhouse_alerting.files import integrations
+from spanhouse_alerting.files.integrations import Integration
+from spanhouse_alerting.files.receivers import Receiver
+from spanhouse_alerting.notification import Attempt, Notification
+from spanhouse_alerting.templates import NotificationTemplates, TemplateError
+
+__all__ = ["Destinations", "deliver", "due_notifications", "next_attempt_at", "next_delivery"]
+
+_log = logging.getLogger("spanhouse")
+
+_SENDERS: Mapping[type[Integration], Callable[[Any, Message], str]] = {
+    integrations.EmailConfig: send_email,
+    integrations.WebhookConfig: send_webhook,
+    integrations.SlackConfig: send_slack,
+    integrations.DiscordConfig: send_discord,
+    integrations.PagerDutyConfig: send_pagerduty,
+    integrations.LogConfig: write_log,
+    integrations.AlertmanagerConfig: forward_alerts,
+}
+_QUICK_ATTEMPTS = len(RETRY_DELAYS) + 1
+_LATEST_ATTEMPTS = 6
+
+
+@dataclass(frozen=True, slots=True)
+class Destinations:
+    """The receivers of a tenant. fallback: name of the one that is told about failures. Raises TemplateError."""
+
+    receivers: Mapping[str, Receiver]
+    templates: NotificationTemplates
+    external_url: str
+    fallback: str = ""
+
+    def __post_init__(self) -> None:
+        for receiver in self.receivers.values():
+            for name, integration in receiver.integrations.items():
+                try:
+                    for text in integration.templates():
+                        self.templates.check(text)
+                except TemplateError as error:
+                    raise TemplateError(f"receiver {receiver.name!r}: {name}: {error}") from error
+
+
+async def deliver(
+    notification: Notification, destinations: Destinations, clock: Callable[[], int]
+) -> list[Notification]:
+    """Make one attempt for each integration that has neither succeeded nor failed permanently, all at once.
+
+    Return the new version of the notification, followed by a report to the fallback if one is due. Of the attempts
+    of an integration, the first four and the last six are kept.
+    """
+    attempts = _by_integration(notification.attempts)
+    receiver = destinations.receivers.get(notification.receiver)
+
+    async def attempt(name: str, integration: Integration) -> None:
+        def send(exchange: Exchange) -> str:
+            message = Message(selection, destinations.external_url, destinations.templates, exchange)
+            sender = _SENDERS.get(type(integration)) or type(integration).send  # type: ignore[attr-defined]
+            return sender(integration, message)
+
+        if selection := _select_alerts(notification, integration):
+            record(await run_exchange(name, send, clock))
+
+    def record(latest: Attempt) -> None:
+        earlier = attempts.get(latest.integration, [])
+        _log_attempt(notification, latest, is_first=not earlier)
+        attempts[latest.integration] = (
+            earlier[:_QUICK_ATTEMPTS] + [*earlier[_QUICK_ATTEMPTS:], latest][-_LATEST_ATTEMPTS:]
+        )
+
+    if receiver is None:
+        names = ["receiver"]
+        response = f"the receiver {notification.receiver!r} no longer exists"
+        record(Attempt(integration="receiver", at=clock(), is_delivered=False, response=response, is_permanent=True))
+    else:
+        names = [name for name, entry in receiver.integrations.items() if _select_alerts(notification, entry)]
+        async with anyio.create_task_group() as tasks:
+            for name in names:
+                if name not in attempts or _is_retryable(attempts[name][-1]):
+                    tasks.start_soon(attempt, name, receiver.integrations[name])
+
+    history = (attempt for name in sorted(attempts) for attempt in attempts[name])
+    updated = replace(notification, attempts=tuple(sorted(history, key=lambda attempt: attempt.at)))
+    failures = [attempts[name][-1] for name in names if not attempts[name][-1].is_delivered]
+    if not any(map(_is_retryable, failures)):
+        updated = replace(updated, outcome="failed" if failures else "delivered", finished_at=clock())
+    is_newly_reportable = _is_reportable(updated) and not _is_reportable(notification)
+    if destinations.fallback and notification.reason != "failure" and is_newly_reportable:
+        return [updated, _report(updated, failures, destinations.fallback, clock())]
+    return [updated]
+
+
+def _select_alerts(notification: Notification, integration: Integration) -> Notification | None:
+    """Return the part of a notification that an integration sends, or None if there is none."""
+    if integration.send_resolved or notification.reason == "past":
+        return notification if notification.alerts else None
+    firing = tuple(alert for alert in notification.alerts if alert.state == "firing")
+    return replace(notification, alerts=firing) if firing and notification.reason != "resolved" else None
+
+
+def _by_integration(attempts: Sequence[Attempt]) -> dict[str, list[Attempt]]:
+    grouped: dict[str, list[Attempt]] = {}
+    for attempt in attempts:
+        grouped.setdefault(attempt.integration, []).append(attempt)
+    return grouped
+
+
+def _is_retryable(attempt: Attempt) -> bool:
+    return not (attempt.is_delivered or attempt.is_permanent)
+
+
+def _is_reportable(notification: Notification) -> bool:
+    """Return whether an integration has failed permanently or in all quick retries. Once true, this stays true."""
+    failures = _by_integration([attempt for attempt in notification.attempts if not attempt.is_delivered])
+    return any(len(attempts) >= _QUICK_ATTEMPTS or attempts[-1].is_permanent for attempts in failures.values())
+
+
+def _log_attempt(notification: Notification, attempt: Attempt, *, is_first: bool) -> None:
+    """Log the first failure of an integration and its end, but not the retries between them."""
+    arguments = notification.id, notification.receiver, attempt.integration, attempt.response
+    if attempt.is_permanent:
+        _log.error("cannot deliver notification %s to %r: %s: %s; giving up", *arguments)
+    elif is_first and not attempt.is_delivered:
+        _log.warning("cannot deliver notification %s to %r: %s: %s; retrying", *arguments)
+    elif attempt.is_delivered and not is_first:
+        _log.info("delivered notification %s to %r after a retry: %s: %s", *arguments)
+
+
+def _report(notification: Notification, failures: Sequence[Attempt], fallback: str, now: int) -> Notification:
+    """Return the notification that tells the fallback which notification was not delivered, and why."""
+    title = f"Notifications to {notification.receiver} fail"
+    reasons = "; ".join(f"{attempt.integration}: {attempt.response}" for attempt in failures)
+    labels = {"alertname": "NotificationFailed", "receiver": notification.receiver}
+    alert = Alert(
+        labels={**labels, "severity": "error"},
+        state="firing",
+        active_at=now,
+        fired_at=now,
+        severity="error",
+        annotations={"summary": f"Not delivered: {subject_of(notification)}", "description": reasons},
+    )
+    return Notification(
+        id=xxhash.xxh3_128_hexdigest(f"failure {notification.id}".encode()),
+        receiver=fallback,
+        group_key=f"failure:{notification.receiver}",
+        reason="failure",
+        created_at=now,
+        alerts=(alert,),
+        group_labels=labels,
+        title=title,
+        cause=reasons,
+        retry_interval=notification.retry_interval,
+    )
