@@ -73,8 +73,9 @@ class Cause:
             "latency": f"requests spend {self.added_ms:,.0f} ms more in {self.node} than before",
             "alerts": "judging by the alerts, without evidence from traces",
         }[self.basis]
-        names = " or ".join(candidate.node for candidate in self.candidates[:3]) or self.node
-        opening = f"Likely cause: {self.node}" if self.verdict == "likely" else f"Possible cause: {names}"
+        others = [candidate.node for candidate in self.candidates[1:3] if self.verdict == "unclear"]
+        names = [self.node, *others]
+        opening = f"{'Likely' if self.verdict == 'likely' else 'Possible'} cause: {' or '.join(names)}"
         releases = [f" Version {new.version} of {new.service} is new." for new in self.changes if new.service in names]
         return f"{opening} ({evidence}).{''.join(releases[:1])}"
 
@@ -84,8 +85,8 @@ class Incident(Record):
     """Alerts that probably have the same cause.
 
     alerts: fingerprints of all alerts that have belonged to it. services: their nodes. last_alert_at: when the latest
-    of them began to fire. examined_at: when the cause was last searched for. merged_into: id of the incident that took
-    over its alerts.
+    of them began to fire. examined_at: when traces were last searched for the cause. recovered_at: since when none of
+    its alerts fires. merged_into: id of the incident that took over its alerts.
     """
 
     kind: ClassVar[str] = "incident"
@@ -100,6 +101,7 @@ class Incident(Record):
     cause: Cause | None = None
     last_alert_at: int = 0
     examined_at: int = 0
+    recovered_at: int | None = None
     merged_into: str = ""
 
     @property

@@ -101,7 +101,7 @@ class MapDiff(BaseModel):
 
 
 @dataclass(frozen=True, slots=True)
-class _Window:
+class MapWindow:
     """The edges of the service map in one of the two compared time ranges.
 
     first, last: for each edge, its first or last minute with a call (unix seconds) and the id of a trace from then.
@@ -119,8 +119,8 @@ async def service_map_diff(context: RequestContext, parameters: DiffParameters) 
     later = align_window(parameters.range, now, retention)
     base = align_window(parameters.base, now, retention)
     earlier = align_window(TimeRange(min(base.start, later.start - MINUTE), min(base.end, later.start)), now, retention)
-    before = await _read_window(context, earlier, parameters.q)
-    after = await _read_window(context, later, parameters.q)
+    before = await read_window(context, earlier, parameters.q)
+    after = await read_window(context, later, parameters.q)
 
     new_edges = [sample.edge for key, sample in after.samples.items() if key not in before.samples]
     gone_edges = [sample.edge for key, sample in before.samples.items() if key not in after.samples]
@@ -156,7 +156,8 @@ async def service_map_diff(context: RequestContext, parameters: DiffParameters) 
     )
 
 
-async def _read_window(context: RequestContext, window: TimeRange, q: str | None) -> _Window:
+async def read_window(context: RequestContext, window: TimeRange, q: str | None = None) -> MapWindow:
+    """Read the edges of a time range from `align_window`, with what is needed to compare them."""
     map_edges = await read_map_edges(context, window, await parse_selection(context, window, group_by=None, q=q))
     table = map_edges.table.calls
     keys = list(table.edges())
@@ -178,7 +179,7 @@ async def _read_window(context: RequestContext, window: TimeRange, q: str | None
         dict(zip(keys, zip(traces.rank.tolist(), traces.trace_id.tolist(), strict=True), strict=True))
         for traces in (table.exemplars["first"], table.exemplars["last"])
     )
-    return _Window(map_edges, {key: samples[key] for key in edges}, first, last)
+    return MapWindow(map_edges, {key: samples[key] for key in edges}, first, last)
 
 
 def _describe(

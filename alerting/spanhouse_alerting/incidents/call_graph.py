@@ -1,0 +1,110 @@
+"""The edges of the service map during an incident, and which of them are worse than in the hour before."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Literal, TypeAlias
+
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.service_map.changes import EdgeSample, find_changes
+from spanhouse_query.service_map.diff import read_window
+from spanhouse_query.service_map.edges import align_window
+from spanhouse_query.store_access.time_range import HOUR, MILLISECOND, MINUTE, TimeRange
+
+Call: TypeAlias = tuple[str, str]
+"""The names of a client and a server."""
+Symptom: TypeAlias = Literal["failing", "slower", "quieter"]
+
+# With many calls, a difference of a few percent is significant, but explains no alert.
+_MIN_FACTOR = 1.5
+_MIN_CALLS = 20
+_MIN_ERRORS = 3
+# Without a comparison, an edge fails if it has the error ratio at which the map calls a node degraded.
+_FAILING_RATIO = 0.05
+# An edge that fails so often counts even if it did so before, because a fault can be older than its alerts.
+_BROKEN_RATIO = 0.5
+
+
+@dataclass(frozen=True, slots=True)
+class Period:
+    """The time ranges that are compared: the last minutes of a problem, and an hour before it."""
+
+    recent: TimeRange
+    usual: TimeRange
+
+    @classmethod
+    def since(cls, active_at: int, now: int) -> Period:
+        """Return the ranges for a problem that rules noticed at `active_at`, usually some minutes after it began."""
+        noticed, end = min(active_at, now) * MILLISECOND, now * MILLISECOND
+        usual_end = (noticed - 5 * MINUTE) // MINUTE * MINUTE
+        recent = TimeRange(max(noticed - MINUTE, end - 5 * MINUTE), end)
+        return cls(align_window(recent, end), align_window(TimeRange(usual_end - HOUR, usual_end), end))
+
+
+@dataclass(frozen=True, slots=True)
+class CallGraph:
+    """Who calls whom. first_calls: when each edge was first seen in the compared ranges."""
+
+    first_calls: Mapping[Call, int] = field(default_factory=dict)
+    symptoms: Mapping[Call, set[Symptom]] = field(default_factory=dict)
+
+    @property
+    def nodes(self) -> set[str]:
+        return {node for call in self.first_calls for node in call}
+
+    def calls_with(self, *symptoms: Symptom) -> list[Call]:
+        return [call for call, own in self.symptoms.items() if not own.isdisjoint(symptoms)]
+
+
+class Reachability:
+    """The nodes that a node calls over some edges, directly or indirectly."""
+
+    def __init__(self, calls: Iterable[Call]) -> None:
+        self._servers: defaultdict[str, set[str]] = defaultdict(set)
+        for client, server in calls:
+            self._servers[client].add(server)
+
+    def called_by(self, clients: Iterable[str]) -> set[str]:
+        """Return the clients and all nodes that they call."""
+        nodes = set(clients)
+        frontier = set(nodes)
+        while frontier:
+            frontier = {server for client in frontier for server in self._servers.get(client, ())} - nodes
+            nodes |= frontier
+        return nodes
+
+
+async def read_call_graph(context: RequestContext, period: Period) -> CallGraph:
+    before, after = await read_window(context, period.usual), await read_window(context, period.recent)
+    seconds = after.edges.covered_range.elapsed(context.reader.now).seconds
+    first_calls: dict[Call, int] = {}
+    symptoms: defaultdict[Call, set[Symptom]] = defaultdict(set)
+    for key in sorted(before.samples.keys() | after.samples.keys()):
+        call = key.client, key.server
+        first_call = 1000 * (before if key in before.samples else after).first[key][0]
+        first_calls[call] = min(first_call, first_calls.get(call, first_call))
+        symptoms[call].update(_find_symptoms(before.samples.get(key), after.samples.get(key), seconds))
+    return CallGraph(first_calls, symptoms)
+
+
+def _find_symptoms(before: EdgeSample | None, after: EdgeSample | None, seconds: float) -> Iterator[Symptom]:
+    """Yield how an edge became worse. seconds: length of the later range."""
+    if after is None:
+        if before and before.edge.rate * seconds * before.stored_calls / before.calls >= _MIN_CALLS:
+            yield "quieter"
+        return
+    is_comparable = before is not None and before.stored_calls >= _MIN_CALLS
+    if after.errors >= _MIN_ERRORS and after.edge.error_ratio >= (_BROKEN_RATIO if is_comparable else _FAILING_RATIO):
+        yield "failing"
+    for change in find_changes(before, after) if before and is_comparable else ():
+        if change.measure == "rate":
+            if change.after < change.before:
+                yield "quieter"
+        elif change.after < _MIN_FACTOR * change.before:
+            continue
+        elif change.measure != "error_ratio":
+            yield "slower"
+        elif after.errors >= _MIN_ERRORS:
+            yield "failing"

@@ -1,0 +1,194 @@
+import random
+
+import pytest
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.incidents import trace_sample
+from spanhouse_alerting.incidents.call_graph import Reachability
+from spanhouse_alerting.incidents.incident import NewEdge, NewVersion
+from spanhouse_alerting.queries import TenantQueries
+
+from tests.alerting.incidents.system import DATABASE, MINUTE, NOW, SECOND, SHOP, System, Traffic, firing
+from tests.query.service import fresh_tenant
+from tests.support.spans import CLIENT, MILLISECOND, SERVER, span
+
+USUAL = Traffic(SHOP, ("gateway",))
+CHAIN = Traffic({"web": ["api"], "api": [DATABASE]}, ("web",))
+APART = Traffic({"web": ["search"], "admin": ["reports"]}, ("web", "admin"))
+FORK = Traffic({"web": ["search", "cart"]}, ("web",))
+
+
+def test_thirty_alerts_of_ten_services_are_one_incident_with_its_cause(system):
+    system.break_down(USUAL, failures={"ledger": 0.6}, versions={"ledger": "2.4.1"})
+
+    system.correlate(*(firing(f"{service}-{number}", service) for service in SHOP for number in range(3)))
+
+    (incident,) = system.incidents
+    assert [alert.incident for alert in system.state[Alert].values()] == [incident.id] * 30
+    assert (len(incident.alerts), set(incident.services), incident.severity) == (30, set(SHOP), "error")
+    assert incident.title.startswith("ledger fails, and with it ")
+    assert incident.title.endswith(" and 7 others")
+    cause = incident.cause
+    assert (cause.node, cause.verdict, cause.basis, len(cause.traces)) == ("ledger", "likely", "failures", 5)
+    assert cause.began_here == cause.failed_traces >= 20
+    assert cause.changes == (NewVersion(service="ledger", version="2.4.1", since=NOW - 50 * SECOND),)
+    count = cause.began_here
+    assert cause.summary == (
+        f"Likely cause: ledger ({count} of {count} failed traces began to fail at ledger). "
+        "Version 2.4.1 of ledger is new."
+    )
+
+
+@pytest.mark.slow
+def test_cause_is_right_for_nine_of_ten_faults(service):
+    """Every node also fails now and then, and the faulty node has no alert of its own."""
+    callers = Reachability((server, client) for client, servers in SHOP.items() for server in servers)
+    noise = dict.fromkeys(SHOP, 0.005)
+    results = []
+    for seed in range(10):
+        rnd = random.Random(seed)
+        node = rnd.choice([*list(SHOP)[1:], DATABASE])
+        fault = {"failures": noise | {node: rnd.uniform(0.4, 1)}} if seed % 2 else {"delays": {node: 200}}
+        system = System(service, TenantQueries(service.store, fresh_tenant()))
+        system.break_down(Traffic(SHOP, ("gateway",), noise), seed=seed, count=30, **fault)
+        system.correlate(*(firing(f"{caller}-down", caller) for caller in callers.called_by([node]) - {node}))
+        results.append(([(incident.cause.node, incident.cause.verdict) for incident in system.incidents], node))
+
+    assert sum(causes == [(node, "likely")] for causes, node in results) >= 9, results
+
+
+def test_faults_in_unrelated_services_are_two_incidents(system):
+    system.break_down(APART, failures={"search": 0.8, "reports": 0.8})
+
+    system.correlate(*(firing("Errors", service) for service in ("web", "search", "admin", "reports")))
+
+    assert [(set(incident.services), incident.cause.node) for incident in system.incidents] == [
+        ({"admin", "reports"}, "reports"),
+        ({"web", "search"}, "search"),
+    ]
+
+
+def test_unchanged_edge_connects_nothing_and_usual_failures_explain_nothing(system):
+    system.break_down(Traffic({"web": ["api"]}, ("web",), {"api": 0.2}), count=60)
+
+    system.correlate(firing("Memory", "web"), firing("Certificate", "api"))
+
+    assert [(incident.services, incident.cause.basis) for incident in system.incidents] == [
+        (("api",), "alerts"),
+        (("web",), "alerts"),
+    ]
+
+
+def test_later_alert_merges_incidents_and_two_origins_are_unclear(system):
+    system.break_down(FORK, failures={"search": 0.7, "cart": 0.7})
+    system.correlate(firing("Errors", "search", at=NOW - SECOND), firing("Errors", "cart"))
+    cart, search = system.incidents
+
+    records = system.correlate(firing("Errors", "web"), now=NOW + MINUTE)
+
+    (incident,) = system.incidents
+    assert (incident.id, len(incident.alerts)) == (search.id, 3)
+    assert {alert.incident for alert in system.state[Alert].values()} == {search.id}
+    assert [(record.status, record.merged_into) for record in records if record.key == cart.id] == [
+        ("resolved", search.id)
+    ]
+    assert (incident.cause.verdict, incident.title) == (
+        "unclear",
+        f"Errors on search, {' and '.join(incident.services[1:])}",
+    )
+    assert {candidate.node for candidate in incident.cause.candidates} == {"search", "cart"}
+
+
+def test_installation_without_history_names_the_cause_and_nothing_as_new(system):
+    system.run(Traffic(CHAIN.calls, CHAIN.roots, {"api": 0.4}), NOW - 50 * SECOND, count=18)
+
+    system.correlate(firing("Errors", "web"), firing("Errors", "api"))
+
+    (incident,) = system.incidents
+    assert (incident.title, incident.cause.changes, incident.cause.new_edges) == ("api fails, and with it web", (), ())
+
+
+def test_database_without_spans_is_a_cause(system, spans_table):
+    system.break_down(CHAIN, failures={DATABASE: 0.8}, versions={"api": "2.0"})
+
+    system.correlate(firing("Errors", "web"), firing("Errors", "api"))
+
+    (incident,) = system.incidents
+    assert (incident.cause.node, incident.cause.verdict) == (DATABASE, "likely")
+    assert [change.version for change in incident.cause.changes] == ["2.0"]
+
+
+def test_services_that_wait_for_the_same_database_are_one_incident(system):
+    system.break_down(Traffic({"web": [DATABASE], "admin": [DATABASE]}, ("web", "admin")), delays={DATABASE: 300})
+
+    system.correlate(firing("Slow", "web"), firing("Slow", "admin"))
+
+    (incident,) = system.incidents
+    assert incident.title.startswith(f"{DATABASE} is slow, and with it ")
+    assert incident.cause.added_ms == pytest.approx(300, abs=2)
+
+
+def test_new_edge_is_evidence(system):
+    system.break_down(FORK, calls={"web": ["search", "cart", "ads"]}, failures={"ads": 0.9})
+
+    system.correlate(firing("Errors", "web"))
+
+    (incident,) = system.incidents
+    assert (incident.cause.node, incident.cause.new_edges) == ("ads", (NewEdge(client="web", server="ads"),))
+
+
+def test_without_failed_traces_the_cause_is_the_node_that_the_others_call(system):
+    system.run(Traffic({"web": ["api"], "api": ["ledger"]}, ("web",)), NOW - 6 * MINUTE - 30 * SECOND, count=40)
+
+    system.correlate(*(firing("Silent", service) for service in ("web", "api", "ledger")))
+
+    (incident,) = system.incidents
+    assert (incident.cause.node, incident.cause.verdict, incident.cause.basis) == ("ledger", "likely", "alerts")
+
+
+@pytest.mark.parametrize(("server_ms", "server_fails"), [(5, True), (900, False)], ids=["unmarked span", "timeout"])
+def test_failure_begins_at_the_deepest_span(system, server_ms, server_fails):
+    spans = []
+    for number in range(6):
+        start = (NOW - 40 * SECOND + number) * MILLISECOND
+        entry = span(kind=SERVER, start=start, duration=102 * MILLISECOND, error=True)
+        handler = span(parent=entry, start=start, duration=101 * MILLISECOND)
+        call = span(kind=CLIENT, parent=handler, start=start, duration=100 * MILLISECOND, error=True)
+        answer = span(kind=SERVER, parent=call, start=start, duration=server_ms * MILLISECOND, error=server_fails)
+        spans += [("web", entry), ("web", handler), ("web", call), ("api", answer)]
+    system.send(spans, NOW)
+
+    system.correlate(firing("Errors", "web"))
+
+    assert [candidate.node for candidate in system.incidents[0].cause.candidates] == ["api"]
+
+
+def test_number_of_examined_spans_is_limited(system, monkeypatch):
+    monkeypatch.setattr(trace_sample, "MAX_SPANS", 30)
+    system.break_down(CHAIN, failures={"api": 1})
+
+    system.correlate(firing("Errors", "web"))
+
+    assert system.incidents[0].cause.failed_traces == 30 // 4
+
+
+def test_incidents_are_merged_and_explained_after_queries_were_too_slow(system, caplog):
+    system.break_down(CHAIN, failures={"api": 1})
+    system.correlate(firing("Errors", "web"), firing("Errors", "api"), query_seconds=0)
+    assert len(system.incidents) == 2
+    assert all(alert.incident for alert in system.state[Alert].values())
+    assert "cannot examine the incidents" in caplog.text
+
+    assert system.correlate(now=NOW + MINUTE - 1) == []
+    system.correlate(now=NOW + MINUTE)
+
+    assert [incident.title for incident in system.incidents] == ["api fails, and with it web"]
+
+
+def test_evidence_remains_when_the_failures_are_over(system):
+    system.break_down(CHAIN, failures={"api": 1})
+    system.correlate(firing("Errors", "web"))
+    system.run(CHAIN, NOW + 6 * MINUTE)
+
+    system.correlate(now=NOW + 7 * MINUTE)
+
+    assert [(incident.examined_at, incident.cause.node) for incident in system.incidents] == [(NOW + 7 * MINUTE, "api")]
