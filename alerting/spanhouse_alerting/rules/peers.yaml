@@ -1,0 +1,21 @@
+# Rules for the metrics of spanhouse_instrumentation.peers (docs/instrumentation-peers.md).
+groups:
+- name: peers
+  interval: 1m
+  rules:
+  # A peer that still sends but has stopped receiving is cut off. After 100 messages in the hour before, five minutes
+  # without one are no chance, and peers that only publish are excluded.
+  - alert: PeerIsolated
+    expr: |
+      (
+        sum by (job, instance) (increase(spanhouse_peers_messages_total{spanhouse_hop_type="received"}[1h] offset 5m))
+        and sum by (job, instance) (increase(spanhouse_peers_messages_total{spanhouse_hop_type="sent"}[5m])) >= 10
+        unless sum by (job, instance) (increase(spanhouse_peers_messages_total{spanhouse_hop_type="received"}[5m])) > 0
+      ) >= 100
+    labels:
+      severity: warning
+      type: network-partition
+      id: low-connectivity-{{ or $labels.instance $labels.job }}
+    annotations:
+      summary: The peer {{ or $labels.instance $labels.job }} sends messages, but has received none for five minutes
+      description: It may be cut off from the other peers.

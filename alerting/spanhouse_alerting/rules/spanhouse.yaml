@@ -1,0 +1,185 @@
+# Rules for the metrics of Spanhouse itself (docs/monitoring.md), which it stores under the tenant `_spanhouse`.
+# To use them with Prometheus, add this file to `rule_files`, and scrape Spanhouse with the job name `spanhouse`.
+groups:
+- name: spanhouse-process
+  interval: 1m
+  rules:
+  # Only Prometheus has `up`. A restart takes less than two minutes.
+  - alert: SpanhouseDown
+    expr: up{job="spanhouse"} == 0
+    for: 2m
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $labels.instance }} is down"
+      description: Prometheus could not scrape this instance for two minutes.
+  # A single failed poll leaves the window before `for` has passed.
+  - alert: SpanhouseLevelsNotPolled
+    expr: sum by (instance, levels) (increase(spanhouse_level_poll_failures_total[15m])) > 0
+    for: 15m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} cannot update the metrics of {{ $labels.levels }}"
+      description: >-
+        These metrics keep their last values, so alerts based on them are unreliable, such as SpanhouseTooManyParts. See
+        the log of Spanhouse for the reason.
+
+- name: spanhouse-ingest
+  interval: 1m
+  rules:
+  # Senders retry after a short overload, but their buffers last only minutes.
+  - alert: SpanhouseRefusesData
+    expr: sum by (instance) (rate(spanhouse_otlp_requests_total{outcome="overloaded"}[5m])) > 0
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} rejects requests"
+      description: >-
+        {{ $value | humanize }} requests per second are rejected as retryable. Senders drop data when their buffers are
+        full. The label `cause` of spanhouse_otlp_requests_overloaded_total shows the reason, such as log_quota.
+  # A working disk never fails, so one failure is enough here and in the next rule.
+  - alert: SpanhouseCannotWrite
+    expr: increase(spanhouse_log_write_failures_total[5m]) > 0
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $labels.instance }} cannot write received data to disk"
+      description: Requests are rejected as retryable until writing succeeds. See the log of Spanhouse.
+  - alert: SpanhouseCannotSync
+    expr: increase(spanhouse_log_sync_failures_total[5m]) > 0
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $labels.instance }} cannot sync acknowledged data to disk"
+      description: >-
+        With `log_sync: interval`, a power failure would lose acknowledged data that is not stored yet. Check the disk
+        and the log of Spanhouse.
+  # A restart of ClickHouse takes less than five minutes, and loses nothing.
+  - alert: SpanhouseLoadsFail
+    expr: spanhouse_segment_load_failing == 1
+    for: 5m
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $labels.instance }} cannot store received data"
+      description: Inserts have failed for five minutes. Received data waits on disk, up to log_quota.
+  # Data normally waits ten seconds at most.
+  - alert: SpanhouseLagGrows
+    expr: spanhouse_log_oldest_seconds > 60
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} stores data {{ $value | humanizeDuration }} late"
+      description: Inserts fail, or are slower than new data arrives. Queries do not find data that waits.
+  # The last fifth leaves time to act.
+  - alert: SpanhouseQuotaNear
+    expr: spanhouse_log_bytes > 0.8 * spanhouse_log_quota_bytes
+    for: 1m
+    labels:
+      severity: critical
+    annotations:
+      summary: The log of {{ $labels.instance }} is almost full
+      description: At log_quota, requests are rejected as retryable. Check why data is not stored.
+  # Bursts that are stored again within five minutes do not count.
+  - alert: SpanhouseQuotaReachedWithinAnHour
+    expr: predict_linear(spanhouse_log_bytes[15m], 3600) > spanhouse_log_quota_bytes
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: The log of {{ $labels.instance }} will be full within an hour
+      description: Estimated from the last 15 minutes. Check whether data is stored, or increase log_quota.
+  # Merges need space for some minutes, and release it again.
+  - alert: SpanhouseDiskNear
+    expr: predict_linear(spanhouse_log_disk_free_bytes[1h], 4 * 3600) < spanhouse_log_disk_reserve_bytes
+    for: 15m
+    labels:
+      severity: warning
+    annotations:
+      summary: The disk of {{ $labels.instance }} will be full within four hours
+      description: >-
+        Estimated from the last hour. At disk_reserve, requests are rejected as retryable. Use a larger disk or a
+        shorter retention.
+  # Each such segment contains acknowledged data.
+  - alert: SpanhouseSegmentUnreadable
+    expr: increase(spanhouse_segments_total{outcome="unreadable"}[15m]) > 0
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $labels.instance }} cannot read a segment of its log"
+      description: >-
+        Acknowledged data is not stored. Check file permissions and the disk; the log of Spanhouse shows the file, which
+        is read again after the next start.
+  # The first quarantined request creates the series, which is not an increase.
+  - alert: SpanhouseQuarantineGrows
+    expr: >-
+      sum by (instance) (increase(spanhouse_frames_quarantined_total[15m]) > 0
+      or (spanhouse_frames_quarantined_total unless spanhouse_frames_quarantined_total offset 15m)) > 0
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} has quarantined data that could not be stored"
+      description: Run `spanhouse quarantine list` to see the requests and the reasons.
+
+- name: spanhouse-engine
+  interval: 1m
+  rules:
+  # The rollup normally runs every few seconds.
+  - alert: SpanhouseRollupLags
+    expr: spanhouse_edge_rollup_lag_seconds > 300
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind with the rollup of the service map"
+      description: The service map remains exact, but becomes slower. See the log of Spanhouse for the reason.
+  # After an hour, a whole row of the hourly rollup is missing.
+  - alert: SpanhouseMetricRollupLags
+    expr: spanhouse_metric_rollup_lag_seconds > 3600
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind with the rollup of metrics"
+      description: >-
+        Queries over long ranges are slower. Points that are deleted before their rollup are lost. See the log of
+        Spanhouse for the reason.
+  # This leaves a margin to the 1,000 parts at which ClickHouse delays inserts.
+  - alert: SpanhouseTooManyParts
+    expr: spanhouse_table_max_parts_per_partition > 700
+    for: 15m
+    labels:
+      severity: warning
+    annotations:
+      summary: A partition of {{ $labels.table }} has {{ $value }} parts
+      description: >-
+        Merges are slower than inserts. ClickHouse delays inserts at 1,000 parts in a partition, and rejects them at
+        3,000. Add CPU or use a faster disk.
+
+- name: spanhouse-query
+  interval: 1m
+  rules:
+  # A single failure leaves the window before `for` has passed.
+  - alert: SpanhouseQueriesFail
+    expr: >-
+      sum by (instance) (rate(spanhouse_query_requests_failed_total{problem=~"store-unavailable|store-error"}[5m])) > 0
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} cannot answer queries"
+      description: The database is unavailable or fails. See the log of Spanhouse for the error.
+  # Single large queries are the purpose of the limits; one in twenty suggests that they are too low.
+  - alert: SpanhouseQueriesHitLimits
+    expr: >-
+      sum by (instance) (rate(spanhouse_query_requests_failed_total{problem=~"query-timeout|query-too-large"}[15m]))
+      > 0.05 * sum by (instance) (rate(spanhouse_query_requests_total[15m]))
+    for: 15m
+    labels:
+      severity: info
+    annotations:
+      summary: "{{ $labels.instance }} cancels more than 5 % of the queries"
+      description: They exceed query_timeout, query_memory or query_rows.
