@@ -7,6 +7,7 @@ from collections import deque
 
 from anyio import CapacityLimiter
 from spanhouse_storage import DataDirectory, Store
+from spanhouse_storage.frame import encode_header, hash_body
 
 from spanhouse_collector.admission.recent_requests import MAX_REQUESTS, RecentRequests, RecentRequestsFile, request_key
 from spanhouse_collector.config import CollectorConfig
@@ -14,7 +15,6 @@ from spanhouse_collector.errors import RetryableError, RetryCause
 from spanhouse_collector.exporter.deduplication_window import DeduplicationWindow
 from spanhouse_collector.exporter.exporter import Exporter
 from spanhouse_collector.exporter.quarantine_retries import QuarantineRetries
-from spanhouse_collector.frame import encode_header, hash_body
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics, SignalMetrics
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.query_activity import QueryActivity

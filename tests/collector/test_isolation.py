@@ -12,10 +12,10 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, InstrumentationScope, KeyValue
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans
 from spanhouse_collector.exporter.isolation import FaultIsolation
-from spanhouse_collector.frame import Frame, encode_frame, scan
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.signals import TRACES
 from spanhouse_storage import DataRefused
+from spanhouse_storage.frame import Frame, encode_frame, scan
 
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body, write_segment

@@ -5,11 +5,11 @@ import asyncio
 import pytest
 from spanhouse_collector import CollectorConfig
 from spanhouse_collector.errors import RetryableError
-from spanhouse_collector.frame import Frame, scan
 from spanhouse_collector.signals import METRICS
 from spanhouse_collector.write_ahead_log import LogCapacity
 from spanhouse_collector.write_ahead_log.replacement import rewrite_segment, split_segment
 from spanhouse_collector.write_ahead_log.segment import OpenSegment
+from spanhouse_storage.frame import Frame, scan
 
 from tests.collector.fault_injection import fail_calls
 from tests.collector.test_write_ahead_log import close_and_read, open_log, write

@@ -5,11 +5,11 @@ import json
 import os
 
 import pytest
-from spanhouse_collector.frame import Frame, encode_frame, scan
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.write_ahead_log import Segment
 from spanhouse_collector.write_ahead_log.recovery import recover_segments
 from spanhouse_collector.write_ahead_log.replacement import split_segment
+from spanhouse_storage.frame import Frame, encode_frame, scan
 
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body

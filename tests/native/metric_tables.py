@@ -5,8 +5,8 @@ import time
 from collections import Counter
 
 import pytest
-from spanhouse_collector.frame import encode_frame
 from spanhouse_storage import METRICS
+from spanhouse_storage.frame import encode_frame
 
 _COLUMNS = {
     "metric_numbers": "* EXCEPT tenant, reinterpretAsUInt64(value) AS bits",  # which tell NaNs apart

@@ -11,9 +11,9 @@ from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import KeyValue
 from spanhouse_collector.exporter.canonical import canonicalize_request
-from spanhouse_collector.frame import encode_frame
 from spanhouse_collector.signals import METRICS, Arrival
 from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
+from spanhouse_storage.frame import encode_frame
 from spanhouse_storage.varint import encode_varint
 
 from tests.native.metric_requests import complete_request

@@ -3,7 +3,7 @@
 import time
 
 import pytest
-from spanhouse_collector.frame import encode_frame
+from spanhouse_storage.frame import encode_frame
 
 from benchmarks.load.requests import Scenario
 from tests.native.trace_tables import assert_same_rows

@@ -9,8 +9,8 @@ import anyio
 import pytest
 from spanhouse_calls.reading import Part, SpanReader
 from spanhouse_calls.span_sources import HALF_COLUMNS
-from spanhouse_collector.frame import encode_frame
 from spanhouse_storage.columns import Names
+from spanhouse_storage.frame import encode_frame
 
 _RED = "* EXCEPT (tenant, duration_sum)"
 _RED_PERIODS = {"red_1m": "minute", "red_1h": "hour", "red_1d": "day"}

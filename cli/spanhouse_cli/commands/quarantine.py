@@ -235,10 +235,10 @@ def _shorten(reason: str) -> str:
 def _format_content(entry: QuarantineEntry) -> Iterator[str]:
     from google.protobuf.message import DecodeError
     from spanhouse_collector.errors import RequestError
-    from spanhouse_collector.frame import DamagedRange
     from spanhouse_collector.signals import SIGNALS
     from spanhouse_collector.transports.otlp_json import request_to_json
     from spanhouse_collector.validation.splitting import split_request
+    from spanhouse_storage.frame import DamagedRange
 
     signal = SIGNALS[entry.signal]
     for part, body in entry.parts():

@@ -7,8 +7,8 @@ unknown, and numbers with more bits than their field, which protobuf truncates. 
 from __future__ import annotations
 
 from google.protobuf.message import DecodeError
+from spanhouse_storage.frame import Frame, encode_frame
 
-from spanhouse_collector.frame import Frame, encode_frame
 from spanhouse_collector.signals import Arrival, OtlpSignal
 
 

@@ -10,12 +10,12 @@ import time
 
 from anyio import CapacityLimiter, to_thread
 from spanhouse_storage import Store, StoreError, native
+from spanhouse_storage.frame import read_segment
 
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, DeduplicationWindow
 from spanhouse_collector.exporter.fallback import count_stored_spans, count_valid_spans, insert_other_tables
 from spanhouse_collector.exporter.isolation import FaultIsolation
 from spanhouse_collector.exporter.series_limits import RefusedPoints
-from spanhouse_collector.frame import read_segment
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
 from spanhouse_collector.internal_telemetry.slow_spans import trace_if_slow
 from spanhouse_collector.quarantine import Quarantine

@@ -14,9 +14,9 @@ from tempfile import NamedTemporaryFile
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from spanhouse_storage import SchemaError, Store
 from spanhouse_storage.engine import LOAD_SETTINGS
+from spanhouse_storage.frame import Frame, encode_frame
 from spanhouse_storage.sql import settings_clause
 
-from spanhouse_collector.frame import Frame, encode_frame
 from spanhouse_collector.signals.spans import has_valid_ids
 
 # The tables that have one view, which reads `spans`. Its query creates the same rows as the native module.

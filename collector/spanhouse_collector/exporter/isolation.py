@@ -9,10 +9,10 @@ from dataclasses import dataclass
 
 from spanhouse_storage import DataRefused, RequestTooLarge, Store, StoreError
 from spanhouse_storage.errors import code_of
+from spanhouse_storage.frame import Frame, read_segment
 
 from spanhouse_collector.exporter.canonical import canonicalize_frame
 from spanhouse_collector.exporter.partial_inserts import are_spans_stored
-from spanhouse_collector.frame import Frame, read_segment
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind
 from spanhouse_collector.signals import OtlpSignal
 from spanhouse_collector.write_ahead_log import Segment

@@ -14,8 +14,8 @@ from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_storage import Store
+from spanhouse_storage.frame import Frame
 
-from spanhouse_collector.frame import Frame
 from spanhouse_collector.signals import OtlpSignal
 from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
 from spanhouse_collector.signals.spans import has_valid_ids

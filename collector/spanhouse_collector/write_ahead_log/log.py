@@ -8,11 +8,11 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from anyio import to_thread
+from spanhouse_storage.frame import Frame
 
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.errors import RetryableError, RetryCause
 from spanhouse_collector.export_activity import ExportActivity
-from spanhouse_collector.frame import Frame
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.write_ahead_log.capacity import LogCapacity

@@ -11,8 +11,9 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from spanhouse_storage.frame import Frame
+
 from spanhouse_collector.durable_files import sync_directory, write_durably
-from spanhouse_collector.frame import Frame
 from spanhouse_collector.write_ahead_log.segment import VIEWS_MARK, Segment
 
 _HALVES = ("a", "b")

@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from spanhouse_storage import native
+from spanhouse_storage.frame import SEGMENT_SUFFIX
 
 from spanhouse_collector.durable_files import sync_directory
-from spanhouse_collector.frame import SEGMENT_SUFFIX
 
 _PERMANENT_READ_ERRORS = {
     errno.EACCES,

@@ -9,12 +9,12 @@ from importlib import import_module
 
 from spanhouse_collector.errors import RequestError
 from spanhouse_collector.exporter.canonical import canonicalize_request
-from spanhouse_collector.frame import DamagedRange, encode_frame, scan
 from spanhouse_collector.signals import METRICS, TRACES, Arrival, Repairs
 from spanhouse_collector.transports.decompression import decompress
 from spanhouse_collector.transports.otlp_json import request_from_json
 from spanhouse_collector.validation.request import validate_request
 from spanhouse_collector.validation.splitting import split_request
+from spanhouse_storage.frame import DamagedRange, encode_frame, scan
 
 from tests.collector.traces import canonicalize_traces, traces_from_json, validate_traces
 

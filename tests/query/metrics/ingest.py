@@ -4,8 +4,8 @@ import secrets
 import time
 from pathlib import Path
 
-from spanhouse_collector.frame import encode_frame
 from spanhouse_storage import METRICS
+from spanhouse_storage.frame import encode_frame
 
 from tests.support.metrics import metrics_request
 from tests.support.spans import SECOND

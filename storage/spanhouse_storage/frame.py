@@ -1,7 +1,7 @@
 """The binary format of requests in the write-ahead log, which ClickHouse also reads when log segments are inserted.
 
 A frame is one request with a header. It is a length-delimited protobuf message: `Frame`, or `MetricsFrame` with the
-same fields, in storage's otlp.proto. Only the header is encoded here; the request body follows unchanged. The body
+same fields, in otlp.proto. Only the header is encoded here; the request body follows unchanged. The body
 (field 4) is always the last field, and the checksum of the other fields (field 7) comes right before it.
 """
 
@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import xxhash
+
 from spanhouse_storage.varint import decode_varint, encode_varint
 
 SEGMENT_SUFFIX = ".frames"
