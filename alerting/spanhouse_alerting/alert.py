@@ -48,7 +48,7 @@ class Alert(Record):
     fired. value: the last value of its expression. group: key of its rule group; empty if another program sent it.
     incident: id of its incident. false_since: since when it fires only because of `keep_firing_for`. missing_since:
     since when its series are missing. ends_at: when an alert of another program resolves unless it is sent again.
-    recent_firings: when it began to fire in the last hour.
+    recent_firings: when it began to fire in the last hour. rule: id of the rule that evaluates it.
     """
 
     kind: ClassVar[str] = "alert"
@@ -63,6 +63,7 @@ class Alert(Record):
     value: float | None = None
     annotations: Labels = field(default_factory=dict)
     group: str = ""
+    rule: str = ""
     generator_url: str = ""
     incident: str = ""
     false_since: int | None = None
@@ -79,7 +80,9 @@ class Alert(Record):
     def expires_at(self) -> int | None:
         if self.resolved_at is None:
             return None
-        return self.resolved_at + (0 if self.fired_at is None else RESOLVED_RETENTION)
+        if self.fired_at is None:  # earlier firings still count for flapping
+            return max([self.resolved_at, *(firing + RESOLVED_RETENTION for firing in self.recent_firings)])
+        return self.resolved_at + RESOLVED_RETENTION
 
     @property
     def name(self) -> str:

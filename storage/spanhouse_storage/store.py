@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import tempfile
+import threading
+import time
 import uuid
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -14,10 +17,14 @@ from clickhouse_connect.driver.exceptions import ClickHouseError
 from spanhouse_storage import native
 from spanhouse_storage.config import EmbeddedConfig, StoreConfig
 from spanhouse_storage.embedded import EmbeddedEngine
-from spanhouse_storage.engine import LOAD_SETTINGS, TRACES, Engine, Settings, Signal
+from spanhouse_storage.engine import LOAD_SETTINGS, METRICS, TRACES, Engine, Settings, Signal
 from spanhouse_storage.errors import insert_error, query_error
+from spanhouse_storage.frame import encode_frame
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.server import ServerEngine, receive_timeout
+
+_RECORDER = "recorder"
+"""Inserter of the metrics that Spanhouse computes. Their refused points do not count as those of a collector."""
 
 
 class Store:
@@ -29,7 +36,8 @@ class Store:
 
     def __init__(self, engine: Engine, config: StoreConfig) -> None:
         self._engine = engine
-        self._loaders: dict[Signal, Client] = {}
+        self._loaders: dict[tuple[Signal, str], Client] = {}
+        self._recorder_lock = threading.Lock()
         self.inserter = uuid.uuid4().hex
         self._control = engine.client()
         self.queries = QueryPool(engine.client, config.query_clients, config.limits)
@@ -43,7 +51,7 @@ class Store:
         Only one call for each signal may run at a time. Raises StoreUnavailable if a retry may succeed, otherwise
         DataRefused.
         """
-        with self._loader(signal) as client:
+        with self._loader(signal, self.inserter) as client:
             if use_views or not native.is_available():
                 self._engine.insert(client, signal, segment, token)
                 return
@@ -51,9 +59,25 @@ class Store:
         for table, block in native.convert(signal, segment.read_bytes(), limits):
             self.insert_block(table, block, token, signal)
 
+    def insert_metrics(self, tenant: str, request: bytes) -> None:
+        """Insert an OTLP request with metrics that Spanhouse computed, in the same way as received ones.
+
+        Any thread may call this at any time, also during `insert_segment`, whose errors it raises.
+        """
+        frame, token = encode_frame(tenant, time.time_ns(), request), uuid.uuid4().hex
+        with self._recorder_lock, self._loader(METRICS, _RECORDER) as client:
+            if native.is_available():
+                for table, block in native.convert(METRICS, frame, native.read_series_limits(client, _RECORDER)):
+                    self._engine.insert_block(client, table, block, token)
+                return
+            with tempfile.NamedTemporaryFile(prefix="spanhouse-") as file:
+                file.write(frame)
+                file.flush()
+                self._engine.insert(client, METRICS, Path(file.name), token)
+
     def insert_block(self, table: str, block: bytes, token: str, signal: Signal = TRACES) -> None:
         """Insert a block in the format `Native`, at most once for each table and token. See `insert_segment`."""
-        with self._loader(signal) as client:
+        with self._loader(signal, self.inserter) as client:
             self._engine.insert_block(client, table, block, token)
 
     def protobuf(self, message: str) -> Settings:
@@ -84,12 +108,12 @@ class Store:
         self._engine.close()
 
     @contextmanager
-    def _loader(self, signal: Signal) -> Iterator[Client]:
-        """Provide the client for the inserts of a signal, and convert its errors."""
+    def _loader(self, signal: Signal, inserter: str) -> Iterator[Client]:
+        """Provide the client with which an inserter stores a signal, and convert its errors."""
         try:
-            if signal not in self._loaders:
-                self._loaders[signal] = self._engine.client({**LOAD_SETTINGS, "log_comment": self.inserter})
-            yield self._loaders[signal]
+            if (signal, inserter) not in self._loaders:
+                self._loaders[signal, inserter] = self._engine.client({**LOAD_SETTINGS, "log_comment": inserter})
+            yield self._loaders[signal, inserter]
         except ClickHouseError as error:
             raise insert_error(error) from error
 

@@ -51,16 +51,26 @@ class _SeriesIds:
 
 
 async def select_series(
-    reader: Reader, selector: Selector, start: int, end: int, *, limit: int, cache: QueryCache | None = None
+    reader: Reader,
+    selector: Selector,
+    start: int,
+    end: int,
+    *,
+    limit: int,
+    cache: QueryCache | None = None,
+    parts: Sequence[NamedPart] | None = None,
 ) -> Selection:
     """Return the stored series that match a PromQL selector.
 
     If there are more than `limit` stored series, return one more than the limit. start, end: time range in unix
-    milliseconds.
+    milliseconds. parts: the metrics to search, by default those of the catalogue.
     """
     seen_from = start - MAX_CLOCK_SKEW
-    entries, replicated_jobs = await both(read_catalogue(reader, seen_from), find_replicated_jobs(reader, cache))
-    parts = list(named_parts(entries))
+    if parts is None:
+        entries, replicated_jobs = await both(read_catalogue(reader, seen_from), find_replicated_jobs(reader, cache))
+        parts = list(named_parts(entries))
+    else:
+        replicated_jobs = await find_replicated_jobs(reader, cache)
     series_ids: list[_SeriesIds] = []
     target_infos: list[Series] = []
     is_complete = True

@@ -12,7 +12,7 @@ from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, metric_of
 from spanhouse_query.metrics.clickhouse.target_labels import replica_labels, target_labels
 from spanhouse_query.metrics.series.labels import METRIC_NAME, Identity, identity
 from spanhouse_query.metrics.series.metric import Metric
-from spanhouse_query.metrics.series.prometheus_names import label_name
+from spanhouse_query.metrics.series.prometheus_names import RECORDED, label_name
 from spanhouse_query.metrics.series.source import Series
 from spanhouse_query.store_access.reader import Reader
 
@@ -88,7 +88,8 @@ class StoredSeries:
         replica = replica_labels(self.resource, replicated_jobs) if replicated_jobs else {}
         key = (part.prometheus, part.opentelemetry, prometheus_names, replica.get("instance"))
         if key not in self._candidates:
-            attributes = _prometheus_labels(self.attributes) if prometheus_names else _drop_empty(self.attributes)
+            is_translated = prometheus_names and self.metric.unit != RECORDED
+            attributes = _prometheus_labels(self.attributes) if is_translated else _drop_empty(self.attributes)
             labels = {**replica, **attributes, **target_labels(self.resource)}
             labels[METRIC_NAME] = part.prometheus if prometheus_names else part.opentelemetry
             series = Series(labels, self.metric, part.part, (self.id,), self.resource)

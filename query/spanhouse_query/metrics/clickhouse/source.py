@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from anyio import to_thread
 
-from spanhouse_query.metrics.clickhouse.catalogue import read_catalogue
+from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, read_catalogue
 from spanhouse_query.metrics.clickhouse.evaluation import Evaluation, split_into_batches
 from spanhouse_query.metrics.clickhouse.exemplars import read_exemplars
 from spanhouse_query.metrics.clickhouse.hour_cache import HourCache, is_cacheable
@@ -32,10 +32,18 @@ _POINT_LABELS = {"le": "1", "quantile": "1"}
 class StoredMetrics:
     """A source of PromQL series that reads the received metrics of a tenant from ClickHouse.
 
-    budget: limits what all evaluations together may read. cache: holds results of past hours.
+    budget: limits what all evaluations together may read. cache: holds results of past hours. parts: the metrics
+    that selectors can match, if the caller has read the catalogue already.
     """
 
-    def __init__(self, reader: Reader, budget: Budget | None = None, cache: QueryCache | None = None) -> None:
+    def __init__(
+        self,
+        reader: Reader,
+        budget: Budget | None = None,
+        cache: QueryCache | None = None,
+        parts: Sequence[NamedPart] | None = None,
+    ) -> None:
+        self._parts = parts
         self._reader = reader
         self._budget = budget or Budget()
         self._cache = cache
@@ -44,7 +52,9 @@ class StoredMetrics:
         return await read_catalogue(self._reader)
 
     async def select(self, selector: Selector, start: int, end: int) -> Selection:
-        return await select_series(self._reader, selector, start, end, limit=_MAX_SERIES, cache=self._cache)
+        return await select_series(
+            self._reader, selector, start, end, limit=_MAX_SERIES, cache=self._cache, parts=self._parts
+        )
 
     async def evaluate(self, selection: Selection, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
         layout = await to_thread.run_sync(selection.layout, None if grouping is None else grouping.key)

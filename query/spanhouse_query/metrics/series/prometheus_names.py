@@ -10,6 +10,9 @@ import re
 
 from spanhouse_query.metrics.series.metric import Metric
 
+RECORDED = "{recorded}"
+"""Unit of the results of recording rules, whose metric and label names are not translated."""
+
 _UNITS = {
     "d": "days",
     "h": "hours",
@@ -51,6 +54,8 @@ def prometheus_name(metric: Metric) -> str:
 
     The name includes the unit, `_ratio` and `_total`, but no suffixes such as `_bucket`.
     """
+    if metric.unit == RECORDED:
+        return metric.name
     words = [word for word in _INVALID_IN_METRIC.split(metric.name) if word]
     words += [word for word in _unit_words(metric.unit) if word not in words]
     if metric.type == "sum" and metric.monotonic:

@@ -1,0 +1,1 @@
+"""Evaluation turns rules and stored data into alerts and recorded series."""

@@ -1,0 +1,44 @@
+"""Evaluation of single PromQL expressions for a tenant."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from spanhouse_query.metrics.clickhouse.matchers import match_groups
+from spanhouse_query.metrics.from_spans.all_metrics import metrics_of
+from spanhouse_query.metrics.promql import BadExpression, QueryError, parse, run_query
+from spanhouse_query.metrics.promql.values import Scalar, String, Value
+from spanhouse_query.metrics.series import Matrix, Steps
+from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
+from spanhouse_storage import StoreError
+
+from spanhouse_alerting.queries import TenantQueries
+
+QUERY_ERRORS = (QueryError, ComputationTooLarge, TooManyComputations, StoreError, TimeoutError)
+"""The errors of expressions that are invalid, too large or too slow, and those of the store."""
+
+
+async def evaluate_expression(queries: TenantQueries, expr: str, steps: Steps, now: int) -> Matrix:
+    """Return the series of an expression. A scalar is one series without labels. Raises one of QUERY_ERRORS."""
+    with queries.context(now) as context:
+        return await run_query(
+            metrics_of(context),
+            partial(match_groups, context.reader),
+            steps,
+            lambda evaluator: as_matrix(evaluator.evaluate(parse(expr), steps)),
+            max_seconds=queries.store.queries.limits.seconds,
+        )
+
+
+def as_matrix(value: Value) -> Matrix:
+    """Return the series of a value that have samples. Raises BadExpression for a string."""
+    if isinstance(value, String):
+        raise BadExpression("the result is a string, but must be a number or an instant vector")
+    return Matrix.from_scalar(value.values) if isinstance(value, Scalar) else value.drop_empty()
+
+
+def describe_error(error: Exception) -> str:
+    """Return the message of an error for users."""
+    if isinstance(error, TimeoutError):
+        return "the query took longer than query_timeout"
+    return str(error).removeprefix('invalid parameter "query": ') or type(error).__name__

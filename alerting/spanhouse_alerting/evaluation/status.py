@@ -1,0 +1,54 @@
+"""The progress of rule groups and the health of their rules."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import ClassVar, Literal, TypeAlias
+
+from spanhouse_alerting.record import Record
+
+Health: TypeAlias = Literal["ok", "no data", "error"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RuleStatus:
+    """The result of the last evaluation of a rule.
+
+    id: what the alerts of the rule have as `rule`. failures: number of consecutive evaluations with an error.
+    value: of the series that is nearest to the threshold, or furthest beyond it. nearness: this value divided by the
+    threshold, or the reverse for a lower limit, so that 1 means reached. Both are finite, or None if they are unknown.
+    """
+
+    id: str
+    name: str
+    health: Health = "ok"
+    error: str = ""
+    failures: int = 0
+    value: float | None = None
+    nearness: float | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GroupStatus(Record):
+    """The last evaluation of a rule group.
+
+    group: key of the group. evaluated_at: the last instant. duration: of the round that evaluated it, together with
+    other groups. digest: of the group's definition. rules: in the order of the group.
+    """
+
+    kind: ClassVar[str] = "group_status"
+
+    group: str
+    evaluated_at: int
+    duration: int = 0
+    digest: str = ""
+    rules: tuple[RuleStatus, ...] = ()
+    deleted_at: int | None = None
+
+    @property
+    def key(self) -> str:
+        return self.group
+
+    @property
+    def expires_at(self) -> int | None:
+        return self.deleted_at
