@@ -1,5 +1,88 @@
-"""The values that templates work with."""
+"""The values that templates work with, and calls of functions with them.
+
+Templates reach only the entries of maps, the fields of a Struct and the functions in `methods`. No name in a template
+is ever looked up as a Python attribute.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache
+from typing import Any, ClassVar, TypeAlias
+
+from spanhouse_alerting.templates.errors import spend
+
+Functions: TypeAlias = Mapping[str, Callable[..., object]]
 
 
 class Struct:
     """A value with named fields."""
+
+    def __init__(self, **fields: Any) -> None:
+        self.fields = fields
+
+
+class HasMethods:
+    """A value with methods. methods: functions that take the value as their first argument."""
+
+    methods: ClassVar[Functions] = {}
+
+
+class StringMap(dict[str, str]):
+    """A map in which missing entries are empty strings."""
+
+    def __missing__(self, key: str) -> str:
+        return ""
+
+
+def field_of(value: object, name: str) -> object:
+    """Return a field of a struct or an entry of a map. Raises ValueError."""
+    if isinstance(value, dict):
+        return value[name] if isinstance(value, StringMap) else value.get(name)
+    if isinstance(value, Struct) and name in value.fields:
+        return value.fields[name]
+    raise ValueError(f"a value of type {type_name(type(value))} has no field {name}")
+
+
+def type_name(kind: type) -> str:
+    """Return the name that Go has for a type."""
+    names = {bool: "bool", str: "string", float: "float64", list: "slice", dict: "map", Struct: "struct"}
+    if kind is type(None):
+        return "nil"
+    return next((name for base, name in names.items() if issubclass(kind, base)), kind.__name__)
+
+
+def call(name: str, function: Callable[..., object], arguments: Sequence[object]) -> object:
+    """Call a function after checking the arguments against its annotations. Raises ValueError."""
+    types, variadic_type = _parameter_types(function)
+    if len(arguments) < len(types) or (len(arguments) > len(types) and variadic_type is None):
+        raise ValueError(f"{name}: wrong number of arguments")
+    spend(characters=sum(len(argument) for argument in arguments if isinstance(argument, str | list | dict)))
+    try:
+        all_types = types + [variadic_type or object] * (len(arguments) - len(types))
+        return function(*map(_convert, arguments, all_types))
+    except (ValueError, OverflowError) as error:
+        raise ValueError(f"{name}: {error}") from error
+
+
+def _convert(argument: object, kind: type) -> object:
+    if kind is int and isinstance(argument, float) and argument.is_integer():
+        return int(argument)  # a constant such as 28800e9
+    if not isinstance(argument, kind):
+        raise ValueError(f"expected a value of type {type_name(kind)}, got {type_name(type(argument))}")
+    return argument
+
+
+@cache
+def _parameter_types(function: Callable[..., object]) -> tuple[list[type], type | None]:
+    """Return the classes of a function's required parameters, and that of its variadic parameter."""
+    types, variadic_type = [], None
+    for parameter in inspect.signature(function, eval_str=True).parameters.values():
+        annotation = object if parameter.annotation in (parameter.empty, Any) else parameter.annotation
+        kind = getattr(annotation, "__origin__", annotation)
+        if parameter.kind is parameter.VAR_POSITIONAL:
+            variadic_type = kind
+        else:
+            types.append(kind)
+    return types, variadic_type

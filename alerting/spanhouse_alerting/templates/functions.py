@@ -1,0 +1,108 @@
+"""The functions that all templates have: those of Go, and those that Prometheus and Alertmanager share."""
+
+from __future__ import annotations
+
+import operator
+import re
+from collections.abc import Callable
+from typing import Any
+from urllib.parse import quote_plus
+
+from spanhouse_alerting.templates.formatting import format_value, sprint, sprintf
+from spanhouse_alerting.templates.humanize import humanize_duration
+from spanhouse_alerting.templates.output import SafeHtml, SafeUrl, escape_html
+from spanhouse_alerting.templates.regex import matches, replace_all
+from spanhouse_alerting.templates.values import Functions, field_of, type_name
+
+_SPECIAL_IN_JAVASCRIPT = re.compile("[\\\\'\"<>&=\0-\x1f\u2028\u2029]")
+
+
+def _sequence(value: object) -> list[object] | bytes:
+    """Return the items of a slice, or the bytes of a string, which Go counts instead of its characters."""
+    if isinstance(value, str | list):
+        return value.encode(errors="replace") if isinstance(value, str) else value
+    raise ValueError(f"a value of type {type_name(type(value))} has no items")
+
+
+def _length(value: object) -> int:
+    return len(value if isinstance(value, dict) else _sequence(value))
+
+
+def _index(value: object, *keys: object) -> object:
+    for key in keys:
+        if isinstance(value, dict) and isinstance(key, str):
+            value = field_of(value, key)
+        elif not isinstance(value, dict) and isinstance(key, int) and 0 <= key < _length(value):
+            value = _sequence(value)[key]
+        else:
+            raise ValueError(f"there is no item {format_value(key)}")
+    return value
+
+
+def _slice(value: object, *bounds: int) -> object:
+    items = _sequence(value)
+    start, end = (*bounds, *(0, len(items))[len(bounds) :])[:2]
+    if not 0 <= start <= end <= len(items):
+        raise ValueError(f"the range {start}:{end} is not within the length {len(items)}")
+    return items[start:end].decode(errors="replace") if isinstance(items, bytes) else type(items)(items[start:end])
+
+
+def _compare(compare: Callable[[Any, Any], bool], left: object, right: object) -> bool:
+    """Compare two values of one kind. Unlike Go, this compares integers with floats, as in `gt $value 1`."""
+    kinds = {type_name(type(value)) for value in (left, right)}
+    if compare is operator.eq and ("nil" in kinds or kinds in ({"bool"}, {"Time"})):
+        return left == right
+    if kinds != {"string"} and not kinds <= {"int", "float64", "Duration"}:
+        raise ValueError(f"cannot compare {type_name(type(left))} with {type_name(type(right))}")
+    return compare(left, right)
+
+
+def _equals(value: object, first: object, *others: object) -> bool:
+    return any(_compare(operator.eq, value, other) for other in (first, *others))
+
+
+def _escape_javascript(*values: object) -> str:
+    def escape(match: re.Match[str]) -> str:
+        return "\\" + match[0] if match[0] in "\\'\"" else f"\\u{ord(match[0]):04X}"
+
+    return _SPECIAL_IN_JAVASCRIPT.sub(escape, sprint(*values))
+
+
+def escape_query(*values: object) -> SafeUrl:
+    return SafeUrl(quote_plus(sprint(*values), errors="replace"))
+
+
+def string_function(function: Callable[[str], object]) -> Callable[[str], object]:
+    """Declare that a function takes one string."""
+
+    def typed(text: str) -> object:
+        return function(text)
+
+    return typed
+
+
+COMMON_FUNCTIONS: Functions = {
+    "not": lambda value: not value,
+    "eq": _equals,
+    "ne": lambda left, right: not _equals(left, right),
+    "lt": lambda left, right: _compare(operator.lt, left, right),
+    "le": lambda left, right: _compare(operator.le, left, right),
+    # Go negates the opposite comparison, so NaN is greater than every number.
+    "gt": lambda left, right: not _compare(operator.le, left, right),
+    "ge": lambda left, right: not _compare(operator.lt, left, right),
+    "len": _length,
+    "index": _index,
+    "slice": _slice,
+    "print": sprint,
+    "printf": sprintf,
+    "println": lambda *values: " ".join(map(format_value, values)) + "\n",
+    "html": lambda *values: escape_html(sprint(*values)),
+    "js": _escape_javascript,
+    "urlquery": escape_query,
+    "toUpper": string_function(str.upper),
+    "toLower": string_function(str.lower),
+    "safeHtml": string_function(SafeHtml),
+    "match": matches,
+    "reReplaceAll": replace_all,
+    "humanizeDuration": humanize_duration,
+}

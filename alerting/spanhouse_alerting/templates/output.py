@@ -1,0 +1,86 @@
+"""The text that an expansion writes, with a size limit and the escaping of values for HTML."""
+
+from __future__ import annotations
+
+import re
+from urllib.parse import quote
+
+from spanhouse_alerting.templates.errors import spend
+from spanhouse_alerting.templates.formatting import format_value
+
+_ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&#34;", "'": "&#39;", "\0": "\ufffd"})
+_UNQUOTED_ENTITIES = str.maketrans({character: f"&#{ord(character)};" for character in " \t\n\f\r=`"})
+# A start tag, and its > unless the text ends within it.
+_TAG = re.compile(r"""(<[a-zA-Z](?:=\s*"[^"]*"?|=\s*'[^']*'?|[^>])*+)(>?)""")
+# An attribute of a tag. Only the last one can lack its closing quote.
+_ATTRIBUTE = re.compile(r"""([^\s="']+)(?:\s*=\s*(?:(["'])(.*?)(\2|\Z)|(\S*)))?""", re.DOTALL)
+_URL_ATTRIBUTES = frozenset({"href", "src", "action", "background", "cite", "formaction", "poster"})
+_UNSAFE_SCHEME = re.compile(r"(?!(?:https?|mailto):)[^/:]*:", re.IGNORECASE)
+
+
+class SafeHtml(str):
+    """HTML, which is written without escaping."""
+
+
+class SafeUrl(str):
+    """A URL or a part of one, which is neither checked nor encoded as a query parameter."""
+
+
+def escape_html(text: str) -> SafeHtml:
+    return SafeHtml(text.translate(_ENTITIES))
+
+
+class Output:
+    """Plain text."""
+
+    def __init__(self, max_characters: int) -> None:
+        self._parts: list[str] = []
+        self._size = 0
+        self._max_characters = max_characters
+
+    def write(self, text: str) -> None:
+        self._size += len(text)
+        if self._size > self._max_characters:
+            raise ValueError(f"the result has more than {self._max_characters} characters")
+        self._parts.append(text)
+
+    def write_value(self, value: object) -> None:
+        self.write("<no value>" if value is None else format_value(value))
+
+    def text(self) -> str:
+        return "".join(self._parts)
+
+
+class HtmlOutput(Output):
+    """HTML, in which values are escaped for text, attributes and URLs.
+
+    Unlike Go's html/template, this has no special rules for scripts and style sheets, and it keeps comments.
+    """
+
+    _open_tag = ""
+
+    def write(self, text: str) -> None:
+        super().write(text)
+        spend(0, characters=len(self._open_tag))
+        tags = _TAG.findall(self._open_tag + text)
+        self._open_tag = tags[-1][0] if tags and not tags[-1][1] else ""
+
+    def write_value(self, value: object) -> None:
+        text = "" if value is None else format_value(value)
+        if not self._open_tag:
+            self.write(text if isinstance(value, SafeHtml) else escape_html(text))
+            return
+        attributes = list(_ATTRIBUTE.finditer(self._open_tag))
+        spend(len(attributes))
+        name, opening_quote, quoted, closing_quote, unquoted = attributes[-1].groups("")
+        if name.lower() in _URL_ATTRIBUTES:
+            text = _escape_url(text, prefix=quoted or unquoted, is_safe=isinstance(value, SafeUrl))
+        text = escape_html(text).replace("&amp;", "&") if isinstance(value, SafeHtml) else escape_html(text)
+        self.write(text if opening_quote and not closing_quote else text.translate(_UNQUOTED_ENTITIES))
+
+
+def _escape_url(text: str, prefix: str, *, is_safe: bool) -> str:
+    if not is_safe and not prefix.strip() and _UNSAFE_SCHEME.match(text):
+        return "#ZgotmplZ"  # what Go writes
+    is_parameter = not is_safe and ("?" in prefix or "#" in prefix)
+    return quote(text, safe="" if is_parameter else "!#$&*+,/:;=?@[]%", errors="replace")
