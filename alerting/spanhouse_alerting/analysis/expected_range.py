@@ -1,12 +1,11 @@
 """The range in which a series is expected to be, estimated from its last four weeks in steps of five minutes.
 
-The threshold does not assume a distribution or independent steps. Each past week is predicted from the other three,
-and the threshold is extrapolated from the highest deviations that lasted for three steps (peaks over threshold).
+The expected value is the median of the same time of the week, corrected for steady growth. The threshold does not
+assume normal noise or independent steps. Each past week is predicted from the other three, and the threshold is
+extrapolated from the highest deviations that lasted for three steps (peaks over threshold).
 """
 
 from __future__ import annotations
-
-import math
 
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
@@ -18,6 +17,8 @@ STEPS_PER_DAY = 24 * STEPS_PER_HOUR
 HISTORY_STEPS = WEEKS * 7 * STEPS_PER_DAY
 CONSECUTIVE_STEPS = 3
 _PEAKS = 60
+# Sixty peaks are too few to estimate the shape. An exponential tail (0) doubles the false alarms of spiky series.
+_TAIL_SHAPE = 0.25
 # A constant series has no usual deviation, but a rounding error is not an anomaly.
 _MIN_RELATIVE_MARGIN = 0.01
 _MIN_MARGIN = 1e-9
@@ -28,12 +29,13 @@ def fit_range(history: Floats, days_per_false_alarm: float) -> tuple[Floats, Flo
 
     history: HISTORY_STEPS values, NaN for missing ones. A step has a result if at least two weeks have its value.
     """
-    weeks = np.where(np.isfinite(history), history, np.nan).reshape(WEEKS, -1)
+    weeks = _without_growth(np.where(np.isfinite(history), history, np.nan).reshape(WEEKS, -1))
     residuals = np.stack([weeks[week] - _median(np.delete(weeks, week, axis=0)) for week in range(WEEKS)])
+    # A week must not contribute to its own usual deviation either, or its peaks would look smaller than future ones.
+    scores = [residuals[week] / _usual_deviation(np.delete(residuals, week, axis=0)) for week in range(WEEKS)]
+    threshold = _threshold(np.abs(lasting_deviation(np.concatenate(scores))), days_per_false_alarm)
     expected = _median(weeks)
-    usual = np.maximum(_usual_deviation(np.abs(residuals)), _MIN_MARGIN)
-    threshold = _threshold(np.abs(lasting_deviation((residuals / usual).ravel())), days_per_false_alarm)
-    return expected, np.maximum(threshold * usual, _MIN_RELATIVE_MARGIN * np.abs(expected))
+    return expected, np.maximum(threshold * _usual_deviation(residuals), _MIN_RELATIVE_MARGIN * np.abs(expected))
 
 
 def lasting_deviation(deviations: Floats) -> Floats:
@@ -53,22 +55,32 @@ def _median(rows: Floats) -> Floats:
     return np.where(count >= 2, (ordered[(count - 1) // 2, columns] + ordered[count // 2, columns]) / 2, np.nan)
 
 
-def _usual_deviation(deviations: Floats) -> Floats:
+def _without_growth(weeks: Floats) -> Floats:
+    """Scale the weeks to the level of the next one, by the growth that occurred from each week to the following."""
+    with np.errstate(all="ignore"):
+        changes = np.log(weeks[1:] / weeks[:-1])
+    (growth,) = np.nan_to_num(lasting_deviation(_median(np.where(np.isfinite(changes), changes, np.nan).T)))
+    scaled: Floats = weeks * np.exp(growth * np.arange(WEEKS, 0, -1))[:, np.newaxis]
+    return scaled
+
+
+def _usual_deviation(residuals: Floats) -> Floats:
     """Return the usual deviation for each step of the week: the greater one of its hour of the week and of the day.
 
     An hour of the week has so few values that its deviation is often too low by chance. Hours in which the series is
     mostly constant, such as a rate of rare errors, get the mean deviation of the whole series.
     """
-    hours = deviations.reshape(WEEKS, 7, 24, STEPS_PER_HOUR).transpose(0, 3, 1, 2)
+    deviations = np.abs(residuals)
+    hours = deviations.reshape(-1, 7, 24, STEPS_PER_HOUR).transpose(0, 3, 1, 2)
     of_week = _median(hours.reshape(-1, 7 * 24))
     of_day = np.tile(_median(hours.reshape(-1, 24)), 7)
     usual = np.fmax(of_week, of_day)
     mean = np.nansum(deviations) / max(1, np.isfinite(deviations).sum())
-    return np.repeat(np.where(usual > 0, usual, mean), STEPS_PER_HOUR)
+    return np.repeat(np.where(usual > 0, usual, max(mean, _MIN_MARGIN)), STEPS_PER_HOUR)
 
 
 def _threshold(scores: Floats, days_per_false_alarm: float) -> float:
-    """Return the score that is exceeded once in the given time, if the highest peaks have an exponential tail.
+    """Return the score that is exceeded once in the given time, if the peaks have a generalized Pareto tail.
 
     The scale of the tail comes from a quantile, so a few incidents in the history hardly raise the threshold.
     """
@@ -80,5 +92,6 @@ def _threshold(scores: Floats, days_per_false_alarm: float) -> float:
     if not count:
         return 1.0
     base = peaks[count]
-    scale = np.quantile(peaks[:count] - base, 0.75) / math.log(4)
-    return max(1.0, float(base + scale * math.log(count / days * days_per_false_alarm)))
+    excess = np.quantile(peaks[:count] - base, 0.75)  # one of four peaks is higher
+    peaks_per_alarm = count / days * days_per_false_alarm
+    return max(1.0, float(base + excess * (peaks_per_alarm**_TAIL_SHAPE - 1) / (4**_TAIL_SHAPE - 1)))
