@@ -149,10 +149,11 @@ def _repeat(body: _Program, token: re.Match[str]) -> _Program:
     if (most or least) * (len(body) + 1) > _MAX_INSTRUCTIONS or (most is not None and most < least):
         raise re.error(f"{token[0]} is not a valid number of repetitions")
     order = -1 if token["lazy"] else 1
-    optional: _Program = []
     if most is None:
-        optional = [(1, len(body) + 2)[::order], *body, (-len(body), 1)[::order]]
-    for remaining in range((most or least) - least, 0, -1):
+        loop = [*body, (-len(body), 1)[::order]]
+        return body * (least - 1) + loop if least else [(1, len(loop) + 1)[::order], *loop]
+    optional: _Program = []
+    for remaining in range(most - least, 0, -1):
         optional += [(1, remaining * (len(body) + 1))[::order], *body]
     return body * least + optional
 

@@ -72,6 +72,7 @@ a  {{- " b " -}}  c {{/* comment }} */}} d {{- /* trimmed */ -}} e {{-3}} {{ 3 -
 {{ reReplaceAll "a.*?b|c{2,3}|d{2}|e{1,}|f??" "<$0>" "a1b2b cccc ddd ee f" }} {{ reReplaceAll "^a|b$" "" "aabb" }}
 {{ reReplaceAll "[[:digit:]]+|[]&&[]|\\Q.*\\E|\\x41|\\x{42}" "_" "12]&[.*ABC" }} {{ reReplaceAll `\w` "." "aüb" }}
 {{ reReplaceAll "(a|ab)(c|bcd)?(?:x|(y))*" "[$1,$2,$3]" "abcdxyx" }} {{ reReplaceAll "(a*)*b" "<$1>" "aab" }}
+{{ reReplaceAll "a(a*)+." "<$0,$1>" "aab" }} {{ reReplaceAll "a{2,}" "_" "a aa aaa" }}
 {{ reReplaceAll "(?s:a.)b.|(?m)^x$" "_" "a\nbc a\nb\nx\n" }} {{ reReplaceAll "{a}|a{,2}" "_" "{a} a{,2} aa" }}
 """.strip().splitlines()
 FAILING_TEMPLATES = r"""
