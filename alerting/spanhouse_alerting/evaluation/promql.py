@@ -9,12 +9,13 @@ from spanhouse_query.metrics.from_spans.all_metrics import metrics_of
 from spanhouse_query.metrics.promql import BadExpression, QueryError, parse, run_query
 from spanhouse_query.metrics.promql.values import Scalar, String, Value
 from spanhouse_query.metrics.series import Matrix, Steps
+from spanhouse_query.metrics.series.relabel import DuplicateLabels
 from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
 from spanhouse_storage import StoreError
 
 from spanhouse_alerting.queries import TenantQueries
 
-QUERY_ERRORS = (QueryError, ComputationTooLarge, TooManyComputations, StoreError, TimeoutError)
+QUERY_ERRORS = (QueryError, DuplicateLabels, ComputationTooLarge, TooManyComputations, StoreError, TimeoutError)
 """The errors of expressions that are invalid, too large or too slow, and those of the store."""
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import ClassVar, Literal, TypeAlias
 
+from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.record import Record
 
 Health: TypeAlias = Literal["ok", "no data", "error"]
@@ -52,3 +53,7 @@ class GroupStatus(Record):
     @property
     def expires_at(self) -> int | None:
         return self.deleted_at
+
+    def is_behind(self, group: RuleGroup, now: int) -> bool:
+        """Return whether the next evaluation is late by more than an interval. Use a status of the leader."""
+        return now - self.evaluated_at > 2 * group.interval

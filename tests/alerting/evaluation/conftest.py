@@ -2,6 +2,8 @@ import secrets
 
 import pytest
 
+from tests.alerting.evaluation.scenario import Scenario
+
 
 @pytest.fixture(scope="module")
 def anyio_backend():
@@ -17,3 +19,8 @@ def store(embedded_stores, tmp_path_factory):
 @pytest.fixture
 def tenant():
     return secrets.token_hex(6)
+
+
+@pytest.fixture
+def scenario(store, tenant):
+    return Scenario(store, tenant)

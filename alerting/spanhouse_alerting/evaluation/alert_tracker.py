@@ -1,0 +1,143 @@
+"""The alerts of a tenant while rules are evaluated: which rule they belong to, and their new versions."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, replace
+from urllib.parse import quote
+
+import numpy as np
+
+from spanhouse_alerting.alert import Alert, fingerprint, severity_of
+from spanhouse_alerting.evaluation import transitions
+from spanhouse_alerting.evaluation.jobs import Job
+from spanhouse_alerting.evaluation.options import EvaluationOptions
+from spanhouse_alerting.evaluation.results import FALSE, UNKNOWN, Expand, Inputs, Output, RuleResult
+from spanhouse_alerting.evaluation.rule_set import PreparedRule, RuleSet
+
+
+@dataclass(frozen=True, slots=True)
+class Observation:
+    """The result of a job. inputs: None if its data cannot be missing."""
+
+    job: Job
+    result: RuleResult
+    inputs: Inputs | None
+    expand: Expand
+
+
+class AlertTracker:
+    """Applies the results of rules to alerts. versions: all new ones; those of each alert are in order.
+
+    An alert is identified by its labels, and belongs to one rule while it is active. Other rules and programs that
+    produce the same labels do not change it. If its rule no longer exists, the first rule that produces it takes over.
+    """
+
+    def __init__(self, alerts: Mapping[str, Alert], rules: RuleSet, options: EvaluationOptions) -> None:
+        self.versions: list[Alert] = []
+        self._initial = alerts
+        self._alerts = dict(alerts)
+        self._rules = rules
+        self._options = options
+        self._keys_by_rule: defaultdict[str, list[str]] = defaultdict(list)
+        self._successors: dict[str, PreparedRule | None] = {}
+        for key, alert in self._alerts.items():
+            if alert.group and (alert.state != "resolved" or alert.is_flapping):
+                self._keys_by_rule[alert.rule].append(key)
+                if alert.rule not in rules.ids:
+                    self._successors[key] = rules.find_successor(alert)
+        self._observations: dict[PreparedRule | None, Observation | None] = dict.fromkeys(self._successors.values())
+
+    def has_alerts(self, rule: PreparedRule) -> bool:
+        return rule.id in self._keys_by_rule or rule in self._observations
+
+    def get(self, key: str) -> Alert | None:
+        return self._alerts.get(key)
+
+    def add(self, key: str, alert: Alert) -> None:
+        self._alerts[key] = alert
+        self.versions.append(alert)
+
+    def episodes(self) -> Collection[Alert]:
+        """Return the last version of each period in which an alert of a rule was active."""
+        versions = (*self._initial.values(), *self.versions)
+        return {(alert.key, alert.active_at): alert for alert in versions if alert.group}.values()
+
+    def observe(self, observation: Observation) -> None:
+        rule = observation.job.rule
+        outputs = {fingerprint(output.labels): output for output in observation.result.outputs}
+        for key, output in outputs.items():
+            alert = self._alerts.get(key)
+            is_free = alert is None or alert.state == "resolved" or (alert.group and alert.rule not in self._rules.ids)
+            if is_free or (alert and alert.rule == rule.id):
+                self._advance(key, output, observation)
+        own_keys = (key for key in self._keys_by_rule.get(rule.id, ()) if self._alerts[key].rule == rule.id)
+        self._advance_absent((key for key in own_keys if key not in outputs), observation)
+        if rule in self._observations:
+            self._observations[rule] = observation
+
+    def settle_orphans(self, now: int) -> None:
+        """Decide on the alerts of former rules that no rule has taken over, once their successor was evaluated."""
+        for key, successor in self._successors.items():
+            alert, observation = self._alerts[key], self._observations[successor]
+            if alert.rule in self._rules.ids or (successor and not observation):
+                continue
+            if successor and observation and successor.continues(alert):
+                self._advance_absent([key], observation)
+            elif alert.state == "resolved":
+                self.add(key, replace(alert, is_flapping=False))
+            else:
+                # At the last instant, so that another rule can begin the next episode at the following one.
+                at = observation.job.instants.last if observation else now
+                self.add(key, transitions.resolve(alert, max(at, transitions.changed_at(alert)), "rule deleted"))
+
+    def _advance_absent(self, keys: Iterable[str], observation: Observation) -> None:
+        for key in keys:
+            rows = np.where(observation.result.is_failed, UNKNOWN, FALSE)
+            self._advance(key, Output(self._alerts[key].labels, rows), observation)
+
+    def _advance(self, key: str, output: Output, observation: Observation) -> None:
+        """Take an alert through all instants of a job."""
+        job, rule, inputs = observation.job, observation.job.rule, observation.inputs
+        alert = self._alerts.get(key)
+        done_until = transitions.changed_at(alert) if alert else -1
+        for step, (at, row) in enumerate(zip(job.instants.instants.tolist(), output.rows.tolist(), strict=True)):
+            if at <= done_until or row == UNKNOWN:
+                continue
+            if alert and alert.state != "resolved":
+                if row == FALSE:
+                    is_missing = inputs is not None and not inputs.exist(alert.labels, step)
+                    missing_data = self._options.missing_data
+                    version = transitions.when_false(alert, at, rule.definition, missing_data, is_missing=is_missing)
+                else:
+                    version = transitions.when_true(alert, at, rule.definition)
+            elif row != FALSE:
+                pending = transitions.begin(alert, Alert(labels=output.labels, state="pending", active_at=at))
+                version = transitions.when_true(pending, at, rule.definition)
+            elif alert and alert.is_flapping:
+                version = alert
+            else:
+                continue
+            if version.is_flapping:
+                version = transitions.calm_down(version, at)
+            if version is not alert or version.rule != rule.id or (job.refreshes and step == output.rows.size - 1):
+                version = self._describe(version, observation, row, step)
+                if repr(version) != repr(alert):  # NaN is not equal to itself
+                    self.add(key, alert := version)
+
+    def _describe(self, alert: Alert, observation: Observation, row: int, step: int) -> Alert:
+        """Return an alert with its rule, and with the current value and annotations if its condition is true."""
+        rule, matrix = observation.job.rule, observation.result.matrix
+        alert = replace(alert, group=rule.group, rule=rule.id)
+        if row == FALSE:
+            return alert
+        series, value, url = matrix.labels[row], float(matrix.values[row, step]), self._options.external_url
+        annotations = rule.definition.annotations.items()
+        return replace(
+            alert,
+            value=value,
+            severity=severity_of(alert.labels, self._options.severities),
+            annotations={name: observation.expand(text, series, value, step) for name, text in annotations},
+            generator_url=url and f"{url.rstrip('/')}/prometheus/api/v1/query?query={quote(rule.definition.expr)}",
+        )

@@ -1,0 +1,142 @@
+"""The parsed expression of a rule, and its evaluation together with the distance from its threshold."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+import promql_parser as nodes
+from spanhouse_query.metrics.promql import parse
+from spanhouse_query.metrics.promql.evaluator import Evaluator
+from spanhouse_query.metrics.promql.functions import FUNCTIONS
+from spanhouse_query.metrics.promql.operators import evaluate_binary
+from spanhouse_query.metrics.promql.parser import selector_of, strip_parentheses
+from spanhouse_query.metrics.promql.selectors import SelectorReader
+from spanhouse_query.metrics.promql.values import Scalar, Value
+from spanhouse_query.metrics.series import METRIC_NAME, Matrix, Selector, Steps
+from spanhouse_query.store_access import compute_budget
+
+from spanhouse_alerting.evaluation.promql import as_matrix
+
+_COMPARISONS = (">", ">=", "<", "<=", "==", "!=")
+_SET_OPERATORS = ("and", "or", "unless")
+_FUNCTIONS_OF_NOTHING = ("absent", "absent_over_time", "scalar", "vector")
+_LABEL_FUNCTIONS = ("label_replace", "label_join")
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Reading:
+    """The value that is compared with a threshold, see `RuleStatus`."""
+
+    nearness: float
+    value: float
+
+
+@dataclass(frozen=True, slots=True)
+class Expression:
+    """A PromQL expression.
+
+    names: of the metrics that it reads, or None if it selects by a pattern. needs_data: whether the result is empty if
+    none of them exists. has_comparison: whether it can be false for a series that exists. written_labels: those that
+    it sets itself.
+    """
+
+    tree: Any
+    names: tuple[str, ...] | None
+    needs_data: bool
+    has_comparison: bool
+    written_labels: tuple[str, ...]
+
+    @classmethod
+    def parse(cls, text: str) -> Expression:
+        """Parse an expression. Raises BadExpression."""
+        tree = parse(text)
+        parts = list(_walk(tree))
+        names = [metric_name(selector_of(node)) for node in parts if isinstance(node, nodes.VectorSelector)]
+        calls = [(node.func.name, node.args) for node in parts if isinstance(node, nodes.Call)]
+        # Without arguments, functions such as `hour` return a vector too.
+        creates_series = any(name in _FUNCTIONS_OF_NOTHING or (not args and name != "time") for name, args in calls)
+        targets = (strip_parentheses(args[1]) for name, args in calls if name in _LABEL_FUNCTIONS)
+        return cls(
+            tree,
+            tuple(sorted(set(names))) if all(names) else None,
+            needs_data=bool(names) and not creates_series,
+            has_comparison=any(map(_is_comparison, parts)),
+            written_labels=tuple(target.val for target in targets),
+        )
+
+    def evaluate(self, selectors: SelectorReader, steps: Steps) -> tuple[Matrix, Reading | None]:
+        """Return the series, and the reading at the last step if there is a threshold. Blocks; raises QueryError."""
+        with np.errstate(all="ignore"):
+            value, readings = _evaluate(Evaluator(selectors, FUNCTIONS, steps), self.tree, steps)
+        return as_matrix(value), max(readings, default=None)
+
+
+def metric_name(selector: Selector) -> str:
+    """Return the only metric name that a selector can match, or an empty text."""
+    names = {
+        next((matcher.value for matcher in matchers if (matcher.name, matcher.operator) == (METRIC_NAME, "=")), "")
+        for matchers in selector.alternatives
+    }
+    return names.pop() if len(names) == 1 else ""
+
+
+def _walk(tree: Any) -> Iterator[Any]:
+    stack = [tree]
+    while stack:
+        yield (node := stack.pop())
+        match node:
+            case nodes.MatrixSelector():
+                stack.append(node.vector_selector)
+            case nodes.BinaryExpr():
+                stack += (node.lhs, node.rhs)
+            case nodes.Call():
+                stack += node.args
+            case nodes.AggregateExpr() if node.param is not None:
+                stack += (node.expr, node.param)
+            case nodes.AggregateExpr() | nodes.ParenExpr() | nodes.SubqueryExpr() | nodes.UnaryExpr():
+                stack.append(node.expr)
+
+
+def _is_comparison(node: Any) -> bool:
+    is_binary = isinstance(node, nodes.BinaryExpr)
+    return is_binary and str(node.op) in _COMPARISONS and not (node.modifier and node.modifier.return_bool)
+
+
+def _evaluate(evaluator: Evaluator, node: Any, steps: Steps) -> tuple[Value, list[Reading]]:
+    """Evaluate the outer operators one by one, to see the values before a comparison removes them."""
+    node = strip_parentheses(node)
+    operator = str(node.op) if isinstance(node, nodes.BinaryExpr) else ""
+    if operator in _SET_OPERATORS:
+        left, readings = _evaluate(evaluator, node.lhs, steps)
+        right, other_readings = _evaluate(evaluator, node.rhs, steps)
+        readings += other_readings if operator == "or" else []
+    elif _is_comparison(node):
+        left, right = evaluator.evaluate(node.lhs, steps), evaluator.evaluate(node.rhs, steps)
+        readings = _read_threshold(operator, left, right)
+    else:
+        return evaluator.evaluate(node, steps), []
+    value = evaluate_binary(operator, left, right, node.modifier)
+    if isinstance(value, Matrix):
+        compute_budget.charge_cells(*value.shape)
+    return value, readings
+
+
+def _read_threshold(operator: str, left: Value, right: Value) -> list[Reading]:
+    is_upper_limit = operator.startswith(">")
+    if isinstance(left, Scalar):
+        left, right, is_upper_limit = right, left, not is_upper_limit
+    if operator in ("==", "!=") or not isinstance(left, Matrix) or not isinstance(right, Scalar) or not left.labels:
+        return []
+    values = left.values[:, -1][left.present[:, -1] & np.isfinite(left.values[:, -1])]
+    if not values.size:
+        return []
+    value, threshold = values.max() if is_upper_limit else values.min(), right.values[-1]
+    is_reached = value >= threshold if is_upper_limit else value <= threshold
+    ratio = value / threshold if is_upper_limit == (threshold > 0) else threshold / value
+    # A ratio has no meaning for zero or for different signs.
+    if not 0 < ratio < np.inf:
+        ratio = is_reached and (value != threshold or operator.endswith("="))
+    return [Reading(float(ratio), float(value))]

@@ -1,0 +1,118 @@
+"""The evaluation of one rule at some instants, from series that were read for many rules."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from promql_parser import VectorSelector
+from spanhouse_query.metrics.promql import LOOKBACK, BadExpression
+from spanhouse_query.metrics.promql.parser import selector_of
+from spanhouse_query.metrics.promql.selectors import SelectorReader
+from spanhouse_query.metrics.series import Grouping, Matrix, Steps, WindowQuery
+
+from spanhouse_alerting.evaluation.expression import Expression, Reading
+from spanhouse_alerting.evaluation.results import Expand, Inputs, RuleResult
+from spanhouse_alerting.evaluation.rule_set import ALERTS, PreparedRule
+from spanhouse_alerting.evaluation.shared_reads import Read
+from spanhouse_alerting.evaluation.status import Health, RuleStatus
+
+MatchGroups = Callable[[Sequence[str], str], Sequence[Sequence[str] | None]]
+
+
+class _Selectors(SelectorReader):
+    """Gives an evaluator the series that a function returns, instead of those of a source."""
+
+    def __init__(self, fetch: Callable[[Read], Matrix], match_groups: MatchGroups) -> None:
+        self._fetch = fetch
+        self._match = match_groups
+        self.lookback = LOOKBACK
+        self.results: list[tuple[Read, Matrix]] = []
+
+    def match_groups(self, texts: Sequence[str], expression: str) -> Mapping[str, Sequence[str] | None]:
+        return dict(zip(texts, self._match(texts, expression), strict=True)) if texts else {}
+
+    def evaluate(self, node: VectorSelector, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
+        read = Read(selector_of(node), query, grouping)
+        self.results.append((read, matrix := self._fetch(read)))
+        return matrix
+
+
+@dataclass(slots=True, eq=False)
+class Job:
+    """A rule that is due.
+
+    offset: how much earlier than the instants the data is read. refreshes: whether steady alerts get a new value and
+    annotations. status, has_timed_out: the outcome, without the failures of earlier jobs.
+    """
+
+    rule: PreparedRule
+    instants: Steps
+    offset: int
+    refreshes: bool = False
+    status: RuleStatus = field(init=False)
+    has_timed_out: bool = False
+
+    @property
+    def steps(self) -> Steps:
+        """The times of the data. Single instants of groups with different intervals are equal, so they share reads."""
+        steps = self.instants.offset(self.offset)
+        return steps if steps.count > 1 else Steps.at(steps.start)
+
+    def plan(self) -> list[Read]:
+        """Return what the rule will read, by evaluating it without data. Errors are left to `evaluate`."""
+        selectors = _Selectors(lambda read: Matrix.empty(read.query.steps.count), lambda texts, _: [None] * len(texts))
+        with suppress(Exception):
+            self._expression.evaluate(selectors, self.steps)
+        return [read for read, _ in selectors.results]
+
+    def evaluate(
+        self, fetch: Callable[[Read], Matrix], match_groups: MatchGroups, expand: Expand
+    ) -> tuple[RuleResult, Inputs | None]:
+        """Evaluate the rule and set `status`. Return also its inputs, if their absence means that data is missing."""
+        expression, selectors = self._expression, _Selectors(fetch, match_groups)
+        matrix, reading = expression.evaluate(selectors, self.steps)
+        if matrix.histograms is not None and matrix.histograms.present.any():
+            raise BadExpression("the result has native histograms; apply a function such as histogram_quantile")
+        result = RuleResult.of(self.rule, matrix, expand)
+        values = matrix.values[:, -1][matrix.present[:, -1]].tolist()
+        has_data = values or not selectors.results or any(read.labels for _, read in selectors.results)
+        self.finish("error" if result.error else "ok" if has_data else "no data", result.error, reading, values)
+        return result, self._inputs(selectors.results)
+
+    def _inputs(self, results: Sequence[tuple[Read, Matrix]]) -> Inputs | None:
+        # Without a comparison, a series can only recover by disappearing. `absent` and `vector` handle that too.
+        expression = self._expression
+        if not expression.has_comparison or not expression.needs_data or ALERTS in (expression.names or ()):
+            return None
+        count = self.instants.count
+        # Those of subqueries and of `@` have other steps, so a sample at any of them counts.
+        matrices = [matrix if matrix.shape[1] == count else _at_any_step(matrix, count) for _, matrix in results]
+        return Inputs(matrices, frozenset(("alertname", *self.rule.labels, *expression.written_labels)))
+
+    def finish(
+        self, health: Health, error: str = "", reading: Reading | None = None, values: Sequence[float] = ()
+    ) -> None:
+        """Set the status. values: of the result at the last instant."""
+        nearness = reading.nearness if reading else float(bool(values))
+        self.status = RuleStatus(
+            id=self.rule.id,
+            name=self.rule.definition.name,
+            health=health,
+            error=error,
+            failures=int(health == "error"),
+            value=reading.value if reading else max(filter(math.isfinite, values), default=None),
+            nearness=nearness if self.rule.definition.alert and (health == "ok" or reading) else None,
+        )
+
+    @property
+    def _expression(self) -> Expression:
+        if isinstance(self.rule.expression, str):
+            raise BadExpression(self.rule.expression)
+        return self.rule.expression
+
+
+def _at_any_step(matrix: Matrix, count: int) -> Matrix:
+    return Matrix(matrix.labels, matrix.values[:, :1], matrix.has_sample.any(axis=1, keepdims=True)).repeat(count)

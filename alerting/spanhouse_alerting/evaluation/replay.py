@@ -1,0 +1,57 @@
+"""Evaluation of a rule group on past data, without storing anything."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from anyio import to_thread
+from spanhouse_query.metrics.promql import BadExpression
+from spanhouse_query.metrics.series import Steps
+
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
+from spanhouse_alerting.evaluation.jobs import Job
+from spanhouse_alerting.evaluation.options import EvaluationOptions
+from spanhouse_alerting.evaluation.round import Round
+from spanhouse_alerting.evaluation.rule_set import RuleSet
+from spanhouse_alerting.evaluation.status import RuleStatus
+from spanhouse_alerting.files.rule_file import RuleGroup
+from spanhouse_alerting.queries import TenantQueries
+
+MAX_INSTANTS = 100_000
+
+
+@dataclass(frozen=True, slots=True)
+class Replay:
+    """What a group would have done.
+
+    alerts: the last version of each episode, by `active_at`. Value and annotations are those of its last change.
+    rules: their status at the last instant. A rule whose query fails has the error there, and no alerts.
+    """
+
+    alerts: tuple[Alert, ...]
+    rules: tuple[RuleStatus, ...]
+
+
+async def replay(
+    queries: TenantQueries, group: RuleGroup, start: int, end: int, now: int, options: EvaluationOptions
+) -> Replay:
+    """Evaluate a group at its instants from `start` to `end`, but not after `now`, as if it had been added at `start`.
+
+    Raises BadExpression for a range without instants or with too many, and StoreError or TimeoutError if the store
+    does not answer.
+    """
+    first, end = -(-start // group.interval) * group.interval, min(end, now)
+    if first > end:
+        raise BadExpression("the range has no instant at which the group is evaluated; use a longer range")
+    instants = Steps(first, end - end % group.interval, group.interval)
+    if instants.count > MAX_INSTANTS:
+        problem = f"the range has {instants.count:,} instants, more than {MAX_INSTANTS:,}"
+        raise BadExpression(f"{problem}; use a shorter range or a longer interval")
+    rules = await to_thread.run_sync(RuleSet, {group.name: group})
+    offset = options.query_offset if group.query_offset is None else group.query_offset
+    jobs = [Job(rule, instants, offset) for rule in rules.groups[group.name].rules]
+    tracker = AlertTracker({}, rules, options)
+    await Round(queries, now, options, tracker).run(jobs)
+    episodes = await to_thread.run_sync(lambda: sorted(tracker.episodes(), key=lambda alert: alert.active_at))
+    return Replay(tuple(episodes), tuple(job.status for job in jobs))

@@ -1,0 +1,192 @@
+"""One round of evaluation: plans the reads of all jobs, shares them, and passes each result on."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from itertools import groupby
+
+import anyio
+from anyio import to_thread
+from spanhouse_query.metrics.clickhouse.matchers import match_groups
+from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, WorkerCancelled, run_in_worker
+from spanhouse_query.metrics.series import Matrix, Selector, Steps
+from spanhouse_query.store_access import compute_budget
+from spanhouse_storage import QueryTimeout, StoreError, StoreUnavailable
+
+from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.evaluation.alert_tracker import AlertTracker, Observation
+from spanhouse_alerting.evaluation.catalogue import Catalogue
+from spanhouse_alerting.evaluation.expression import metric_name
+from spanhouse_alerting.evaluation.jobs import Job
+from spanhouse_alerting.evaluation.label_index import LabelIndex, filter_in_worker
+from spanhouse_alerting.evaluation.memory_series import apply_to_alerts
+from spanhouse_alerting.evaluation.options import EvaluationOptions
+from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error, evaluate_expression
+from spanhouse_alerting.evaluation.recorders import MemoryRecorder, StoreRecorder
+from spanhouse_alerting.evaluation.results import RuleResult
+from spanhouse_alerting.evaluation.rule_set import ALERTS
+from spanhouse_alerting.evaluation.shared_reads import Read, SharedReader
+from spanhouse_alerting.queries import TenantQueries
+from spanhouse_alerting.templates import TemplateError, expand_rule_template
+
+logger = logging.getLogger("spanhouse.alerts")
+
+_BATCH_SIZE = 1000
+"""Jobs whose series are in memory at the same time."""
+
+
+@dataclass(slots=True)
+class Round:
+    """The evaluation of some jobs. recorder: None keeps recorded series in memory. failing: see SharedReader."""
+
+    queries: TenantQueries
+    now: int
+    options: EvaluationOptions
+    alerts: AlertTracker
+    recorder: StoreRecorder | None = None
+    failing: set[Selector] = field(default_factory=set)
+    _memory: MemoryRecorder = field(default_factory=MemoryRecorder)
+    _template_queries: dict[tuple[str, int], list[tuple[Labels, float]] | str] = field(default_factory=dict)
+
+    async def run(self, jobs: Sequence[Job]) -> None:
+        """Evaluate the jobs, which gives each a status. Raises StoreError if no rule can be evaluated."""
+        reader = None
+        # Neighbours read the same metrics.
+        ordered = sorted(jobs, key=lambda job: (job.rule.stage, job.rule.names or ()))
+        for _, of_stage in groupby(ordered, key=lambda job: job.rule.stage):
+            reader = reader or await self._open_reader()
+            stage = list(of_stage)
+            recorded: dict[Job, RuleResult] = {}
+            for first in range(0, len(stage), _BATCH_SIZE):
+                batch, reads = await to_thread.run_sync(
+                    self._plan, stage[first : first + _BATCH_SIZE], reader.catalogue
+                )
+                if batch:
+                    results = await reader.read_all(reads)
+                    recorded |= await run_in_worker(partial(self._evaluate_all, batch, reader, results))
+            if await self._record(recorded) and any(
+                job.rule.definition.record not in reader.catalogue for job in recorded
+            ):
+                reader = None
+
+    async def _open_reader(self) -> SharedReader:
+        with self.queries.context(self.now) as context, anyio.fail_after(self._max_seconds):
+            return SharedReader(self.queries, await Catalogue.read(context), self.now, self.failing)
+
+    @property
+    def _max_seconds(self) -> float:
+        return self.queries.store.queries.limits.seconds
+
+    def _is_in_memory(self, name: str) -> bool:
+        return name == ALERTS or name in self._memory
+
+    def _plan(self, jobs: Sequence[Job], catalogue: Catalogue) -> tuple[list[Job], list[Read]]:
+        """Return the jobs that may have an effect, and their reads. Finish the others."""
+        remaining: list[Job] = []
+        reads: dict[Read, None] = {}
+        for job in jobs:
+            rule, names = job.rule, job.rule.names
+            needs_data = not isinstance(rule.expression, str) and rule.expression.needs_data
+            has_data = names is None or any(name in catalogue or self._is_in_memory(name) for name in names)
+            if needs_data and not has_data and not self.alerts.has_alerts(rule):
+                job.finish("no data")
+                continue
+            remaining.append(job)
+            with compute_budget.limit_computation(self.queries.tenant, self._max_seconds):
+                reads |= {read: None for read in job.plan() if not self._is_in_memory(metric_name(read.selector))}
+        return remaining, list(reads)
+
+    def _evaluate_all(
+        self,
+        jobs: Sequence[Job],
+        reader: SharedReader,
+        results: Mapping[Read, Matrix | Exception],
+        call: EventLoopCaller,
+    ) -> dict[Job, RuleResult]:
+        """Evaluate jobs in a worker thread, and return the results of the recording rules."""
+
+        def fetch(job: Job, read: Read) -> Matrix:
+            if (result := results.get(read)) is not None:
+                if isinstance(result, Exception):
+                    raise result
+                return result
+            if not self._is_in_memory(name := metric_name(read.selector)):
+                return call(partial(reader.read, read))  # such a read depends on the result of another one
+            if name == ALERTS:
+                matrix = apply_to_alerts(self.alerts.episodes(), read.query, job.instants.step, job.offset)
+            else:
+                matrix = self._memory.read(name, read.query)
+            return LabelIndex(matrix.labels, filter_in_worker(store, call)).select(matrix, read.selector, read.grouping)
+
+        def match(texts: Sequence[str], expression: str) -> Sequence[Sequence[str] | None]:
+            return call(partial(match_groups, store, texts, expression))
+
+        recorded = {}
+        for job in jobs:
+            expand = partial(self._expand, call, job)
+            try:
+                with self.queries.context(self.now) as context:
+                    store = context.reader
+                    result, inputs = job.evaluate(partial(fetch, job), match, expand)
+                if job.rule.definition.record:
+                    recorded[job] = result
+                else:
+                    self.alerts.observe(Observation(job, result, inputs, expand))
+            except (StoreUnavailable, WorkerCancelled):
+                raise
+            except Exception as error:  # of any kind, because it must not affect other rules
+                _fail(job, error)
+        return recorded
+
+    async def _record(self, results: Mapping[Job, RuleResult]) -> bool:
+        """Make the results of recording rules readable, and return whether the store has changed."""
+        if self.recorder is None:
+            await to_thread.run_sync(self._memory.record, results)
+            return False
+        try:
+            return await self.recorder.record(results)
+        except StoreUnavailable:
+            raise
+        except StoreError as error:
+            for job in results:
+                _fail(job, error)
+            return False
+
+    def _expand(self, call: EventLoopCaller, job: Job, text: str, labels: Labels, value: float, step: int) -> str:
+        """Expand a template. As in Prometheus, an error becomes its text, so that the alert is not lost."""
+        if "{{" not in text:
+            return text
+        at = job.instants.start + step * job.instants.step - job.offset
+        try:
+            return expand_rule_template(
+                text,
+                labels,
+                value,
+                external_labels=self.options.external_labels,
+                external_url=self.options.external_url,
+                query=partial(self._query, call, at),
+            )
+        except TemplateError as error:
+            return f"<error expanding template: {error}>"
+
+    def _query(self, call: EventLoopCaller, at: int, expr: str) -> list[tuple[Labels, float]]:
+        if (expr, at) not in self._template_queries:
+            try:
+                matrix = call(partial(evaluate_expression, self.queries, expr, Steps.at(at), self.now))
+                values = matrix.nan_filled[:, 0].tolist()
+                self._template_queries[expr, at] = list(zip(matrix.labels, values, strict=True))
+            except QUERY_ERRORS as error:
+                self._template_queries[expr, at] = describe_error(error)
+        if isinstance(result := self._template_queries[expr, at], str):
+            raise TemplateError(result)
+        return result
+
+
+def _fail(job: Job, error: Exception) -> None:
+    if not isinstance(error, QUERY_ERRORS):
+        logger.error("cannot evaluate the rule %s", job.rule.definition.name, exc_info=error)
+    job.finish("error", describe_error(error))
+    job.has_timed_out = isinstance(error, TimeoutError | QueryTimeout)

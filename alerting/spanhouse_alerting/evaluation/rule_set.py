@@ -1,0 +1,126 @@
+"""The rules of a tenant, prepared once for all evaluations."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+import xxhash
+from spanhouse_query.metrics.promql import BadExpression
+
+from spanhouse_alerting.alert import Alert, Labels, fingerprint
+from spanhouse_alerting.evaluation.expression import Expression
+from spanhouse_alerting.evaluation.promql import describe_error
+from spanhouse_alerting.files.rule_file import Rule, RuleGroup
+
+ALERTS = "ALERTS"
+DEFAULT_LIMIT = 10_000
+_PASSES = 3
+"""Longest chain of references to rules that are defined later. More passes would only lengthen cycles."""
+
+
+@dataclass(slots=True, eq=False)
+class PreparedRule:
+    """A rule of a group.
+
+    id: `GROUP-DEFINITION`, two hashes. labels: with those of the group. expression: or why it is invalid. stage: the
+    rule is evaluated after all rules of lower stages, whose results it may read.
+    """
+
+    id: str
+    group: str
+    definition: Rule
+    labels: Labels
+    limit: int
+    expression: Expression | str
+    stage: int = 0
+
+    @property
+    def names(self) -> tuple[str, ...] | None:
+        return () if isinstance(self.expression, str) else self.expression.names
+
+    def continues(self, alert: Alert) -> bool:
+        """Return whether this may be the alert's former rule, after it was either edited or moved."""
+        return self.group == alert.group or self.id.partition("-")[2] == alert.rule.partition("-")[2]
+
+
+@dataclass(frozen=True, slots=True)
+class PreparedGroup:
+    """A rule group. id: what the alert about its failing rules has as `rule`. digest: changes with its definition."""
+
+    key: str
+    id: str
+    definition: RuleGroup
+    digest: str
+    rules: tuple[PreparedRule, ...]
+
+
+class RuleSet:
+    """All groups of a tenant. previous: the set before a reload, from which unchanged parts are taken."""
+
+    def __init__(self, groups: Mapping[str, RuleGroup], previous: RuleSet | None = None) -> None:
+        known = previous.groups if previous else {}
+        expressions = {rule.definition.expr: rule.expression for group in known.values() for rule in group.rules}
+        self.groups: dict[str, PreparedGroup] = {
+            key: known[key] if key in known and known[key].definition == group else _prepare(key, group, expressions)
+            for key, group in groups.items()
+        }
+        rules = [rule for group in self.groups.values() for rule in group.rules]
+        self.ids = {rule.id for rule in rules} | {group.id for group in self.groups.values()}
+        self._by_name: defaultdict[str, list[PreparedRule]] = defaultdict(list)
+        for rule in rules:
+            self._by_name[rule.definition.alert].append(rule)
+        _assign_stages(rules)
+
+    def has_definitions(self, groups: Mapping[str, RuleGroup]) -> bool:
+        return len(groups) == len(self.groups) and all(
+            (own := self.groups.get(key)) and (own.definition is group or own.definition == group)
+            for key, group in groups.items()
+        )
+
+    def find_successor(self, alert: Alert) -> PreparedRule | None:
+        """Return a rule that could produce an alert whose own rule was edited, moved or deleted."""
+        successor = None
+        for rule in self._by_name.get(alert.name, ()):
+            if all("{{" in text or alert.labels.get(name, "") == text for name, text in rule.labels.items()):
+                if rule.continues(alert):
+                    return rule
+                successor = successor or rule
+        return successor
+
+
+def _prepare(key: str, group: RuleGroup, expressions: dict[str, Expression | str]) -> PreparedGroup:
+    group_id = fingerprint({"group": key})
+    rules = []
+    for rule in group.rules:
+        if rule.expr not in expressions:
+            try:
+                expressions[rule.expr] = Expression.parse(rule.expr)
+            except BadExpression as error:
+                expressions[rule.expr] = describe_error(error)
+        labels = {**group.labels, **rule.labels} if group.labels else rule.labels
+        rule_id = f"{group_id}-{fingerprint({**labels, '': f'{rule.name} {rule.expr}'})}"
+        rules.append(PreparedRule(rule_id, key, rule, labels, group.limit or DEFAULT_LIMIT, expressions[rule.expr]))
+    digest = xxhash.xxh3_64_hexdigest(group.model_dump_json().encode())
+    return PreparedGroup(key, group_id, group, digest, tuple(rules))
+
+
+def _assign_stages(rules: list[PreparedRule]) -> None:
+    """Put each rule after those whose series it reads.
+
+    This includes later rules and other groups. Otherwise a rule would miss their series while it catches up.
+    """
+    available_from: dict[str, int] = {}
+    for _ in range(_PASSES):
+        after_earlier_rules: dict[str, int] = {}
+        for rule in rules:
+            if rule.names is None:
+                rule.stage = after_earlier_rules.get(rule.group, 0)
+            else:
+                rule.stage = max((available_from.get(name, 0) for name in rule.names), default=0)
+            if rule.definition.record:
+                after_earlier_rules[rule.group] = max(after_earlier_rules.get(rule.group, 0), rule.stage + 1)
+            output = rule.definition.record or ALERTS
+            if output not in (rule.names or ()):
+                available_from[output] = max(available_from.get(output, 0), rule.stage + 1)

@@ -1,0 +1,138 @@
+"""Reading of the series that many rules need, with one query for each function and window.
+
+A query costs about 80 ms of CPU, almost regardless of how many metrics it reads.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+import anyio
+from spanhouse_query.metrics.clickhouse import StoredMetrics
+from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, run_in_worker
+from spanhouse_query.metrics.series import Grouping, Matrix, Selection, Selector, WindowQuery
+from spanhouse_query.metrics.series.selector import POINT_LABELS
+from spanhouse_storage import StoreUnavailable
+from spanhouse_storage.concurrently import run_all
+
+from spanhouse_alerting.evaluation.catalogue import Catalogue
+from spanhouse_alerting.evaluation.expression import metric_name
+from spanhouse_alerting.evaluation.label_index import LabelIndex, filter_in_worker
+from spanhouse_alerting.queries import TenantQueries
+
+_CONCURRENT_QUERIES = 2
+_MAX_METRICS = 1000
+_MAX_SERIES = 20_000
+"""Of one metric. The labels of larger ones are better compared in ClickHouse."""
+_SHARE_OF_TIMEOUT = 0.25
+"""A slow part of a shared query delays each half that contains it."""
+# Other matchers can refer to things that the labels of a result do not show, such as OpenTelemetry's attribute names.
+_VISIBLE_LABEL = re.compile(r"__name__|(?!otel_)[a-zA-Z]\w*", re.ASCII)
+
+
+class Read(NamedTuple):
+    """What an expression needs from the store for one selector."""
+
+    selector: Selector
+    query: WindowQuery
+    grouping: Grouping | None
+
+
+class SharedReader:
+    """Reads series for the rules of a tenant.
+
+    failing: selectors whose last read failed. They are read alone, and the reader updates the set.
+    """
+
+    def __init__(self, queries: TenantQueries, catalogue: Catalogue, now: int, failing: set[Selector]) -> None:
+        self.catalogue = catalogue
+        self._queries = queries
+        self._now = now
+        self._failing = failing
+        self._max_seconds = queries.store.queries.limits.seconds
+        self._slots = anyio.Semaphore(_CONCURRENT_QUERIES)
+
+    async def read_all(self, reads: Iterable[Read]) -> dict[Read, Matrix | Exception]:
+        """Return the result or the error of each read. Raises StoreUnavailable."""
+        batches: dict[object, list[Read]] = defaultdict(list)
+        for read in reads:
+            batches[self._batch_key(read)].append(read)
+        results: dict[Read, Matrix | Exception] = {}
+        await run_all([self._read_batch(batch, results) for batch in batches.values()])
+        return results
+
+    async def read(self, read: Read) -> Matrix:
+        """Read the series of one selector, as a query of the API does."""
+        name, query = metric_name(read.selector), read.query
+        if name and name not in self.catalogue:
+            return Matrix.empty(query.steps.count)
+        with self._queries.context(self._now) as context, anyio.fail_after(self._max_seconds):
+            source = self.catalogue.source(context, name)
+            selection = await source.select(read.selector, query.steps.start - query.window, query.steps.last)
+            return await source.evaluate(selection, query, read.grouping)
+
+    def _batch_key(self, read: Read) -> object:
+        name = metric_name(read.selector)
+        kinds = {part.part for part in self.catalogue.parts.get(name, ())}
+        matchers, *other_alternatives = read.selector.alternatives
+        is_shared = (
+            kinds - {"info"}
+            and not other_alternatives
+            and self.catalogue.series[name] <= _MAX_SERIES
+            and read.selector not in self._failing
+            and all(_VISIBLE_LABEL.fullmatch(matcher.name) for matcher in matchers)
+        )
+        # Native histograms would give all other series their buckets.
+        return (read.query, name if "histogram" in kinds else "") if is_shared else read
+
+    async def _read_batch(self, reads: Sequence[Read], results: dict[Read, Matrix | Exception]) -> None:
+        """Read together what is possible. If that fails, read each half, to find the cause."""
+        names = sorted({metric_name(read.selector) for read in reads})
+        try:
+            async with self._slots:
+                if len(reads) == 1:
+                    results[reads[0]] = await self.read(reads[0])
+                    self._failing.discard(reads[0].selector)
+                    return
+                if len(names) <= _MAX_METRICS:
+                    results.update(zip(reads, await self._read_together(names, reads), strict=True))
+                    return
+        except StoreUnavailable:
+            raise
+        except Exception as error:  # of any kind, because it must not affect other rules
+            if len(reads) == 1:
+                results[reads[0]] = error
+                self._failing.add(reads[0].selector)
+                return
+        middle = len(reads) // 2
+        await run_all([self._read_batch(half, results) for half in (reads[:middle], reads[middle:])])
+
+    async def _read_together(self, names: Sequence[str], reads: Sequence[Read]) -> list[Matrix]:
+        """Read all series that any of the selectors matches, and divide the result."""
+        query = reads[0].query
+        with self._queries.context(self._now) as context, anyio.fail_after(self._max_seconds * _SHARE_OF_TIMEOUT):
+            parts = [part for name in names for part in self.catalogue.parts[name]]
+            source = StoredMetrics(context.reader, cache=context.cache, parts=parts)
+            whole = await source.select(
+                Selector(names="prometheus"), query.steps.start - query.window, query.steps.last
+            )
+
+            def read(call: EventLoopCaller) -> list[Matrix]:
+                filter_values = filter_in_worker(context.reader, call)
+                selection = _narrow(whole, LabelIndex([series.labels for series in whole.series], filter_values), reads)
+                matrix = call(lambda: source.evaluate(selection, query))
+                index = LabelIndex(matrix.labels, filter_values)
+                return [index.select(matrix, read.selector, read.grouping) for read in reads]
+
+            return await run_in_worker(read)
+
+
+def _narrow(whole: Selection, index: LabelIndex, reads: Sequence[Read]) -> Selection:
+    """Return the series that the reads need. They do not have the labels of their points yet."""
+    rows: set[int] = set()
+    for read in reads:
+        rows |= index.find(matcher for matcher in read.selector.alternatives[0] if matcher.name not in POINT_LABELS)
+    return whole if len(rows) == len(whole.series) else Selection([whole.series[row] for row in sorted(rows)])
