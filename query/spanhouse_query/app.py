@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
@@ -13,6 +13,8 @@ from starlette.convertors import PathConvertor, register_url_convertor
 from starlette.exceptions import HTTPException
 from starlette.middleware import Middleware
 from starlette.middleware.gzip import GZipMiddleware
+from starlette.requests import Request
+from starlette.responses import Response
 from starlette.routing import Route
 
 from spanhouse_query.compat import jaeger, prometheus, tempo
@@ -26,7 +28,7 @@ from spanhouse_query.http_api.openapi import openapi_endpoint
 from spanhouse_query.http_api.problems import handle_http_exception
 from spanhouse_query.internal_telemetry.endpoints import metrics_endpoint, probe_endpoints, status_endpoint
 from spanhouse_query.internal_telemetry.metrics import QueryMetrics
-from spanhouse_query.internal_telemetry.tracing import instrument
+from spanhouse_query.internal_telemetry.tracing import RequestHandler, instrument
 from spanhouse_query.metrics.queries import attributes, catalogue, query, query_range, trend
 from spanhouse_query.service_map import diff, edge_series, service_map
 from spanhouse_query.service_map.topology import topology
@@ -83,6 +85,7 @@ def create_app(
     metrics: QueryMetrics | None = None,
     stops_within: StopsWithin = runs_on,
     count_inserts: CountInserts | None = None,
+    more_endpoints: Mapping[type[EndpointAdapter], Sequence[Endpoint]] | None = None,
 ) -> Starlette:
     """Create the Starlette application of the query service. The caller closes the store.
 
@@ -92,6 +95,7 @@ def create_app(
     stops_within: function that waits for some seconds and returns whether the process is stopping. Open event streams
         end then.
     count_inserts: function that counts inserts, if only this process inserts. Streams then query only after these.
+    more_endpoints: endpoints of other packages, by their adapter. They replace those with the same path and method.
     """
     web_page = web_page_routes()
     endpoints = [endpoint for module in _ENDPOINT_MODULES for endpoint in module.ENDPOINTS]
@@ -102,26 +106,27 @@ def create_app(
         metrics_endpoint(registry),
         plain_page_endpoint(settings, "/plain"),
     ]
-    endpoints.append(openapi_endpoint([*endpoints, *prometheus.ENDPOINTS, *jaeger.ENDPOINTS, *tempo.ENDPOINTS]))
+    apis: list[tuple[type[EndpointAdapter], Sequence[Endpoint]]] = [
+        (EndpointAdapter, endpoints),
+        (PrometheusAdapter, prometheus.ENDPOINTS),
+        (JaegerAdapter, jaeger.ENDPOINTS),
+        (TempoAdapter, tempo.ENDPOINTS),
+        *(more_endpoints or {}).items(),
+    ]
+    endpoints.append(openapi_endpoint([endpoint for _, api in apis for endpoint in api]))
     if not web_page:
         endpoints.append(plain_page_endpoint(settings, "/"))
     metrics = metrics or QueryMetrics(registry, store)
     cache = QueryCache()
-
-    def routes(adapter_type: type[EndpointAdapter], endpoints: Sequence[Endpoint]) -> Iterator[Route]:
-        for endpoint in endpoints:
+    handlers: dict[str, dict[str, RequestHandler]] = {}
+    for adapter_type, api in apis:
+        for endpoint in api:
             adapter = adapter_type(endpoint, store, settings, cache, metrics.count_failure)
             handler = instrument(adapter.handle, endpoint.route, metrics) if endpoint.is_query else adapter.handle
-            yield Route(endpoint.path, handler, methods=list(endpoint.methods))
+            handlers.setdefault(endpoint.path, {}).update(dict.fromkeys(endpoint.methods, handler))
 
     application = Starlette(
-        routes=[
-            *routes(EndpointAdapter, endpoints),
-            *routes(PrometheusAdapter, prometheus.ENDPOINTS),
-            *routes(JaegerAdapter, jaeger.ENDPOINTS),
-            *routes(TempoAdapter, tempo.ENDPOINTS),
-            *web_page,
-        ],
+        routes=[*(_route(path, by_method) for path, by_method in handlers.items()), *web_page],
         middleware=[
             Middleware(ResponseHeadersMiddleware),
             Middleware(DisconnectMiddleware),
@@ -131,3 +136,12 @@ def create_app(
     )
     application.router.redirect_slashes = False  # servers drop slashes at the end of paths
     return application
+
+
+def _route(path: str, by_method: Mapping[str, RequestHandler]) -> Route:
+    """Return one route for all methods of a path, so that the error for another method names them all."""
+
+    async def handle(request: Request) -> Response:
+        return await by_method["GET" if request.method == "HEAD" else request.method](request)
+
+    return Route(path, handle, methods=list(by_method))

@@ -10,6 +10,7 @@ from dataclasses import KW_ONLY, dataclass, field
 from typing import Any, get_args, get_origin
 from urllib.parse import unquote
 
+import orjson
 from pydantic import BaseModel, ValidationError
 from spanhouse_storage import Store, StoreError
 from spanhouse_storage.tenant import TENANT_HEADER, tenant_of
@@ -19,7 +20,9 @@ from starlette.responses import Response
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import (
+    BODY,
     Problem,
+    invalid_body,
     invalid_parameter,
     problem_from_error,
     unknown_parameter,
@@ -36,12 +39,14 @@ class RequestContext:
     """What a handler needs to answer a request.
 
     cache: query results, which all requests share. accept: media types that the client accepts.
+    request: the HTTP request, if there is one.
     """
 
     reader: Reader
     settings: QueryConfig
     cache: QueryCache
     accept: str = "*/*"
+    request: Request | None = None
 
     def spans_missing_before(self, start: int) -> int | None:
         """Return the time before which spans may be deleted, or None if `start` is later and no span is missing."""
@@ -57,14 +62,16 @@ class Endpoint:
     """Declaration of an HTTP endpoint. Requests are validated against it, and it is the source of the OpenAPI document.
 
     path: route in Starlette's syntax.
-    handler: async function with two arguments. The annotation of the second is the model of the parameters.
+    handler: async function with two arguments. The annotation of the second is the model of the parameters. Its
+        field `body`, if it has one, is the JSON body of the request.
     response_model: model of the JSON response. The default is the annotated return type of the handler.
     media_types: other media types of the response with their JSON schemas.
     error_statuses: status codes in addition to those that all endpoints share.
     response_headers: headers of the response with their descriptions.
     narrowing_hint: how clients can make a query cheaper that is too slow or too large. The default names parameters.
     error_model: model of errors, if they are not problem details.
-    methods: GET takes the parameters in the query string, POST takes them as a form.
+    methods: one method, or GET and POST, which then takes the parameters as a form.
+    authorize: function that returns the tenant of a request, or raises Problem if the request is not allowed.
     is_query: whether requests query the store for users. Such requests are traced and counted.
     """
 
@@ -79,6 +86,7 @@ class Endpoint:
     narrowing_hint: str = ""
     error_model: type[BaseModel] | None = None
     methods: tuple[str, ...] = ("GET",)
+    authorize: Callable[[Request], str] | None = None
     is_query: bool = True
     parameters: type[Parameters] = field(init=False)
 
@@ -104,7 +112,12 @@ class Endpoint:
     def query_parameters(self) -> list[str]:
         """Names of the query parameters as clients write them."""
         names = [info.alias or name for name, info in self.parameters.model_fields.items()]
-        return [name for name in names if name not in self.path_parameters]
+        return [name for name in names if name not in (BODY, *self.path_parameters)]
+
+    @property
+    def body_model(self) -> type[BaseModel] | None:
+        body = self.parameters.model_fields.get(BODY)
+        return body.annotation if body else None
 
     @property
     def list_parameters(self) -> set[str]:
@@ -153,7 +166,7 @@ class EndpointAdapter:
 
     async def _parse_parameters(self, request: Request, now: int) -> Parameters:
         """Validate the parameters of a request. Raises Problem for invalid, unknown and repeated parameters."""
-        values: dict[str, Any] = self._path_values(request)
+        values: dict[str, Any] = self._path_values(request) | await self._body_values(request)
         names = self._endpoint.query_parameters
         for name, value in request.query_params.multi_items():
             if name not in names:
@@ -168,10 +181,10 @@ class EndpointAdapter:
 
     async def _respond(self, request: Request) -> Response:
         now = time.time_ns()
+        tenant = (self._endpoint.authorize or get_tenant)(request)
         parameters = await self._parse_parameters(request, now)
-        tenant = get_tenant(request)
         reader = Reader(self._store, tenant, now, points_start=points_retention_start(self._settings.retention, now))
-        context = RequestContext(reader, self._settings, self._cache, request.headers.get("Accept", "*/*"))
+        context = RequestContext(reader, self._settings, self._cache, request.headers.get("Accept", "*/*"), request)
         with limit_computation(tenant, self._store.queries.limits.seconds):
             response = await self._endpoint.handler(context, parameters)
         if isinstance(response, Response):
@@ -195,6 +208,14 @@ class EndpointAdapter:
             return self._endpoint.parameters.model_validate(values, context={"now": now})
         except ValidationError as error:
             raise validation_problem(error) from None
+
+    async def _body_values(self, request: Request) -> dict[str, Any]:
+        if self._endpoint.body_model is None:
+            return {}
+        try:
+            return {BODY: orjson.loads(await request.body() or b"{}")}
+        except orjson.JSONDecodeError as error:
+            raise invalid_body(f"the body is not valid JSON: {error}") from None
 
     def _path_values(self, request: Request) -> dict[str, Any]:
         # Starlette matches the decoded path, in which an escaped slash (%2F) would split a value.

@@ -16,7 +16,7 @@ class DisconnectMiddleware:
     """Middleware that cancels a request and its ClickHouse query when the client disconnects.
 
     Web servers do not cancel request handlers themselves. To notice a disconnect, this middleware first reads the whole
-    body of the request. The body is short: a form with a query.
+    body of the request. The body is short: a form with a query, or JSON.
     """
 
     def __init__(self, app: ASGIApp) -> None:
@@ -58,7 +58,7 @@ async def _read_body(receive: Receive) -> bytes | None:
     while (message := await receive())["type"] == "http.request":
         body += message.get("body", b"")
         if len(body) > MAX_BODY:
-            detail = f"the body is larger than {MAX_BODY:,} bytes; write a shorter query"
+            detail = f"the body is larger than {MAX_BODY:,} bytes; write a shorter query, or send less at once"
             raise Problem(413, "body-too-large", "The body is too large", detail)
         if not message.get("more_body", False):
             return bytes(body)

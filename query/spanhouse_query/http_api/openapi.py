@@ -8,14 +8,14 @@ from typing import Any
 
 import orjson
 from anyio import to_thread
-from pydantic import BaseModel, RootModel
+from pydantic import BaseModel
 from pydantic.json_schema import JsonSchemaMode, models_json_schema
 from spanhouse_storage.tenant import DEFAULT_TENANT, TENANT_HEADER, TENANT_PATTERN
 from starlette.responses import Response
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
-from spanhouse_query.http_api.problems import MEDIA_TYPE, ProblemDetails
+from spanhouse_query.http_api.problems import BODY, MEDIA_TYPE, ProblemDetails
 
 _REF = "#/components/schemas/{model}"
 _TENANT = {
@@ -27,8 +27,12 @@ _TENANT = {
 }
 _ERRORS = {
     400: "A parameter is unknown or invalid.",
+    403: "The client may not do this.",
     404: "Not found.",
     406: "None of the accepted media types is available.",
+    409: "The current state does not allow this.",
+    413: "The body is too large.",
+    415: "The body is not JSON.",
     422: "The query exceeded its limit of memory or rows.",
     503: "The store is unavailable.",
     504: "The query exceeded its time limit.",
@@ -56,7 +60,13 @@ def openapi_document(endpoints: Sequence[Endpoint]) -> dict[str, Any]:
     models: list[type[BaseModel]] = [endpoint.response_model for endpoint in endpoints if endpoint.response_model]
     models += dict.fromkeys(endpoint.error_model or ProblemDetails for endpoint in endpoints)
     modes: list[tuple[type[BaseModel], JsonSchemaMode]] = [(model, "serialization") for model in models]
+    modes += [(endpoint.body_model, "validation") for endpoint in endpoints if endpoint.body_model]
     references, definitions = models_json_schema(modes, ref_template=_REF)
+    paths: dict[str, dict[str, Any]] = {}
+    for endpoint in endpoints:
+        response = references[(endpoint.response_model, "serialization")] if endpoint.response_model else None
+        body = references[(endpoint.body_model, "validation")] if endpoint.body_model else None
+        paths.setdefault(endpoint.route, {}).update(_path_item(endpoint, response, body))
     return {
         "openapi": "3.1.0",
         "info": {
@@ -65,20 +75,17 @@ def openapi_document(endpoints: Sequence[Endpoint]) -> dict[str, Any]:
             "description": "Instants are strings of nanoseconds since 1970, durations are integers of nanoseconds. In "
             "filters (q), =~ matches anywhere in a value; in TraceQL (/tempo) it has to match the whole value.",
         },
-        "paths": {
-            endpoint.route: _path_item(
-                endpoint, references[(endpoint.response_model, "serialization")] if endpoint.response_model else None
-            )
-            for endpoint in endpoints
-        },
+        "paths": paths,
         "components": {"schemas": definitions["$defs"]},
     }
 
 
-def _path_item(endpoint: Endpoint, response_schema: Any) -> dict[str, Any]:
+def _path_item(endpoint: Endpoint, response_schema: Any, body_schema: Any) -> dict[str, Any]:
     operation = _operation(endpoint, response_schema)
-    if "POST" not in endpoint.methods:
-        return {"get": operation}
+    if body_schema is not None:
+        operation["requestBody"] = {"required": True, "content": {"application/json": {"schema": body_schema}}}
+    if len(endpoint.methods) == 1:
+        return {endpoint.methods[0].lower(): operation}
     in_query = [parameter for parameter in operation["parameters"] if parameter["in"] == "query"]
     form = {
         "type": "object",
@@ -112,15 +119,15 @@ def _operation(endpoint: Endpoint, response_schema: Any) -> dict[str, Any]:
 
 def _error(status: int, model: type[BaseModel] | None) -> dict[str, Any]:
     schema = {"$ref": _REF.format(model=(model or ProblemDetails).__name__)}
-    media_type = MEDIA_TYPE
-    if model:
-        media_type = "text/plain" if issubclass(model, RootModel) else "application/json"
+    media_type = getattr(model, "media_type", "application/json") if model else MEDIA_TYPE
     return {"description": _ERRORS[status], "content": {media_type: {"schema": schema}}}
 
 
 def _parameters(endpoint: Endpoint) -> Iterator[dict[str, Any]]:
     model = endpoint.parameters.model_json_schema()
     for name, declared in model.get("properties", {}).items():
+        if name == BODY:
+            continue
         # Pydantic describes an optional parameter as nullable, but a URL cannot contain null.
         types = [option for option in declared.pop("anyOf", []) if option != {"type": "null"}]
         schema = {**(types[0] if types else {}), **declared}

@@ -7,6 +7,7 @@ from typing import Any
 
 import orjson
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic_core import ErrorDetails
 from spanhouse_storage import QueryCancelled, QueryTimeout, QueryTooLarge, StoreError, StoreUnavailable
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -16,6 +17,8 @@ from spanhouse_query.filters import FilterError
 from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
 
 MEDIA_TYPE = "application/problem+json"
+BODY = "body"
+"""The field of a parameter model that holds the JSON body."""
 
 _log = logging.getLogger(__name__)
 
@@ -67,6 +70,10 @@ def invalid_parameter(parameter: str, detail: str, **members: Any) -> Problem:
     return Problem(400, "invalid-parameter", "Invalid parameter", detail, parameter=parameter, **members)
 
 
+def invalid_body(detail: str, field: str | None = None) -> Problem:
+    return Problem(400, "invalid-body", "Invalid body", detail, parameter=field)
+
+
 def unknown_parameter(parameter: str, names: list[str]) -> Problem:
     listing = ", ".join(names) if names else "none"
     detail = f"{parameter!r} is not a parameter of this endpoint; it takes: {listing}"
@@ -84,6 +91,8 @@ def query_too_large(detail: str) -> Problem:
 def validation_problem(error: ValidationError) -> Problem:
     """Convert a validation error into an error response for the first invalid parameter, with the allowed values."""
     first = error.errors(include_url=False)[0]
+    if first["loc"][:1] == (BODY,):
+        return _body_problem(first)
     parameter = str(first["loc"][0]) if first["loc"] else str(first.get("ctx", {}).get("parameter", ""))
     if first["type"] == "missing":
         return invalid_parameter(parameter, f"{parameter} is required")
@@ -92,6 +101,14 @@ def validation_problem(error: ValidationError) -> Problem:
     choices = first.get("ctx", {}).get("expected")
     allowed = [name.strip(" '") for name in choices.replace(" or ", ", ").split(",")] if choices else None
     return invalid_parameter(parameter, f"{value}{message}", allowed=allowed)
+
+
+def _body_problem(error: ErrorDetails) -> Problem:
+    field = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in error["loc"][1:]).lstrip(".")
+    reasons = {"missing": "this key is missing", "extra_forbidden": "this key is unknown"}
+    reasons["model_type"] = "expected a JSON object"
+    reason = reasons.get(error["type"], error["msg"].removeprefix("Value error, "))
+    return invalid_body(f"{field or BODY}: {reason}", field or None)
 
 
 def problem_from_error(error: Exception, hint: str) -> Problem:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 from importlib.metadata import version
+from typing import ClassVar
 
 from pydantic import BaseModel, Field, RootModel
 from starlette.requests import Request
@@ -21,6 +22,8 @@ _TEMPO_VERSION = "2.9.0"
 
 class TempoRefusal(RootModel[str]):
     """The reason for an error, as plain text. Grafana shows it unchanged."""
+
+    media_type: ClassVar[str] = "text/plain"
 
 
 class TempoAdapter(EndpointAdapter):
