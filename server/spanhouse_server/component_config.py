@@ -63,6 +63,7 @@ def retention(settings: Settings) -> Retention:
         minutes=settings.retention_minutes,
         hours=settings.retention_hours,
         days=settings.retention_days,
+        alerts=settings.retention_alerts,
     )
 
 

@@ -40,12 +40,14 @@ class Retention:
 
     spans: for spans and traces. minutes, hours, days: for data that is summed up by minute, hour or day.
     Each period must be at least as long as the previous one.
+    alerts: for the history of alerting, from when a version ends. It is independent of the other periods.
     """
 
     spans: int = 7 * DAY
     minutes: int = 30 * DAY
     hours: int = 365 * DAY
     days: int | None = None
+    alerts: int = 90 * DAY
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -49,6 +49,7 @@ class DataDirectoryBusy(StoreError):
 _TIMEOUT = {159, 160}
 _TOO_LARGE = {158, 241, 307, 396}
 _CANCELLED = {394}
+_DENIED = {164, 497}  # read-only user, missing grant
 # Errors of load, network, disk and cluster, such as too many queries, no space left, or too many parts.
 _UNAVAILABLE = {202, 203, 209, 210, 225, 242, 243, 252, 279, 285, 319, 364, 425, 439, 473, 999}
 _MEMORY = 241
@@ -82,6 +83,8 @@ def query_error(error: ClickHouseError) -> StoreError:
         return QueryTimeout(message)
     if code in _TOO_LARGE:
         return QueryTooLarge(message)
+    if code in _DENIED:
+        return StoreError(f"the ClickHouse user (`store_user`) lacks a privilege that Spanhouse needs: {message}")
     return QueryCancelled(message) if code in _CANCELLED else StoreError(message)
 
 

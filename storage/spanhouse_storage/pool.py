@@ -118,14 +118,20 @@ class QueryPool:
         return await self._run(run, limits)
 
     async def execute(
-        self, sql: str, parameters: Mapping[str, Any] | None = None, *, limits: QueryLimits | None = None
+        self,
+        sql: str,
+        parameters: Mapping[str, Any] | None = None,
+        *,
+        settings: Mapping[str, str | int | float] | None = None,
+        limits: QueryLimits | None = None,
     ) -> None:
         """Run an INSERT ... SELECT or DELETE statement without a SETTINGS clause, within the limits for queries."""
 
-        def run(client: Client, settings: dict[str, Any]) -> None:
+        def run(client: Client, limit_settings: dict[str, Any]) -> None:
             # As an argument of `command`, each setting would need two more statements, which take 11 ms.
+            clause = settings_clause({**limit_settings, **(settings or {})})
             sql_text, sql_parameters = split_long_arrays(sql, parameters or {})
-            client.command(f"{sql_text}\n{settings_clause(settings)}", parameters=sql_parameters)
+            client.command(f"{sql_text}\n{clause}", parameters=sql_parameters)
 
         await self._run(run, limits)
 

@@ -15,7 +15,7 @@ from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
 
 from spanhouse_storage import native
-from spanhouse_storage.config import EmbeddedConfig, StoreConfig
+from spanhouse_storage.config import EmbeddedConfig, QueryLimits, StoreConfig
 from spanhouse_storage.embedded import EmbeddedEngine
 from spanhouse_storage.engine import LOAD_SETTINGS, METRICS, TRACES, Engine, Settings, Signal
 from spanhouse_storage.errors import insert_error, query_error
@@ -25,6 +25,8 @@ from spanhouse_storage.server import ServerEngine, receive_timeout
 
 _RECORDER = "recorder"
 """Inserter of the metrics that Spanhouse computes. Their refused points do not count as those of a collector."""
+# Statements take effect before they return, and no read depends on what earlier reads have cached.
+_OWN_POOL_SETTINGS: Settings = {"async_insert": 0, "mutations_sync": 1, "use_query_condition_cache": 0}
 
 
 class Store:
@@ -41,6 +43,12 @@ class Store:
         self.inserter = uuid.uuid4().hex
         self._control = engine.client()
         self.queries = QueryPool(engine.client, config.query_clients, config.limits)
+        self._pools = [self.queries]
+
+    def open_pool(self, size: int, limits: QueryLimits) -> QueryPool:
+        """Return another pool, for small tables whose statements must not wait for `queries`. The store closes it."""
+        self._pools.append(QueryPool(lambda: self._engine.client(_OWN_POOL_SETTINGS), size, limits))
+        return self._pools[-1]
 
     def insert_segment(self, segment: Path, token: str, signal: Signal = TRACES, *, use_views: bool = False) -> None:
         """Insert a file of received OTLP data. A repetition with the same token only adds the rows that are missing.
@@ -101,7 +109,8 @@ class Store:
 
     def close(self) -> None:
         """Stop all database queries, and close the connection to the database."""
-        self.queries.close()
+        for pool in self._pools:
+            pool.close()
         for client in (*self._loaders.values(), self._control):
             with suppress(ClickHouseError):
                 client.close()

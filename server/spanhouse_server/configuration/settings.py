@@ -238,6 +238,12 @@ class Settings:
     retention_days: int | None = RETENTION.option(
         types.age(DAY, 36_600 * DAY, allow_forever=True), None, "How long rollups by day are stored."
     )
+    retention_alerts: int = RETENTION.option(
+        types.age(DAY, 3660 * DAY),
+        90 * DAY,
+        "How long the history of alerts, incidents, notifications and silences is stored. What is still current, such "
+        "as a firing alert, is never deleted.",
+    )
 
     query_timeout: float = QUERIES.option(types.duration(0.001, 3600.0), 10.0, "Time limit of a query.")
     query_memory: int = QUERIES.option(

@@ -1,0 +1,5 @@
+"""The stored state of alerting: commits of the leader, and acts that any process writes."""
+
+from spanhouse_alerting.commits.journal import Journal, LeaseLost
+
+__all__ = ["Journal", "LeaseLost"]

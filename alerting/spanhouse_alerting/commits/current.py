@@ -1,0 +1,78 @@
+"""The current version of each record, in memory."""
+
+from __future__ import annotations
+
+import heapq
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from spanhouse_alerting.record import Record
+from spanhouse_alerting.state import TenantState
+
+NEVER = 2**63 - 1
+# For this time after a record has expired, an older version that arrives late does not bring it back.
+_REMEMBER_EXPIRED = 86_400_000
+
+
+@dataclass(frozen=True, slots=True)
+class Version:
+    """A version of a record. It replaces those with a smaller `(number, batch)`. batch: id of its insert."""
+
+    tenant: str
+    record: Record
+    number: int
+    batch: int
+
+    @property
+    def expires_at(self) -> int:
+        expires_at = self.record.expires_at
+        return NEVER if expires_at is None else max(0, min(expires_at, NEVER))
+
+
+class CurrentRecords:
+    """The states of all tenants. They do not depend on the order in which versions are applied."""
+
+    def __init__(self) -> None:
+        self.states: defaultdict[str, TenantState] = defaultdict(TenantState)
+        self._orders: dict[tuple[str, str, str], tuple[int, int, int]] = {}  # number, batch and expiry
+        self._expiries: list[tuple[int, str]] = []  # a heap
+        self._next_sweep = 0
+
+    def next_versions(self, changes: Mapping[str, Sequence[Record]], batch: int, now: int) -> list[Version]:
+        """Return versions that replace the known ones, even if these came from a process whose clock is ahead."""
+        records = {(tenant, record.kind, record.key): record for tenant in changes for record in changes[tenant]}
+        return [
+            Version(identity[0], record, max(now, self._orders.get(identity, (0,))[0] + 1), batch)
+            for identity, record in records.items()
+        ]
+
+    def apply(self, versions: Iterable[Version]) -> set[str]:
+        """Apply the versions that are newer than the known ones, and return their tenants."""
+        tenants = set()
+        for version in versions:
+            identity = (version.tenant, version.record.kind, version.record.key)
+            order = (version.number, version.batch, version.expires_at)
+            if order > self._orders.get(identity, ()):
+                self._orders[identity] = order
+                self.states[version.tenant].apply([version.record])
+                tenants.add(version.tenant)
+                if order[2] != NEVER:
+                    heapq.heappush(self._expiries, (order[2], version.tenant))
+        return tenants
+
+    def clear(self) -> None:
+        self.states.clear()
+        self._orders.clear()
+        self._expiries.clear()
+
+    def remove_expired(self, now: int) -> None:
+        tenants = set()
+        while self._expiries and self._expiries[0][0] <= now:
+            tenants.add(heapq.heappop(self._expiries)[1])
+        for tenant in tenants:
+            self.states[tenant].remove_expired(now)
+        if now >= self._next_sweep:
+            self._next_sweep = now + _REMEMBER_EXPIRED
+            oldest = now - _REMEMBER_EXPIRED
+            self._orders = {key: order for key, order in self._orders.items() if max(order[0], order[2]) > oldest}

@@ -1,0 +1,105 @@
+"""Reading and writing of the tables `alert_changes` and `alert_acts`, which schema/0012_alerting.sql describes."""
+
+from __future__ import annotations
+
+import struct
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any
+
+from anyio import to_thread
+from spanhouse_storage import QueryPool
+from spanhouse_storage.columns import native, native_text
+from spanhouse_storage.leases import Epoch
+
+from spanhouse_alerting.commits.current import Version
+from spanhouse_alerting.commits.encoding import RecordDecoder, encode_key, encode_record
+
+LEASE = "alerting"
+CHANGES, ACTS = "alert_changes", "alert_acts"
+IS_UNRETIRED = "retired = toDateTime(3900000000, 'UTC')"
+IS_VALID = f"(is_confirmed OR batch IN (SELECT claim FROM leases WHERE name = '{LEASE}'))"
+
+_COLUMNS = "tenant, kind, key, body, version, batch"
+_NEWS = f"""
+SELECT (SELECT max(epoch) FROM leases WHERE name = '{LEASE}') AS last_epoch, groupUniqArray(batch) AS batches
+FROM {ACTS} WHERE {IS_UNRETIRED}
+"""
+_ACTS = f"SELECT {_COLUMNS} FROM {ACTS} WHERE {IS_UNRETIRED} AND batch IN {{batches:Array(UInt64)}}"
+_COMMITS = f"SELECT {_COLUMNS} FROM {CHANGES} WHERE epoch BETWEEN {{first:UInt64}} AND {{last:UInt64}}"
+_SETTLED = f"""
+SELECT {_COLUMNS} FROM {CHANGES} WHERE {IS_UNRETIRED} AND epoch <= {{last:UInt64}} AND {IS_VALID}
+ORDER BY version DESC, batch DESC LIMIT 1 BY tenant, kind, key
+"""
+_BATCHES_PER_QUERY = 1000
+
+
+class Tables:
+    """The versions of records in the store. JSON is converted in worker threads, because a commit can be large."""
+
+    def __init__(self, pool: QueryPool, decoder: RecordDecoder) -> None:
+        self._pool = pool
+        self._decoder = decoder
+
+    async def insert(self, versions: Sequence[Version], at: int, epoch: int = 0) -> None:
+        """Insert the changes of an epoch, or acts if there is no epoch. They become visible together."""
+        columns = await to_thread.run_sync(_encode_columns, versions, at, epoch)
+        await self._pool.insert(CHANGES if epoch else ACTS, list(columns), native(len(versions), columns))
+
+    async def read_news(self) -> tuple[int, set[int]]:
+        """Return the latest epoch, and the batches of all acts that are not retired."""
+        (row,) = (await self._pool.rows(_NEWS)).rows
+        return row["last_epoch"], set(row["batches"])
+
+    async def read_acts(self, batches: Collection[int]) -> tuple[set[int], list[Version]]:
+        """Return those of the batches that the replica has, and their versions."""
+        ids, rows = list(batches), []
+        for start in range(0, len(ids), _BATCHES_PER_QUERY):
+            rows += (await self._pool.rows(_ACTS, {"batches": ids[start : start + _BATCHES_PER_QUERY]})).rows
+        return {row["batch"] for row in rows}, await self._decode(rows)
+
+    async def read_settled(self, last: int) -> list[Version]:
+        """Return the latest committed version of each record, as of an epoch that all replicas have."""
+        return await self._decode((await self._pool.rows(_SETTLED, {"last": last})).rows)
+
+    async def read_commits(self, previous: Epoch, epochs: Sequence[Epoch]) -> tuple[Epoch, list[Version]]:
+        """Return the last epoch up to which no epoch and no announced row is missing, and the changes up to it."""
+        batches: defaultdict[int, dict[tuple[str, str, str], Mapping[str, Any]]] = defaultdict(dict)
+        if numbers := [epoch.number for epoch in epochs if epoch.announced]:
+            for row in (await self._pool.rows(_COMMITS, {"first": numbers[0], "last": numbers[-1]})).rows:
+                batches[row["batch"]][row["tenant"], row["kind"], row["key"]] = row
+        rows: dict[tuple[str, str, str], Mapping[str, Any]] = {}
+        for epoch in epochs:
+            if epoch.number != previous.number + 1 or len(batches[epoch.claim]) < epoch.announced:
+                break
+            rows |= batches[epoch.claim]
+            previous = epoch
+        return previous, await self._decode(rows.values())
+
+    async def _decode(self, rows: Collection[Mapping[str, Any]]) -> list[Version]:
+        def decode() -> list[Version]:
+            records = ((row, self._decoder.decode(row["kind"], row["body"])) for row in rows)
+            return [Version(row["tenant"], record, row["version"], row["batch"]) for row, record in records if record]
+
+        return await to_thread.run_sync(decode) if rows else []
+
+
+def _encode_columns(versions: Sequence[Version], at: int, epoch: int) -> dict[str, tuple[str, bytes]]:
+    def texts(values: Iterable[str]) -> tuple[str, bytes]:
+        return "String", b"".join(map(native_text, values))
+
+    def numbers(column_type: str, values: list[int]) -> tuple[str, bytes]:
+        return column_type, struct.pack(f"<{len(values)}q", *values)
+
+    return {
+        "tenant": texts(version.tenant for version in versions),
+        "kind": texts(version.record.kind for version in versions),
+        "key": texts(encode_key(version.record.key) for version in versions),
+        "body": texts(encode_record(version.record) for version in versions),
+        "at": numbers("Int64", [at] * len(versions)),
+        "expires_at": numbers("Int64", [version.expires_at for version in versions]),
+        "version": numbers("Int64", [version.number for version in versions]),
+        "batch": numbers("UInt64", [version.batch for version in versions]),
+        "epoch": numbers("UInt64", [epoch] * len(versions)),
+        "is_confirmed": ("Bool", bytes([epoch == 0]) * len(versions)),
+    }
