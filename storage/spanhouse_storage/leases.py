@@ -13,6 +13,7 @@ from __future__ import annotations
 import logging
 import math
 import secrets
+import socket
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -30,7 +31,7 @@ HOLD_SECONDS = 0.95 * TAKEOVER_SECONDS
 """Time for which a claim makes its holder the leader. It is shorter, because clocks run at different rates."""
 MAX_CLOCK_OFFSET = 5000
 MAX_REPLICA_LAG = 600_000
-"""Milliseconds after which an epoch and its rows are assumed to be on all replicas."""
+"""Milliseconds after which an epoch and its rows are assumed to be on all replicas. Readers then stop waiting."""
 
 _READ_DELAYS = (0.0, 0.02, 0.1, 0.4, 1.0, 1.5, 2.0)
 
@@ -103,7 +104,7 @@ class Lease:
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self.name = name
-        self.holder = secrets.token_hex(8)
+        self.holder = f"{socket.gethostname()}-{secrets.token_hex(6)}"
         self.latest = Epoch(0)
         self.clock_error = ""
         self._pool = pool
@@ -125,6 +126,14 @@ class Lease:
         if self._held_until is None or self.clock_error:
             return 0.0
         return math.inf if self._is_only_process else max(0.0, self._held_until - self._monotonic())
+
+    @property
+    def leader(self) -> str:
+        """The holder that leads as far as this process knows, or empty if the lease is available."""
+        if self.seconds_left > 0:
+            return self.holder
+        has_ended = self.latest.is_released or self._monotonic() - self._seen_at >= TAKEOVER_SECONDS
+        return "" if has_ended or self._is_only_process or self.latest.holder == self.holder else self.latest.holder
 
     async def read(self, after: int | None = None) -> list[Epoch]:
         """Return the epochs after a number, by default the new ones, in order. Lagging replicas can cause gaps.
@@ -149,10 +158,9 @@ class Lease:
 
     async def acquire(self) -> bool:
         """Claim the lease if it was available at the last `read`, and return whether this process is the leader."""
-        is_free = self.latest.is_released or self._monotonic() - self._seen_at >= TAKEOVER_SECONDS
         if self._is_only_process:
             self._held_until = math.inf
-        elif (is_free or self.latest.holder == self.holder) and not self.clock_error:
+        elif self.leader in ("", self.holder) and not self.clock_error:
             await self.renew()
         return self.seconds_left > 0
 

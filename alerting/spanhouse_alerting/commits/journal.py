@@ -72,6 +72,11 @@ class Journal:
         return self._lease.seconds_left if self._is_caught_up else 0.0
 
     @property
+    def leader(self) -> str:
+        """Host name and id of the process that leads as far as this one knows, or empty if none does."""
+        return self._lease.leader
+
+    @property
     def note(self) -> str:
         """The latest note that a leader committed."""
         return self._applied.note
@@ -112,7 +117,7 @@ class Journal:
         note: short text for other processes and the next leader. If it is empty, the previous note stays.
         """
         async with self._lock:
-            if self._is_in_doubt:
+            if self._is_in_doubt or not self._is_caught_up:
                 await self._follow()
             while self._lease.is_held:
                 if await self._try_to_commit(changes, note or self.note):
