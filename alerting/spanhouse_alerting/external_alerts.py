@@ -15,6 +15,7 @@ from spanhouse_alerting.alert import (
     fingerprint,
     severity_of,
 )
+from spanhouse_alerting.evaluation.transitions import begin, calm_down, fire, resolve
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 
@@ -52,43 +53,39 @@ def merge_external_alerts(
     While a rule has an active alert with the same labels, the rule decides.
     """
     alerts, externals = state[Alert], state[ExternalAlert]
-    merged = ((key, _merge(external, alerts.get(key), now, severities)) for key, external in externals.items())
-    changes = [alert for key, alert in merged if alert is not None and alert != alerts.get(key)]
-    # The message itself has expired if there was no leader for an hour.
-    return changes + [
-        replace(alert, state="resolved", resolved_at=alert.ends_at, resolution="expired")
-        for key, alert in alerts.items()
-        if alert.ends_at is not None and alert.ends_at <= now and alert.state == "firing" and key not in externals
-    ]
+    merged = {key: alert for key, alert in alerts.items() if alert.ends_at is not None}
+    for key, external in externals.items():
+        if alert := _merge(external, alerts.get(key), now, severities):
+            merged[key] = alert
+    changes = []
+    for key, alert in merged.items():
+        if alert.state == "firing" and alert.ends_at is not None and alert.ends_at <= now:
+            # The message itself has expired if there was no leader for an hour.
+            is_reported = key in externals and alert.ends_at <= externals[key].received_at
+            alert = resolve(alert, max(alert.ends_at, alert.active_at), "recovered" if is_reported else "expired")
+        if alert.is_flapping:
+            alert = calm_down(alert, now)
+        if alert != alerts.get(key):
+            changes.append(alert)
+    return changes
 
 
 def _merge(external: ExternalAlert, alert: Alert | None, now: int, severities: Mapping[str, Severity]) -> Alert | None:
-    """Return the alert that a message describes, or None if the message has no effect."""
-    has_ended = external.ends_at <= now
+    """Return the firing alert that a message describes, or None if the message has no effect."""
     if alert is None or alert.resolved_at is not None:
         previous_end = 0 if alert is None else alert.resolved_at or 0
-        if has_ended and (external.starts_at < previous_end or external.ends_at <= previous_end):
-            return None
-        if external.expires_at <= now:
+        is_new_episode = previous_end <= external.starts_at and previous_end < external.ends_at
+        if external.expires_at <= now or (external.ends_at <= now and not is_new_episode):
             return None
         # A sender that was silent for too long still names the start of the episode that has expired since.
-        start = min(external.starts_at if external.starts_at >= previous_end else external.received_at, now)
-        alert = Alert(labels=external.labels, state="firing", active_at=start, fired_at=start)
+        start = min(external.starts_at if is_new_episode else external.received_at, now)
+        alert = fire(begin(alert, Alert(labels=external.labels, state="pending", active_at=start)), start)
     elif alert.group:
         return None
-    alert = replace(
+    return replace(
         alert,
         severity=severity_of(external.labels, severities),
         annotations=external.annotations,
         generator_url=external.generator_url,
         ends_at=external.ends_at,
-    )
-    if not has_ended:
-        return alert
-    is_reported = external.ends_at <= external.received_at
-    return replace(
-        alert,
-        state="resolved",
-        resolved_at=max(external.ends_at, alert.active_at),
-        resolution="recovered" if is_reported else "expired",
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
@@ -68,10 +68,15 @@ class AlertingStatus:
 
 
 class Alerting:
-    """Alerting in one process. All methods must be called in the same event loop."""
+    """Alerting in one process. All methods must be called in the same event loop.
+
+    find_tenant_of_key: function that returns the tenant of an API key. If it is set, requests with a key may write.
+    """
 
     def __init__(self, store: Store, options: AlertingOptions, registry: CollectorRegistry) -> None:
         self.clock = options.clock
+        self.started_at = self.clock()
+        self.find_tenant_of_key: Callable[[str], str | None] | None = None
         self.journal = Journal(store, RECORD_TYPES, is_only_process=options.is_only_process, clock=options.clock)
         self._configuration = options.configuration
         self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry))

@@ -90,6 +90,12 @@ class RuleSet:
         return successor
 
 
+def identify_rule(key: str, group: RuleGroup, rule: Rule) -> str:
+    """Return the id of a rule in the group with a key."""
+    definition = {**group.labels, **rule.labels, "": f"{rule.name} {rule.expr}"}
+    return f"{fingerprint({'group': key})}-{fingerprint(definition)}"
+
+
 def _prepare(key: str, group: RuleGroup, expressions: dict[str, Expression | str]) -> PreparedGroup:
     group_id = fingerprint({"group": key})
     rules = []
@@ -100,7 +106,7 @@ def _prepare(key: str, group: RuleGroup, expressions: dict[str, Expression | str
             except BadExpression as error:
                 expressions[rule.expr] = describe_error(error)
         labels = {**group.labels, **rule.labels} if group.labels else rule.labels
-        rule_id = f"{group_id}-{fingerprint({**labels, '': f'{rule.name} {rule.expr}'})}"
+        rule_id = identify_rule(key, group, rule)
         rules.append(PreparedRule(rule_id, key, rule, labels, group.limit or DEFAULT_LIMIT, expressions[rule.expr]))
     digest = xxhash.xxh3_64_hexdigest(group.model_dump_json().encode())
     return PreparedGroup(key, group_id, group, digest, tuple(rules))

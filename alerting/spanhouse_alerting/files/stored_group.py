@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import ClassVar
 
-from spanhouse_alerting.files.documents import parse_document
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.record import Record
 
@@ -40,4 +39,4 @@ class StoredGroup(Record):
 
     @cached_property
     def group(self) -> RuleGroup:
-        return parse_document(self.document, RuleGroup, self.name)
+        return RuleGroup.model_validate_json(self.document)

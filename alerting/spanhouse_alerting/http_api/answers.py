@@ -91,7 +91,7 @@ class NotificationAnswer(Answer):
     reason: Reason
     status: Literal["firing", "resolved"]
     outcome: Outcome
-    failing: bool = Field(description="Whether it has failed, or is still due after a failed attempt.")
+    failing: bool = Field(description="Whether an integration has refused it and not accepted it since.")
     title: str
     cause: str
     created: Time
@@ -193,7 +193,7 @@ class IncidentDetailsAnswer(Answer):
 class RuleAnswer(Answer):
     """A rule, with the result of its last evaluation."""
 
-    id: str = Field(description="Hash of the key of the group, and the name and labels of the rule.")
+    id: str = Field(description="Hashes of the key of the group, and of the name, expression and labels of the rule.")
     name: str
     type: Literal["alert", "record"]
     expr: str
@@ -254,9 +254,9 @@ class SloAnswer(Answer):
     service: str | None
     objective: float = Field(description="Percentage of requests that must be good.")
     window_ns: int
-    total: float | None = Field(description="Requests in the window; null without data.")
-    errors: float | None
-    remaining: float | None = Field(description="Share of the budget that is left; negative if it is overspent.")
+    total: float = Field(description="Requests in the window.")
+    errors: float
+    remaining: float = Field(description="Share of the budget that is left; negative if it is overspent.")
     burn_rates: dict[str, float | None] = Field(description="By window, such as 1h. At 1, the budget just suffices.")
 
 
@@ -274,8 +274,11 @@ class InsightAnswer(Answer):
     category: str
     summary: str
     series: dict[str, str] = Field(description="Labels of the series.")
-    started: Time
-    ended: Time
+    values: dict[str, float] = Field(description="The numbers behind the summary.")
+    started: Time | None = Field(description="Start of the time range that it concerns.")
+    ended: Time | None
+    at: Time = Field(description="When it was found.")
+    current: bool = Field(description="Whether the analysis still finds it.")
 
 
 class InsightsAnswer(Answer):
@@ -286,7 +289,7 @@ class InsightsAnswer(Answer):
 
 
 class FailingReceiver(Answer):
-    """A receiver whose last delivery has failed."""
+    """A receiver, heartbeat or Alertmanager whose last delivery has failed."""
 
     receiver: str
     since: Time
@@ -301,9 +304,10 @@ class SummaryAnswer(Answer):
     nodes: dict[str, Severity] = Field(description="Highest severity of the firing alerts of each node of the map.")
     failing_receivers: list[FailingReceiver]
     configuration_error: str | None = Field(description="Why the files are not in use; the previous ones still are.")
+    store_error: str | None = Field(description="Why the store is unavailable. No rules are evaluated then.")
     leader: str | None = Field(description="The process that evaluates rules; null if there is none.")
     is_leader: bool = Field(description="Whether that is the process that answers.")
     files_differ: bool = Field(description="Whether the leader has other files than the process that answers.")
     groups_behind: list[str] = Field(description="Keys of the rule groups whose evaluations are overdue.")
     can_write: bool = Field(description="Whether this client may acknowledge, silence and change rules.")
-    changed: Time | None = Field(description="Latest change of an alert, acknowledgement or notification.")
+    changed: Time | None = Field(description="Latest event of an alert, incident, silence or notification.")

@@ -1,0 +1,234 @@
+"""Endpoints that receive the alerts of other programs, and list all firing alerts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Annotated, Literal
+
+from pydantic import AfterValidator, BeforeValidator, Field, RootModel
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_query.http_api.problems import invalid_body
+from starlette.responses import Response
+
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.external_alerts import ExternalAlert, merge_external_alerts
+from spanhouse_alerting.http_api.alertmanager.adapter import Message, PostedTime, Time
+from spanhouse_alerting.http_api.alerts import MatchersText
+from spanhouse_alerting.routing.matchers import matches, parse_matchers
+from spanhouse_alerting.routing.regex import compile_regex
+from spanhouse_alerting.routing.router import Router
+from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.state import TenantState
+
+MAX_EXTERNAL_ALERTS = 20_000
+"""The most alerts of other programs in a tenant, including those that resolved in the last hour."""
+MAX_ALERT_SIZE = 65_536
+"""The most characters in the labels, annotations and URL of an alert."""
+_VALIDITY = 240_000
+"""How far in the future the alert of a rule is said to end, as in Prometheus."""
+
+
+def _check_regex(expression: str) -> str:
+    compile_regex(expression)
+    return expression
+
+
+# Go writes an empty map as null.
+_LabelSet = Annotated[dict[str, str], BeforeValidator(lambda labels: {} if labels is None else labels)]
+
+
+class PostableAlert(Message):
+    """An alert of another program. Without an end, it resolves unless it is sent again within resolve_timeout."""
+
+    labels: _LabelSet
+    annotations: _LabelSet = Field(default_factory=dict)
+    starts_at: PostedTime = Field(default_factory=int)
+    ends_at: PostedTime = Field(default_factory=int)
+    generator_url: str | None = Field(None, alias="generatorURL")
+
+
+class PostableAlerts(RootModel[list[PostableAlert]]):
+    """Alerts of another program. If some are rejected, the others are still accepted."""
+
+
+class ReceiverName(Message):
+    """A receiver."""
+
+    name: str
+
+
+class AlertStatus(Message):
+    """Whether the notifications of an alert are suppressed, and by which silences, alerts and time intervals."""
+
+    state: Literal["active", "suppressed"]
+    silenced_by: list[str]
+    inhibited_by: list[str]
+    muted_by: list[str]
+
+
+class GettableAlert(Message):
+    """A firing alert."""
+
+    fingerprint: str
+    labels: dict[str, str]
+    annotations: dict[str, str]
+    starts_at: Time
+    ends_at: Time
+    updated_at: Time
+    generator_url: str = Field(serialization_alias="generatorURL")
+    receivers: list[ReceiverName]
+    status: AlertStatus
+
+
+class GettableAlerts(RootModel[list[GettableAlert]]):
+    """Firing alerts, sorted by fingerprint."""
+
+
+class GettableGroup(Message):
+    """Alerts that share a notification."""
+
+    labels: dict[str, str]
+    receiver: ReceiverName
+    alerts: list[GettableAlert]
+
+
+class GettableGroups(RootModel[list[GettableGroup]]):
+    """Groups of firing alerts, sorted by their labels."""
+
+
+class PostAlertsParameters(Parameters):
+    body: PostableAlerts
+
+
+class FiringAlertsParameters(Parameters):
+    filter: list[MatchersText] = Field([], description="Matchers of labels.")
+    receiver: Annotated[str, AfterValidator(_check_regex)] = Field("", description="Regular expression for receivers.")
+    active: bool = Field(True, description="Whether to include alerts that nothing suppresses.")
+    silenced: bool = True
+    inhibited: bool = True
+    muted: bool = True
+
+    def includes_receiver(self, name: str) -> bool:
+        return not self.receiver or compile_regex(self.receiver)(name)
+
+    def includes_status(self, status: AlertStatus) -> bool:
+        return not (
+            (status.state == "active" and not self.active)
+            or (status.silenced_by and not self.silenced)
+            or (status.inhibited_by and not self.inhibited)
+            or (status.muted_by and not self.muted)
+        )
+
+
+async def post_alerts(alerting: Alerting, context: RequestContext, parameters: PostAlertsParameters) -> Response:
+    tenant, now = context.reader.tenant, alerting.clock()
+    timeout = alerting.config(tenant).alertmanager_file.global_.resolve_timeout
+    known = alerting.state(tenant)[ExternalAlert]
+    accepted: dict[str, ExternalAlert] = {}
+    problems: list[str] = []
+    room = MAX_EXTERNAL_ALERTS - len(known)
+    for index, posted in enumerate(parameters.body.root):
+        try:
+            alert = _external_alert(posted, now, timeout)
+        except ValueError as error:
+            problems.append(f"alert {index}: {error}")
+            continue
+        previous = accepted.get(alert.key) or known.get(alert.key)
+        if previous is None and (room := room - 1) < 0:
+            problems.append(
+                f"alert {index}: a tenant can have at most {MAX_EXTERNAL_ALERTS:,} alerts of other programs"
+            )
+            continue
+        if previous and previous.starts_at < alert.starts_at <= previous.ends_at and now < previous.ends_at:
+            alert = replace(alert, starts_at=previous.starts_at)
+        accepted[alert.key] = alert
+    if accepted:
+        await alerting.write(tenant, list(accepted.values()))
+    if problems:
+        raise invalid_body(f"rejected {len(problems)} of {len(parameters.body.root)} alerts; {'; '.join(problems[:5])}")
+    return Response()
+
+
+async def list_firing_alerts(
+    alerting: Alerting, context: RequestContext, parameters: FiringAlertsParameters
+) -> GettableAlerts:
+    router, state, now = _current_view(alerting, context.reader.tenant)
+    alerts = (
+        alert
+        for alert in state[Alert].values()
+        if alert.state == "firing" and any(map(parameters.includes_receiver, router.receivers_of(alert)))
+    )
+    return GettableAlerts(_select(alerts, parameters, router, state, now))
+
+
+async def list_alert_groups(
+    alerting: Alerting, context: RequestContext, parameters: FiringAlertsParameters
+) -> GettableGroups:
+    router, state, now = _current_view(alerting, context.reader.tenant)
+    return GettableGroups(
+        [
+            GettableGroup(labels=dict(group.labels), receiver=ReceiverName(name=group.receiver), alerts=alerts)
+            for group in router.groups(state)
+            if parameters.includes_receiver(group.receiver)
+            and (alerts := _select(group.alerts, parameters, router, state, now))
+        ]
+    )
+
+
+def _external_alert(posted: PostableAlert, now: int, timeout: int) -> ExternalAlert:
+    """Apply the defaults of Alertmanager. Raises ValueError."""
+    labels = {name: value for name, value in posted.labels.items() if value}
+    starts_at = posted.starts_at or min(now, posted.ends_at or now)
+    ends_at = posted.ends_at or now + timeout
+    texts = (*labels, *labels.values(), *posted.annotations, *posted.annotations.values(), posted.generator_url or "")
+    if not labels or "" in labels:
+        raise ValueError("it needs at least one label, and each label needs a name")
+    if ends_at < starts_at:
+        raise ValueError("startsAt must be before endsAt")
+    if sum(map(len, texts)) > MAX_ALERT_SIZE:
+        raise ValueError(f"it has more than {MAX_ALERT_SIZE:,} characters")
+    return ExternalAlert(
+        labels=labels,
+        annotations=posted.annotations,
+        starts_at=starts_at,
+        ends_at=ends_at,
+        received_at=now,
+        generator_url=posted.generator_url or "",
+    )
+
+
+def _current_view(alerting: Alerting, tenant: str) -> tuple[Router, TenantState, int]:
+    """Return a state that already has the posted alerts, so that clients need not wait for the leader's next round."""
+    config, state, now = alerting.config(tenant), alerting.state(tenant), alerting.clock()
+    return config.router, state.updated(merge_external_alerts(state, now, config.evaluation.severities)), now
+
+
+def _select(
+    alerts: Iterable[Alert], parameters: FiringAlertsParameters, router: Router, state: TenantState, now: int
+) -> list[GettableAlert]:
+    matchers = [matcher for text in parameters.filter for matcher in parse_matchers(text)]
+    matching = (_gettable(alert, router, state, now) for alert in alerts if matches(matchers, alert.routed_labels))
+    selected = (alert for alert in matching if parameters.includes_status(alert.status))
+    return sorted(selected, key=lambda alert: alert.fingerprint)
+
+
+def _gettable(alert: Alert, router: Router, state: TenantState, now: int) -> GettableAlert:
+    suppression, external = router.suppression(alert, state, now), state[ExternalAlert].get(alert.key)
+    return GettableAlert(
+        fingerprint=alert.key,
+        labels=dict(alert.routed_labels),
+        annotations=dict(alert.annotations),
+        starts_at=alert.fired_at or alert.active_at,
+        ends_at=alert.ends_at or now + _VALIDITY,
+        updated_at=external.received_at if external else now,
+        generator_url=alert.generator_url,
+        receivers=[ReceiverName(name=name) for name in router.receivers_of(alert)],
+        status=AlertStatus(
+            state="suppressed" if suppression else "active",
+            silenced_by=list(suppression.silenced_by),
+            inhibited_by=list(suppression.inhibited_by),
+            muted_by=list(suppression.muted_by),
+        ),
+    )

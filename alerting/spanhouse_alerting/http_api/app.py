@@ -1,0 +1,127 @@
+"""The table of all endpoints of alerting, with the action that each one performs."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from types import MethodType
+from typing import Any
+
+from pydantic import BaseModel
+from spanhouse_query.compat.prometheus.app import PrometheusAdapter, PrometheusError
+from spanhouse_query.http_api.endpoint import Endpoint, EndpointAdapter, RequestContext
+from starlette.responses import Response
+
+from spanhouse_alerting.http_api import alerts, analyses, incidents, notifications, prometheus, replay, rules, summary
+from spanhouse_alerting.http_api.access import Action, authorize
+from spanhouse_alerting.http_api.alertmanager import alerts as firing_alerts
+from spanhouse_alerting.http_api.alertmanager import silences, status
+from spanhouse_alerting.http_api.alertmanager.adapter import AlertmanagerAdapter, AlertmanagerError
+from spanhouse_alerting.service import Alerting
+
+_Handler = Callable[[Alerting, RequestContext, Any], Awaitable[BaseModel | Response]]
+_TEXT = {"text/plain": {"type": "string"}}
+_JSON = {"application/json": {"type": "object"}}
+
+
+def alerting_endpoints(alerting: Alerting) -> dict[type[EndpointAdapter], list[Endpoint]]:
+    """Return the value for `more_endpoints` of the query service's `create_app`."""
+    return {
+        EndpointAdapter: _native_endpoints(alerting),
+        AlertmanagerAdapter: _alertmanager_endpoints(alerting),
+        PrometheusAdapter: _prometheus_endpoints(alerting),
+    }
+
+
+def _native_endpoints(alerting: Alerting) -> list[Endpoint]:
+    declare = partial(_declare, alerting, "/api/v1")
+    return [
+        declare("GET /incidents", incidents.list_incidents, "Incidents with their causes"),
+        declare("GET /incidents/{id}", incidents.get_incident, "An incident with its alerts and history"),
+        declare(
+            "POST /incidents/{id}/acknowledge",
+            incidents.acknowledge_incident,
+            "Acknowledge an incident",
+            Action.ACKNOWLEDGE,
+        ),
+        declare("GET /alerts", alerts.list_alerts, "Alerts, now or at an earlier instant"),
+        declare("GET /alerts/summary", summary.alerts_summary, "The state of alerting", is_query=False),
+        declare(
+            "POST /alerts/{fingerprint}/acknowledge",
+            alerts.acknowledge_alert,
+            "Acknowledge an alert",
+            Action.ACKNOWLEDGE,
+        ),
+        declare("GET /alerts/rules", rules.list_rules, "Rules with their health", is_query=False),
+        declare("PUT /alerts/groups/{name:path}", rules.put_group, "Store a rule group", Action.CHANGE_RULES),
+        declare("DELETE /alerts/groups/{name:path}", rules.delete_group, "Delete a rule group", Action.CHANGE_RULES),
+        declare(
+            "POST /alerts/replay",
+            replay.replay_group,
+            "Alerts and notifications that a rule group would have caused",
+            Action.REPLAY,
+            narrowing_hint="replay fewer rules or a shorter time",
+        ),
+        declare("GET /notifications", notifications.list_notifications, "Notifications with their delivery attempts"),
+        declare("POST /notifications/test", notifications.send_test, "Send a test message", Action.SEND_TEST),
+        declare("GET /slos", analyses.list_slos, "Error budgets and burn rates"),
+        declare("GET /insights", analyses.list_insights, "Results of analyses"),
+    ]
+
+
+def _alertmanager_endpoints(alerting: Alerting) -> list[Endpoint]:
+    read = partial(_declare, alerting, "/alertmanager", error_model=AlertmanagerError, is_query=False)
+    write = partial(_declare, alerting, "/alertmanager", error_model=AlertmanagerError)
+    return [
+        read("GET /api/v2/alerts", firing_alerts.list_firing_alerts, "Firing alerts"),
+        write("POST /api/v2/alerts", firing_alerts.post_alerts, "Receive alerts", Action.POST_ALERTS),
+        read("GET /api/v2/alerts/groups", firing_alerts.list_alert_groups, "Firing alerts by notification group"),
+        read("GET /api/v2/silences", silences.list_silences, "Silences"),
+        write("POST /api/v2/silences", silences.post_silence, "Create or change a silence", Action.CHANGE_SILENCES),
+        read("GET /api/v2/silence/{id:path}", silences.get_silence, "A silence"),
+        write("DELETE /api/v2/silence/{id:path}", silences.expire_silence, "Expire a silence", Action.CHANGE_SILENCES),
+        read("GET /api/v2/receivers", status.list_receivers, "Names of the receivers"),
+        read("GET /api/v2/status", status.alertmanager_status, "Supported version of Alertmanager, and the routes"),
+        read("GET /-/healthy", status.alertmanager_healthy, "Whether the process runs", media_types=_TEXT),
+        read(
+            "GET /-/ready",
+            status.alertmanager_ready,
+            "Whether the store is available",
+            media_types=_TEXT,
+            error_statuses=(503,),
+        ),
+    ]
+
+
+def _prometheus_endpoints(alerting: Alerting) -> list[Endpoint]:
+    declare = partial(
+        _declare, alerting, "/prometheus/api/v1", error_model=PrometheusError, media_types=_JSON, is_query=False
+    )
+    return [
+        declare("GET /rules", prometheus.prometheus_rules, "Recording and alerting rules"),
+        declare("GET /alerts", prometheus.prometheus_alerts, "Pending and firing alerts of rules"),
+    ]
+
+
+def _declare(
+    alerting: Alerting,
+    prefix: str,
+    route: str,
+    handler: _Handler,
+    description: str,
+    action: Action | None = None,
+    **options: Any,
+) -> Endpoint:
+    """Declare an endpoint. route: method and path. Every method but GET needs an action, so none goes unchecked."""
+    method, path = route.split()
+    if method != "GET" and action is None:
+        raise ValueError(f"{route} needs an action")
+    options.setdefault("error_statuses", (403, 404, 409, 413, 415) if action else (404,) if "{" in path else ())
+    return Endpoint(
+        prefix + path,
+        MethodType(handler, alerting),
+        description,
+        methods=(method,),
+        authorize=partial(authorize, alerting, action) if action else None,
+        **options,
+    )

@@ -1,0 +1,169 @@
+"""Endpoints that list, describe and acknowledge incidents."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
+
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_query.http_api.problems import not_found
+
+from spanhouse_alerting.acknowledgement import Acknowledgement
+from spanhouse_alerting.alert import RESOLVED_RETENTION, SEVERITIES, Alert
+from spanhouse_alerting.http_api.alerts import (
+    AcknowledgeBody,
+    acknowledge,
+    alert_order,
+    conflict,
+    current_alert_answer,
+)
+from spanhouse_alerting.http_api.answers import (
+    AcknowledgementAnswer,
+    CauseAnswer,
+    EventAnswer,
+    IncidentAnswer,
+    IncidentDetailsAnswer,
+    IncidentsAnswer,
+)
+from spanhouse_alerting.http_api.listing import MAX_VERSIONS, ListParameters, list_meta, read_records
+from spanhouse_alerting.http_api.notifications import notification_answer
+from spanhouse_alerting.incidents.incident import Incident, nodes_of
+from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.service import Alerting
+
+_MAX_ALERTS = 1000
+_MAX_NOTIFICATION_VERSIONS = 2000
+"""Lower than for other records, because a notification contains up to 100 alerts."""
+
+
+class IncidentParameters(Parameters):
+    id: str
+
+
+class AcknowledgeIncidentParameters(IncidentParameters):
+    body: AcknowledgeBody
+
+
+async def list_incidents(alerting: Alerting, context: RequestContext, parameters: ListParameters) -> IncidentsAnswer:
+    tenant = context.reader.tenant
+    incidents, is_incomplete = await read_records(alerting, tenant, Incident, parameters)
+    selected = [
+        incident
+        for incident in incidents
+        if not incident.merged_into and parameters.overlaps(incident.started_at, incident.ended_at)
+    ]
+    selected.sort(key=_incident_order, reverse=True)
+    return IncidentsAnswer(
+        incidents=[_incident_answer(alerting, tenant, incident) for incident in selected[: parameters.limit]],
+        meta=list_meta(selected, parameters.limit, is_incomplete=is_incomplete),
+    )
+
+
+async def get_incident(
+    alerting: Alerting, context: RequestContext, parameters: IncidentParameters
+) -> IncidentDetailsAnswer:
+    tenant, now, history = context.reader.tenant, alerting.clock(), alerting.journal.history
+    state = alerting.state(tenant)
+    versions = await history(tenant, Incident, 0, now, keys=[parameters.id], limit=MAX_VERSIONS)
+    incident = state[Incident].get(parameters.id) or (versions[-1][1] if versions else None)
+    if incident is None:
+        raise not_found(f"there is no incident {parameters.id!r}")
+    # The notification of the end may follow the end.
+    period = incident.started_at, min(now, (incident.ended_at or now) + RESOLVED_RETENTION)
+    keys = incident.alerts[:_MAX_ALERTS]
+    alert_versions = await history(tenant, Alert, *period, keys=keys, limit=MAX_VERSIONS)
+    acts = await history(tenant, Acknowledgement, *period, keys=[incident.id, *keys], limit=MAX_VERSIONS)
+    messages = await history(tenant, Notification, *period, limit=_MAX_NOTIFICATION_VERSIONS)
+
+    alerts = [*(alert for _, alert in alert_versions), *(state[Alert][key] for key in keys if key in state[Alert])]
+    episodes = {(alert.key, alert.fired_at): alert for alert in alerts if alert.incident == incident.id}.values()
+    notifications = {
+        notification.key: notification
+        for notification in (*(notification for _, notification in messages), *state[Notification].values())
+        if any(alert.incident == incident.id for alert in notification.alerts)
+    }.values()
+    events = [
+        *_incident_events(incident, versions),
+        *_alert_events(episodes),
+        *_other_events((act for _, act in acts), notifications),
+    ]
+    latest = sorted({alert.key: alert for alert in episodes}.values(), key=alert_order)
+    return IncidentDetailsAnswer(
+        incident=_incident_answer(alerting, tenant, incident),
+        alerts=[current_alert_answer(alerting, tenant, alert) for alert in latest],
+        history=sorted(events, key=lambda event: event.at),
+        notifications=[notification_answer(notification) for notification in notifications],
+        truncated=len(incident.alerts) > _MAX_ALERTS
+        or max(len(versions), len(alert_versions)) >= MAX_VERSIONS
+        or len(messages) >= _MAX_NOTIFICATION_VERSIONS,
+    )
+
+
+async def acknowledge_incident(
+    alerting: Alerting, context: RequestContext, parameters: AcknowledgeIncidentParameters
+) -> AcknowledgementAnswer:
+    incident = alerting.state(context.reader.tenant)[Incident].get(parameters.id)
+    if incident is None:
+        raise not_found(f"there is no current incident {parameters.id!r}")
+    if incident.merged_into:
+        raise conflict(f"the incident has become a part of {incident.merged_into}; acknowledge that one")
+    if incident.ended_at is not None:
+        raise conflict("the incident has ended")
+    return await acknowledge(alerting, context, incident.id, parameters.body)
+
+
+def _incident_order(incident: Incident) -> tuple[int, int]:
+    return SEVERITIES.index(incident.severity) if incident.ended_at is None else -1, incident.started_at
+
+
+def _incident_answer(alerting: Alerting, tenant: str, incident: Incident) -> IncidentAnswer:
+    acknowledgement = alerting.state(tenant)[Acknowledgement].get(incident.id)
+    if acknowledgement and acknowledgement.until <= alerting.clock():
+        acknowledgement = None
+    return IncidentAnswer(
+        id=incident.id,
+        status="acknowledged" if acknowledgement and incident.ended_at is None else incident.status,
+        severity=incident.severity,
+        title=incident.title,
+        started=incident.started_at,
+        ended=incident.ended_at,
+        alerts=len(incident.alerts),
+        services=list(incident.services),
+        acknowledged=AcknowledgementAnswer.model_validate(acknowledgement) if acknowledgement else None,
+        cause=CauseAnswer.model_validate(incident.cause) if incident.cause else None,
+        merged_into=incident.merged_into or None,
+    )
+
+
+def _incident_events(incident: Incident, versions: Sequence[tuple[int, Incident]]) -> Iterator[EventAnswer]:
+    yield EventAnswer(at=incident.started_at, type="opened", text=versions[0][1].title if versions else incident.title)
+    for (_, before), (at, after) in pairwise(versions):
+        if after.severity != before.severity:
+            yield EventAnswer(at=at, type="severity", text=f"Severity changed to {after.severity}")
+    named = None
+    for at, version in versions:
+        if version.cause and (version.cause.node, version.cause.verdict) != named:
+            named = version.cause.node, version.cause.verdict
+            yield EventAnswer(at=at, type="cause", text=version.cause.summary)
+    if incident.ended_at is not None:
+        text = f"Became a part of {incident.merged_into}" if incident.merged_into else "The incident ended"
+        yield EventAnswer(at=incident.ended_at, type="ended", text=text)
+
+
+def _alert_events(alerts: Iterable[Alert]) -> Iterator[EventAnswer]:
+    for alert in alerts:
+        name = f"{alert.name} of {', '.join(nodes)}" if (nodes := nodes_of(alert.labels)) else alert.name
+        yield EventAnswer(at=alert.fired_at or alert.active_at, type="fired", text=f"{name} fired")
+        if alert.resolved_at is not None:
+            yield EventAnswer(at=alert.resolved_at, type="resolved", text=f"{name} resolved: {alert.resolution}")
+
+
+def _other_events(acts: Iterable[Acknowledgement], notifications: Iterable[Notification]) -> Iterator[EventAnswer]:
+    for act in dict.fromkeys(acts):
+        text = "Acknowledged" if act.until > act.at else "Acknowledgement withdrawn"
+        text += (f" by {act.by}" if act.by else "") + (f": {act.comment}" if act.comment else "")
+        yield EventAnswer(at=act.at, type="acknowledged", text=text)
+    for notification in notifications:
+        text = f"Notification to {notification.receiver}: {notification.outcome}"
+        yield EventAnswer(at=notification.created_at, type="notified", text=text)

@@ -1,0 +1,59 @@
+"""What the lists of the native API share: a limit, and records from memory or from the history."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated, Self, TypeVar
+
+from pydantic import Field, model_validator
+from pydantic_core import PydanticCustomError
+from spanhouse_query.http_api.parameters import Instant, Parameters
+
+from spanhouse_alerting.http_api.answers import MILLISECOND, ListMeta
+from spanhouse_alerting.record import Record
+from spanhouse_alerting.service import Alerting
+
+MAX_VERSIONS = 20_000
+"""The most versions of records that one query reads from the history."""
+
+R = TypeVar("R", bound=Record)
+Limit = Annotated[int, Field(ge=1, le=10_000, description="Maximum number of results.")]
+
+
+class ListParameters(Parameters):
+    from_: Instant | None = Field(
+        None,
+        alias="from",
+        description="Start of a time range in the history. Without it, the response has what is current or has ended "
+        "in the last hour.",
+    )
+    to: Instant | None = Field(None, description="End of the time range. The default is now.")
+    limit: Limit = 200
+
+    @model_validator(mode="after")
+    def _check_order(self) -> Self:
+        if self.to is not None and (self.from_ is None or self.from_ >= self.to):
+            raise PydanticCustomError("range", "to needs an earlier from", {"parameter": "from"})
+        return self
+
+    def overlaps(self, start: int, end: int | None) -> bool:
+        """Return whether a period in milliseconds overlaps the time range. Without a range, all periods do."""
+        begins_in_time = self.to is None or start * MILLISECOND < self.to
+        return begins_in_time and (self.from_ is None or end is None or end * MILLISECOND >= self.from_)
+
+
+async def read_records(
+    alerting: Alerting, tenant: str, record_type: type[R], parameters: ListParameters
+) -> tuple[list[R], bool]:
+    """Return the current records and the last versions of those in the time range, and whether any are missing."""
+    versions: list[tuple[int, R]] = []
+    if parameters.from_ is not None:
+        until = alerting.clock() if parameters.to is None else parameters.to // MILLISECOND
+        since = parameters.from_ // MILLISECOND
+        versions = await alerting.journal.history(tenant, record_type, since, until, limit=MAX_VERSIONS)
+    records = {record.key: record for _, record in versions} | dict(alerting.state(tenant)[record_type])
+    return list(records.values()), len(versions) >= MAX_VERSIONS
+
+
+def list_meta(items: Sequence[object], limit: int, *, is_incomplete: bool = False) -> ListMeta:
+    return ListMeta(total=len(items), truncated=is_incomplete or len(items) > limit)

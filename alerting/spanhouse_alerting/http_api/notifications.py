@@ -1,0 +1,91 @@
+"""Endpoints that list notifications and send tests."""
+
+from __future__ import annotations
+
+from pydantic import Field
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_query.http_api.problems import not_found
+
+from spanhouse_alerting.http_api.answers import AttemptAnswer, NotificationAnswer, NotificationsAnswer
+from spanhouse_alerting.http_api.listing import ListParameters, list_meta, read_records
+from spanhouse_alerting.notification import Attempt, Notification, Outcome
+from spanhouse_alerting.service import Alerting
+
+
+class NotificationsParameters(ListParameters):
+    receiver: str | None = None
+    outcome: Outcome | None = None
+
+
+class ReceiverBody(Parameters):
+    """The receiver of a test message."""
+
+    receiver: str = Field(description="Name of a receiver in the configuration file.")
+
+
+class SendTestParameters(Parameters):
+    body: ReceiverBody
+
+
+async def list_notifications(
+    alerting: Alerting, context: RequestContext, parameters: NotificationsParameters
+) -> NotificationsAnswer:
+    tenant = context.reader.tenant
+    notifications, is_incomplete = await read_records(alerting, tenant, Notification, parameters)
+    selected = [
+        notification
+        for notification in notifications
+        if parameters.overlaps(notification.created_at, notification.finished_at)
+        and parameters.receiver in (None, notification.receiver)
+        and parameters.outcome in (None, notification.outcome)
+    ]
+    selected.sort(key=lambda notification: (not failed_attempts(notification), -notification.created_at))
+    return NotificationsAnswer(
+        notifications=[notification_answer(notification) for notification in selected[: parameters.limit]],
+        receivers=list(alerting.config(tenant).alertmanager_file.receivers_by_name),
+        meta=list_meta(selected, parameters.limit, is_incomplete=is_incomplete),
+    )
+
+
+async def send_test(alerting: Alerting, context: RequestContext, parameters: SendTestParameters) -> NotificationAnswer:
+    tenant, receiver = context.reader.tenant, parameters.body.receiver
+    receivers = list(alerting.config(tenant).alertmanager_file.receivers_by_name)
+    if receiver not in receivers:
+        raise not_found(f"there is no receiver {receiver!r}; there are: {', '.join(receivers)}", allowed=receivers)
+    return notification_answer(await alerting.send_test(tenant, receiver))
+
+
+def failed_attempts(notification: Notification) -> list[Attempt]:
+    """Return the attempts of the integrations that have not accepted a notification."""
+    accepted = {attempt.integration for attempt in notification.attempts if attempt.is_delivered}
+    return [attempt for attempt in notification.attempts if attempt.integration not in accepted]
+
+
+def notification_answer(notification: Notification) -> NotificationAnswer:
+    return NotificationAnswer(
+        id=notification.id,
+        receiver=notification.receiver,
+        reason=notification.reason,
+        status=notification.status,
+        outcome=notification.outcome,
+        failing=bool(failed_attempts(notification)),
+        title=notification.title,
+        cause=notification.cause,
+        created=notification.created_at,
+        finished=notification.finished_at,
+        group_labels=dict(notification.group_labels),
+        alerts=len(notification.alerts) + notification.omitted_alerts,
+        alert_names=list(dict.fromkeys(alert.name for alert in notification.alerts)),
+        incidents=sorted({alert.incident for alert in notification.alerts if alert.incident}),
+        attempts=[
+            AttemptAnswer(
+                integration=attempt.integration,
+                at=attempt.at,
+                delivered=attempt.is_delivered,
+                response=attempt.response,
+                permanent=attempt.is_permanent,
+            )
+            for attempt in notification.attempts
+        ],
+    )

@@ -1,0 +1,185 @@
+"""Endpoints that list rules, and manage the rule groups that are stored instead of written in files."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from pydantic import Field, model_validator
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_query.http_api.problems import invalid_body, not_found
+
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.evaluation.rule_set import identify_rule
+from spanhouse_alerting.evaluation.status import GroupStatus, RuleStatus
+from spanhouse_alerting.files.rule_file import Rule, RuleGroup
+from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
+from spanhouse_alerting.http_api.alerts import conflict
+from spanhouse_alerting.http_api.answers import (
+    MILLISECOND,
+    ConfiguredGroupAnswer,
+    ListMeta,
+    RuleAnswer,
+    RuleGroupAnswer,
+    RulesAnswer,
+)
+from spanhouse_alerting.http_api.listing import Limit
+from spanhouse_alerting.service import Alerting
+
+MAX_GROUPS = 1000
+MAX_RULES = 10_000
+"""The most rules in all stored groups of a tenant."""
+_INTERVALS = range(1000, 86_400_001)
+
+
+class RuleState(NamedTuple):
+    """A rule with its last result, if it has one, and its pending and firing alerts."""
+
+    id: str
+    rule: Rule
+    status: RuleStatus | None
+    alerts: list[Alert]
+
+
+class GroupState(NamedTuple):
+    key: str
+    group: RuleGroup
+    status: GroupStatus | None
+    rules: list[RuleState]
+
+    @property
+    def source(self) -> str:
+        return self.key.removesuffix(f";{self.group.name}")
+
+
+class RulesParameters(Parameters):
+    search: str = Field("", description="Text that the name of the rule or of its group contains, in any case.")
+    limit: Limit = 1000
+
+
+class RuleGroupBody(RuleGroup):
+    """A group in the format of rule files. Its name is the one in the path. A paused group is not evaluated."""
+
+    name: str = Field("", max_length=200)
+    paused: bool = False
+
+
+class GroupParameters(Parameters):
+    name: str = Field(min_length=1, max_length=200)
+
+
+class PutGroupParameters(GroupParameters):
+    body: RuleGroupBody
+
+    @model_validator(mode="before")
+    @classmethod
+    def _name_the_group(cls, values: dict[str, Any]) -> dict[str, Any]:
+        body = values["body"]
+        return values | {"body": {"name": values["name"]} | body} if isinstance(body, dict) else values
+
+
+async def list_rules(alerting: Alerting, context: RequestContext, parameters: RulesParameters) -> RulesAnswer:
+    tenant, search = context.reader.tenant, parameters.search.casefold()
+    paused = {_key(stored): stored.group for stored in _stored_groups(alerting, tenant).values() if stored.is_paused}
+    behind, total, answers = set(alerting.groups_behind(tenant)), 0, []
+    for state in group_states(alerting, tenant, {**alerting.rule_groups(tenant), **paused}):
+        is_named = search in state.group.name.casefold()
+        rules = [rule for rule in state.rules if is_named or search in rule.rule.name.casefold()]
+        if (rules or is_named) and total < parameters.limit:
+            shown = state._replace(rules=rules[: parameters.limit - total])
+            answers.append(_group_answer(shown, is_paused=state.key in paused, is_behind=state.key in behind))
+        total += len(rules)
+    return RulesAnswer(groups=answers, meta=ListMeta(total=total, truncated=total > parameters.limit))
+
+
+async def put_group(
+    alerting: Alerting, context: RequestContext, parameters: PutGroupParameters
+) -> ConfiguredGroupAnswer:
+    tenant, name, body = context.reader.tenant, parameters.name, parameters.body
+    if body.name != name:
+        raise invalid_body(f"name: the path names the group {name!r}", "name")
+    if body.interval not in _INTERVALS:
+        raise invalid_body("interval: it must be from 1s to 1d", "interval")
+    others = [stored.group for stored in _stored_groups(alerting, tenant).values() if stored.name != name]
+    if len(others) >= MAX_GROUPS or sum(len(group.rules) for group in (body, *others)) > MAX_RULES:
+        raise conflict(f"the API stores at most {MAX_GROUPS:,} groups and {MAX_RULES:,} rules for a tenant; use files")
+    document = body.model_dump_json(by_alias=True, exclude_defaults=True, exclude={"paused"})
+    stored = StoredGroup(name=name, document=document, is_paused=body.paused, updated_at=alerting.clock())
+    return await _store(alerting, tenant, stored)
+
+
+async def delete_group(
+    alerting: Alerting, context: RequestContext, parameters: GroupParameters
+) -> ConfiguredGroupAnswer:
+    tenant = context.reader.tenant
+    stored = _stored_groups(alerting, tenant).get(parameters.name)
+    if stored is None:
+        raise not_found(f"no group {parameters.name!r} was created through the API; change other groups in their files")
+    return await _store(alerting, tenant, replace(stored, is_paused=True, is_deleted=True, updated_at=alerting.clock()))
+
+
+def group_states(alerting: Alerting, tenant: str, groups: Mapping[str, RuleGroup]) -> Iterator[GroupState]:
+    statuses = alerting.group_statuses(tenant)
+    alerts: defaultdict[str, list[Alert]] = defaultdict(list)
+    for alert in alerting.state(tenant)[Alert].values():
+        if alert.state != "resolved":
+            alerts[alert.rule].append(alert)
+    for key, group in groups.items():
+        status = statuses.get(key)
+        results = {result.id: result for result in status.rules} if status else {}
+        ids = ((identify_rule(key, group, rule), rule) for rule in group.rules)
+        rules = [RuleState(rule_id, rule, results.get(rule_id), alerts[rule_id]) for rule_id, rule in ids]
+        yield GroupState(key, group, status, rules)
+
+
+async def _store(alerting: Alerting, tenant: str, stored: StoredGroup) -> ConfiguredGroupAnswer:
+    await alerting.write(tenant, [stored])
+    (state,) = group_states(alerting, tenant, {_key(stored): stored.group})
+    answer = _group_answer(state, is_paused=stored.is_paused, is_behind=False)
+    return ConfiguredGroupAnswer(**dict(answer), configured=not stored.is_deleted)
+
+
+def _stored_groups(alerting: Alerting, tenant: str) -> dict[str, StoredGroup]:
+    return {name: stored for name, stored in alerting.state(tenant)[StoredGroup].items() if not stored.is_deleted}
+
+
+def _key(stored: StoredGroup) -> str:
+    return f"{SOURCE};{stored.name}"
+
+
+def _group_answer(state: GroupState, *, is_paused: bool, is_behind: bool) -> RuleGroupAnswer:
+    return RuleGroupAnswer(
+        key=state.key,
+        name=state.group.name,
+        source=state.source,
+        interval_ns=state.group.interval * MILLISECOND,
+        paused=is_paused,
+        evaluated=state.status.evaluated_at if state.status else None,
+        behind=is_behind,
+        rules=[_rule_answer(state.group, *rule) for rule in state.rules],
+    )
+
+
+def _rule_answer(
+    group: RuleGroup, rule_id: str, rule: Rule, status: RuleStatus | None, alerts: list[Alert]
+) -> RuleAnswer:
+    firing = sum(alert.state == "firing" for alert in alerts)
+    return RuleAnswer(
+        id=rule_id,
+        name=rule.name,
+        type="alert" if rule.alert else "record",
+        expr=rule.expr,
+        for_ns=rule.for_ * MILLISECOND,
+        keep_firing_for_ns=rule.keep_firing_for * MILLISECOND,
+        labels=group.labels | rule.labels,
+        annotations=rule.annotations,
+        health=status.health if status else "unknown",
+        error=(status.error or None) if status else None,
+        value=status.value if status else None,
+        nearness=status.nearness if status else None,
+        firing=firing,
+        pending=len(alerts) - firing,
+    )

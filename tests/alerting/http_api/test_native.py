@@ -1,0 +1,244 @@
+from dataclasses import replace
+
+import pytest
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.analysis import Insight
+from spanhouse_alerting.incidents.incident import Candidate, Cause, Incident, NewEdge, NewVersion
+from spanhouse_alerting.notification import Attempt, Notification
+
+from tests.alerting.http_api.api import HOUR, MINUTE, SECRET, nanoseconds
+
+SETTINGS = "slos: [{name: checkout, service: checkout, objective: 99.9}]"
+
+
+def incident(api, incident_id, severity="error", **fields):
+    return Incident(id=incident_id, title=f"{incident_id} fails", severity=severity, started_at=api.now, **fields)
+
+
+def notification(api, name, *deliveries, receiver="team", **fields):
+    attempts = tuple(
+        Attempt(integration="webhook[0]", at=api.now + index, is_delivered=is_delivered, response=f"{name} {index}")
+        for index, is_delivered in enumerate(deliveries)
+    )
+    fields = {"alerts": (api.alert("Down"),), "created_at": api.now} | fields
+    return Notification(id=name, receiver=receiver, group_key="{}", reason="changed", attempts=attempts, **fields)
+
+
+def resolve(api, alert):
+    return replace(alert, state="resolved", resolved_at=api.now, resolution="recovered")
+
+
+def forget(api):
+    """Let an hour pass, after which ended records are only in the history."""
+    api.advance(HOUR)
+    api.alerting.state(api.tenant).remove_expired(api.now)
+
+
+def column(answer, name, field):
+    return [item[field] for item in answer[name]]
+
+
+def test_alerts_are_sorted_filtered_and_limited(api):
+    api.store(
+        resolve(api, api.alert("Over", severity="critical")),
+        api.alert("Waiting", state="pending", value=float("inf")),
+        api.alert("Slow", labels={"host": "a"}, value=0.5),
+        down := api.alert("HostDown", labels={"host": "a", "service": "cart"}, severity="critical"),
+    )
+
+    answer = api.get("/api/v1/alerts")
+    limited = api.get("/api/v1/alerts", {"filter": '{host="a"}', "limit": 1})
+
+    assert column(answer, "alerts", "name") == ["HostDown", "Slow", "Waiting", "Over"]
+    assert column(answer, "alerts", "value") == [None, 0.5, None, None]
+    assert column(answer, "alerts", "inhibited_by") == [[], [down.key], [], []]
+    assert (answer["alerts"][0]["started"], answer["alerts"][0]["nodes"]) == (nanoseconds(api.now), ["cart"])
+    assert (len(limited["alerts"]), limited["meta"]) == (1, {"total": 2, "truncated": True})
+    assert column(api.get("/api/v1/alerts", {"state": "pending"}), "alerts", "name") == ["Waiting"]
+    assert replace(api, tenant="other").get("/api/v1/alerts")["alerts"] == []
+
+
+def test_alert_is_acknowledged_and_its_earlier_states_are_kept(api):
+    start, alert = api.now, api.alert("Down")
+    path = f"/api/v1/alerts/{alert.key}/acknowledge"
+    api.store(alert)
+    api.advance(MINUTE)
+
+    answer = api.post(path, {"by": "ann", "comment": "looking"})
+    (acknowledged,) = api.get("/api/v1/alerts", {"state": "acknowledged"})["alerts"]
+    api.advance(MINUTE)
+    api.post(path, {"until": "now"})
+    api.advance(MINUTE)
+    api.store(resolve(api, alert))
+
+    assert acknowledged["acknowledged"] == answer
+    assert (answer["by"], answer["until"]) == ("ann", nanoseconds(start + MINUTE + 24 * HOUR))
+    instants = [start + minutes * MINUTE for minutes in (-1, 0, 1, 2, 3)]
+    states = [column(api.get("/api/v1/alerts", {"at": at}), "alerts", "state") for at in instants]
+    assert states == [[], ["firing"], ["acknowledged"], ["firing"], ["resolved"]]
+    assert api.post(path, {}, status=409)["detail"] == "the alert has resolved"
+
+
+def test_incidents_are_sorted_and_older_ones_come_from_the_history(api):
+    start = api.now
+    api.store(incident(api, "old", ended_at=start + MINUTE), incident(api, "mild", "warning"))
+    api.advance(MINUTE)
+    forget(api)
+    api.store(
+        incident(api, "over", "critical", ended_at=api.now),
+        incident(api, "bad", "critical"),
+        incident(api, "part", ended_at=api.now, merged_into="bad"),
+    )
+
+    assert column(api.get("/api/v1/incidents"), "incidents", "id") == ["bad", "mild", "over"]
+    assert column(api.get("/api/v1/incidents", {"from": start, "to": start + 1}), "incidents", "id") == ["mild", "old"]
+    assert "acknowledge that one" in api.post("/api/v1/incidents/part/acknowledge", {}, status=409)["detail"]
+    assert api.post("/api/v1/incidents/over/acknowledge", {}, status=409)["detail"] == "the incident has ended"
+
+
+def test_incident_has_its_cause_and_history_also_after_its_end(api):
+    alert = api.alert("Down", labels={"service": "ledger"}, incident="a1")
+    opened = incident(api, "a1", alerts=(alert.key,), services=("ledger",))
+    cause = Cause(
+        node="ledger",
+        verdict="likely",
+        candidates=(Candidate(node="ledger", share=0.8),),
+        changes=(NewVersion(service="ledger", version="2.4.1", since=1000),),
+        new_edges=(NewEdge(client="ledger", server="db"),),
+    )
+    api.store(alert, opened)
+    api.advance(MINUTE)
+    api.store(examined := replace(opened, cause=cause, severity="critical"))
+    api.advance(MINUTE)
+    api.store(notification(api, "n1", True, alerts=(alert,), outcome="delivered", finished_at=api.now))
+    api.store(notification(api, "unrelated"))
+    api.advance(MINUTE)
+    api.post("/api/v1/incidents/a1/acknowledge", {"by": "ann", "until": "now+1h"})
+    during = api.get("/api/v1/incidents/a1")
+    api.advance(MINUTE)
+    api.store(resolve(api, alert), replace(examined, ended_at=api.now + 1))
+    api.advance(MINUTE)
+    forget(api)
+    assert not api.alerting.state(api.tenant)[Alert]
+
+    after = api.get("/api/v1/incidents/a1")
+
+    assert [during["incident"]["status"], *column(during, "alerts", "state")] == ["acknowledged", "acknowledged"]
+    assert [after["incident"]["status"], *column(after, "alerts", "state")] == ["resolved", "resolved"]
+    assert after["incident"]["cause"]["changes"] == [{"service": "ledger", "version": "2.4.1", "since": "1000000000"}]
+    assert column(after, "notifications", "id") == ["n1"]
+    assert column(after, "history", "text") == [
+        "a1 fails",
+        "Down of ledger fired",
+        "Severity changed to critical",
+        cause.summary,
+        "Notification to team: delivered",
+        "Acknowledged by ann",
+        "Down of ledger resolved: recovered",
+        "The incident ended",
+    ]
+    replace(api, tenant="other").get("/api/v1/incidents/a1", status=404)
+
+
+def test_failing_notifications_come_first(api):
+    api.store(notification(api, "failing", False, False, receiver="hook"))
+    api.advance(MINUTE)
+    api.store(notification(api, "retried", False, True, outcome="delivered", finished_at=api.now))
+    api.advance(MINUTE)
+    api.store(notification(api, "new", omitted_alerts=5))
+
+    answer = api.get("/api/v1/notifications")
+
+    assert column(answer, "notifications", "id") == ["failing", "new", "retried"]
+    assert column(answer, "notifications", "failing") == [True, False, False]
+    assert column(answer, "notifications", "alerts") == [1, 6, 1]
+    filtered = api.get("/api/v1/notifications", {"receiver": "team", "outcome": "due"})
+    assert column(filtered, "notifications", "id") == ["new"]
+
+
+def test_test_message_reports_the_outcome_without_secrets(api):
+    delivered = api.post("/api/v1/notifications/test", {"receiver": "team"})
+    failed = api.post("/api/v1/notifications/test", {"receiver": "hook"})
+    unknown = api.post("/api/v1/notifications/test", {"receiver": "nobody"}, status=404)
+
+    assert (delivered["outcome"], failed["outcome"]) == ("delivered", "failed")
+    assert SECRET not in str(failed)
+    assert api.get("/api/v1/notifications")["notifications"] == [failed, delivered]
+    assert unknown["allowed"] == ["team", "on-call", "hook"]
+
+
+def test_summary_needs_no_query(api, monkeypatch):
+    start = api.now
+    api.store(
+        incident(api, "open"),
+        incident(api, "over", "critical", ended_at=api.now),
+        api.alert("Down", labels={"service": "cart"}, severity="critical"),
+        api.alert("Slow", labels={"service": "cart", "server": "db"}),
+        api.alert("Waiting", labels={"service": "web"}, state="pending"),
+        notification(api, "lost", False, outcome="failed", finished_at=api.now),
+        notification(api, "first", False, receiver="hook", outcome="superseded", finished_at=api.now),
+    )
+    api.advance(MINUTE)
+    api.store(notification(api, "repaired", True), notification(api, "second", False, receiver="hook"))
+    queries = api.alerting.queries(api.tenant).store.queries
+    monkeypatch.setattr(type(queries), "rows", None)
+
+    summary = api.get("/api/v1/alerts/summary")
+
+    assert summary["incidents"] == {"info": 0, "warning": 0, "error": 1, "critical": 0}
+    assert (summary["firing"], summary["nodes"]) == (2, {"cart": "critical", "db": "warning"})
+    assert summary["failing_receivers"] == [{"receiver": "hook", "since": nanoseconds(start), "response": "first 0"}]
+    assert (summary["can_write"], summary["changed"]) == (True, nanoseconds(api.now))
+
+
+def test_insights_that_ended_are_in_the_history(api):
+    start = api.now
+    full = Insight(analysis="capacity/disk", type="capacity", category="full", summary="", values={"a": 1}, at=start)
+    api.store(full, Insight(analysis="slo/a", type="slo", category="normal", summary="", at=start, start=0, end=start))
+    api.advance(MINUTE)
+    api.store(replace(full, ended_at=api.now))
+    forget(api)
+
+    (past,) = api.get("/api/v1/insights", {"from": start, "type": "capacity"})["insights"]
+
+    assert column(api.get("/api/v1/insights"), "insights", "analysis") == ["slo/a"]
+    assert (past["category"], past["values"], past["current"]) == ("full", {"a": 1}, False)
+
+
+def test_objective_without_requests_has_its_whole_budget(api):
+    (slo,) = api.get("/api/v1/slos")["slos"]
+
+    assert (slo["name"], slo["objective"], slo["total"], slo["remaining"]) == ("checkout", 99.9, 0, 1)
+
+
+@pytest.mark.parametrize(
+    ("path", "parameters", "detail"),
+    [
+        ("/api/v1/alerts", {"filter": "host"}, "is not a matcher"),
+        ("/api/v1/alerts", {"state": "silenced"}, "'acknowledged'"),
+        ("/api/v1/alerts", {"body": "1"}, "is not a parameter"),
+        ("/api/v1/incidents", {"to": "now"}, "to needs an earlier from"),
+        ("/api/v1/notifications", {"limit": 10_001}, "less than or equal to 10000"),
+    ],
+)
+def test_invalid_parameter_is_named(api, path, parameters, detail):
+    assert detail in api.get(path, parameters, status=400)["detail"]
+
+
+@pytest.mark.parametrize(
+    ("content", "status", "detail"),
+    [
+        ("", 404, "there is no current"),
+        ("{by: 1}", 400, "the body is not valid JSON"),
+        ('{"by": "\\ud800"}', 400, "the body is not valid JSON"),
+        ("[]", 400, "body: expected a JSON object"),
+        ('{"who": "ann"}', 400, "who: this key is unknown"),
+        ('{"until": "later"}', 400, "until: expected RFC 3339"),
+        pytest.param(" " * 1_100_000, 413, "larger than 1,048,576 bytes", id="too large"),
+    ],
+)
+def test_invalid_body_is_explained(api, content, status, detail):
+    for path in ("/api/v1/alerts/a/acknowledge", "/api/v1/incidents/a/acknowledge"):
+        problem = api.post(path, None, content=content, headers={"Content-Type": "application/json"}, status=status)
+
+        assert detail in problem["detail"]
