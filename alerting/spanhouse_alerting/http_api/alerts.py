@@ -92,9 +92,7 @@ async def acknowledge(
     alerting: Alerting, context: RequestContext, target: str, body: AcknowledgeBody
 ) -> AcknowledgementAnswer:
     now = alerting.clock()
-    until = now + _DEFAULT_ACKNOWLEDGEMENT
-    if body.until is not None:
-        until = now + max(0, body.until - context.reader.now) // MILLISECOND
+    until = now + _DEFAULT_ACKNOWLEDGEMENT if body.until is None else max(now, body.until // MILLISECOND)
     acknowledgement = Acknowledgement(target=target, by=body.by, comment=body.comment, at=now, until=until)
     await alerting.write(context.reader.tenant, [acknowledgement])
     return AcknowledgementAnswer.model_validate(acknowledgement)

@@ -67,7 +67,7 @@ def test_alert_is_acknowledged_and_its_earlier_states_are_kept(api):
     answer = api.post(path, {"by": "ann", "comment": "looking"})
     (acknowledged,) = api.get("/api/v1/alerts", {"state": "acknowledged"})["alerts"]
     api.advance(MINUTE)
-    api.post(path, {"until": "now"})
+    api.post(path, {"until": api.now})
     api.advance(MINUTE)
     api.store(resolve(api, alert))
 
@@ -113,7 +113,7 @@ def test_incident_has_its_cause_and_history_also_after_its_end(api):
     api.store(notification(api, "n1", True, alerts=(alert,), outcome="delivered", finished_at=api.now))
     api.store(notification(api, "unrelated"))
     api.advance(MINUTE)
-    api.post("/api/v1/incidents/a1/acknowledge", {"by": "ann", "until": "now+1h"})
+    api.post("/api/v1/incidents/a1/acknowledge", {"by": "ann", "until": nanoseconds(api.now + HOUR)})
     during = api.get("/api/v1/incidents/a1")
     api.advance(MINUTE)
     api.store(resolve(api, alert), replace(examined, ended_at=api.now + 1))

@@ -202,7 +202,8 @@ def _external_alert(posted: PostableAlert, now: int, timeout: int) -> ExternalAl
 def _current_view(alerting: Alerting, tenant: str) -> tuple[Router, TenantState, int]:
     """Return a state that already has the posted alerts, so that clients need not wait for the leader's next round."""
     config, state, now = alerting.config(tenant), alerting.state(tenant), alerting.clock()
-    return config.router, state.updated(merge_external_alerts(state, now, config.evaluation.severities)), now
+    changes = merge_external_alerts(state, now, config.evaluation.severities)
+    return config.router, state.updated(changes) if changes else state, now
 
 
 def _select(

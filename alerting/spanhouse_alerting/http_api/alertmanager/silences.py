@@ -116,7 +116,7 @@ async def get_silence(alerting: Alerting, context: RequestContext, parameters: S
 
 async def post_silence(alerting: Alerting, context: RequestContext, parameters: PostSilenceParameters) -> SilenceId:
     tenant, now, body = context.reader.tenant, alerting.clock(), parameters.body
-    if alerting.config(tenant).alertmanagers:
+    if alerting.config(tenant).settings.alertmanagers:
         raise conflict("the servers in `alertmanagers` send the notifications; create the silence there")
     matchers = tuple(matcher.matcher for matcher in body.matchers)
     # As in Alertmanager, a matcher such as env!="test" is enough.
