@@ -11,7 +11,7 @@ from typing import Annotated, Any, ClassVar, Protocol, Self, TypeAlias
 import promql_parser as nodes
 from pydantic import AfterValidator, Field, ValidationError, model_validator
 from spanhouse_query.metrics.promql import BadExpression, parse
-from spanhouse_query.metrics.promql.parser import is_range_vector, strip_parentheses
+from spanhouse_query.metrics.promql.parser import is_range_vector, selectors_in, strip_parentheses
 from spanhouse_query.metrics.series import METRIC_NAME, Matrix
 from spanhouse_query.metrics.series.labels import drop_name, identity
 
@@ -104,9 +104,11 @@ class AlertingAnalysis(ConfiguredAnalysis):
 def parse_expression(text: str) -> Any:
     """Return the syntax tree of a PromQL expression. Raises ValueError."""
     try:
-        return strip_parentheses(parse(text))
+        tree = parse(text)
+        selectors_in(tree)
     except BadExpression as error:
         raise ValueError(str(error).replace('invalid parameter "query"', "invalid PromQL")) from None
+    return strip_parentheses(tree)
 
 
 def _check_expression(text: str) -> str:
