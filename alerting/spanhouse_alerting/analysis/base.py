@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Annotated, Any, ClassVar, Protocol, Self, TypeAlias
 
 import promql_parser as nodes
+import xxhash
 from pydantic import AfterValidator, Field, ValidationError, model_validator
 from spanhouse_query.metrics.promql import BadExpression, parse
 from spanhouse_query.metrics.promql.parser import is_range_vector, selectors_in, strip_parentheses
@@ -49,13 +50,13 @@ class Result:
 
 
 class Analysis(Protocol):
-    """Something that the runner runs. definition: a text that changes when the configuration does."""
+    """Something that the runner runs. digest: changes when its configuration does."""
 
     @property
     def id(self) -> str: ...
 
     @property
-    def definition(self) -> str: ...
+    def digest(self) -> str: ...
 
     async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result: ...
 
@@ -72,8 +73,8 @@ class ConfiguredAnalysis(Section):
         return f"{self.type}/{self.name}"
 
     @property
-    def definition(self) -> str:
-        return self.model_dump_json()
+    def digest(self) -> str:
+        return xxhash.xxh3_64_hexdigest(self.model_dump_json().encode())
 
     @abstractmethod
     def rule_group(self) -> RuleGroup | None:

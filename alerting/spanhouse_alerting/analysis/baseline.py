@@ -12,7 +12,6 @@ from typing import ClassVar
 from zoneinfo import ZoneInfo
 
 import numpy as np
-import xxhash
 from anyio import to_thread
 from pydantic import field_validator
 from spanhouse_query.metrics.series import Matrix, Steps
@@ -113,15 +112,14 @@ class Baseline(AlertingAnalysis):
         step = latest_step(now)
         steps = Steps(step - (CONSECUTIVE_STEPS - 1) * STEP, step, STEP)
         stored = model = state[BaselineModel].get(self.id)
-        digest = xxhash.xxh3_64_hexdigest(self.definition)
-        if model is None or model.digest != digest or not model.start <= steps.start < step < model.expires_at:
+        if model is None or model.digest != self.digest or not model.start <= steps.start < step < model.expires_at:
             history = Steps(steps.start - (HISTORY_STEPS + STEPS_PER_DAY) * STEP, steps.start - STEP, STEP)
             matrix = await evaluate_expression(queries, self.expr, history, now)
-            model = await to_thread.run_sync(self._fit, matrix, history, digest)
+            model = await to_thread.run_sync(self._fit, matrix, history)
         recent = await evaluate_expression(queries, self.expr, steps, now)
         return Result(*self._compare(recent, steps, model), records=[] if model is stored else [model])
 
-    def _fit(self, matrix: Matrix, history: Steps, digest: str) -> BaselineModel:
+    def _fit(self, matrix: Matrix, history: Steps) -> BaselineModel:
         """Fit the ranges to four weeks. The day before them shows which series are old enough."""
         matrix = matrix.take(np.flatnonzero(matrix.present[:, :STEPS_PER_DAY].any(axis=1)))
         start = history.last + STEP
@@ -136,7 +134,7 @@ class Baseline(AlertingAnalysis):
                 tuple(float(f"{value:.6g}") if math.isfinite(value) else None for value in week[:_MODEL_STEPS])
                 for week in fit_range(local, self.false_alarms / DAY)
             )
-        return BaselineModel(analysis=self.id, digest=digest, start=start, expected=expected, margins=margins)
+        return BaselineModel(analysis=self.id, digest=self.digest, start=start, expected=expected, margins=margins)
 
     def _offset(self, instant: int) -> int:
         offset = datetime.fromtimestamp(instant // 1000, self.location or UTC).utcoffset() or timedelta()

@@ -74,7 +74,7 @@ class Plugin:
     run begins for the tenant until it returns. error: why the class could not be loaded.
     """
 
-    definition = ""
+    digest = ""
 
     def __init__(self, analysis_id: str, factory: type[CustomAnalysis] | None, error: str = "") -> None:
         self.id = analysis_id

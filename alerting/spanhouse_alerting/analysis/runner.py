@@ -9,7 +9,6 @@ from dataclasses import dataclass, replace
 from typing import ClassVar
 
 import anyio
-import xxhash
 
 from spanhouse_alerting.analysis.base import DELAY, HOUR, MINUTE, STEP, Analysis, Result, latest_step
 from spanhouse_alerting.analysis.baseline import Baseline, BaselineModel
@@ -81,13 +80,9 @@ async def run_analyses(
     return records + [record for changes in await asyncio.gather(*runs) for record in changes]
 
 
-def _digest(analysis: Analysis) -> str:
-    return xxhash.xxh3_64_hexdigest(analysis.definition)
-
-
 def _due_at(analysis: Analysis, state: TenantState) -> int:
     progress = state[Progress].get(analysis.id)
-    return progress.next_at if progress and progress.removed_at is None and progress.digest == _digest(analysis) else 0
+    return progress.next_at if progress and progress.removed_at is None and progress.digest == analysis.digest else 0
 
 
 async def _run(
@@ -110,7 +105,7 @@ async def _run(
         result = Result([Finding(type="analysis", category="failure", summary=summary)], next_at=retry_at)
         has_failed = True
     next_at = result.next_at or latest_step(now) + STEP + DELAY
-    progress = Progress(analysis=analysis.id, digest=_digest(analysis), next_at=next_at, has_failed=has_failed)
+    progress = Progress(analysis=analysis.id, digest=analysis.digest, next_at=next_at, has_failed=has_failed)
     return [progress, *result.records, *_changed_insights(analysis.id, result.findings, state, now)]
 
 

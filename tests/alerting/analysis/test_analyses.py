@@ -107,7 +107,7 @@ def test_baseline_follows_local_time_across_daylight_saving_time():
     history = Steps(end - 29 * DAY, end - STEP, STEP)
     hours = np.array([[datetime.fromtimestamp(at // 1000, zone).hour for at in history.instants.tolist()]], float)
 
-    model = Baseline(name="a", expr="a", location=zone)._fit(Matrix([{}], hours, hours >= 0), history, "")
+    model = Baseline(name="a", expr="a", location=zone)._fit(Matrix([{}], hours, hours >= 0), history)
 
     (expected,) = model.expected.values()
     assert list(expected[::12]) == [(start + timedelta(hours=hour)).astimezone(zone).hour for hour in range(6)]
