@@ -39,6 +39,14 @@ def test_overload_and_outage_are_retryable(code):
     assert {type(error) for error in errors} == {StoreUnavailable}
 
 
+@pytest.mark.parametrize("code", [164, 497])
+def test_missing_privilege_is_permanent_and_names_the_option(code):
+    error = query_error(driver_error(code, "it's necessary to have the grant INSERT ON leases"))
+    assert type(error) is StoreError
+    assert "(`store_user`) lacks a privilege" in str(error)
+    assert "INSERT ON leases" in str(error)
+
+
 def test_memory_limit_of_the_server_is_retryable():
     assert type(query_error(driver_error(241, SERVER_LIMIT))) is StoreUnavailable
     assert type(query_error(driver_error(241, QUERY_LIMIT))) is QueryTooLarge
