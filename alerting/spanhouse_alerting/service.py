@@ -106,8 +106,8 @@ class Alerting:
     async def step(self) -> None:
         """Do everything that is due, once. This replaces `start` for callers with their own clock."""
         await self._follow()
-        for worker in self._term.workers.values() if self._term else ():
-            await worker.step()
+        if self._term is not None:
+            await self._term.step()
 
     def state(self, tenant: str) -> TenantState:
         return self.journal.states.get(tenant) or TenantState()
@@ -174,7 +174,7 @@ class Alerting:
             except Exception:  # of any kind: alerting must go on
                 logger.exception("alerting failed; trying again")
             if self._term is not None:
-                self._term.start_workers()
+                self._term.start_tasks()
             with suppress(TimeoutError):
                 async with asyncio.timeout(_FOLLOW_SECONDS):
                     await self._awake.wait()
@@ -211,22 +211,19 @@ class Alerting:
             return
         now = self.clock()
         if self._term is None or abs(now - self._renewed_at) >= _RENEW_INTERVAL:
-            await self.journal.commit(
-                self._report_gap(now), f"{now - now % _NOTE_RESOLUTION} {self._configuration.digest}"
-            )
+            note = f"{now - now % _NOTE_RESOLUTION} {self._configuration.digest}"
+            await self.journal.commit(self._report_gap(now), note)
             self._renewed_at = now
         if self._term is None:
             self._term = Term(self._runtime)
-            logger.log(
-                logging.DEBUG if self._runtime.options.is_only_process else logging.INFO, "evaluating alert rules"
-            )
-        await self._term.discover_tenants()
+            if not self._runtime.options.is_only_process:
+                logger.info("this process now evaluates alert rules")
         if now - self._cleaned_at >= _CLEAN_UP_INTERVAL:
             self._cleaned_at = now
             await self.journal.clean_up()
 
     def _report_gap(self, now: int) -> dict[str, list[Record]]:
-        """Return notifications for the `fallback` receivers if rules were not evaluated for longer than is caught up."""
+        """Return notifications for the `fallback` receivers if there was no leader for more than an hour."""
         noted = self.journal.note.partition(" ")[0]
         since = int(noted) + _NOTE_RESOLUTION if noted.isdigit() else now
         if now - since <= _MAX_CATCH_UP:

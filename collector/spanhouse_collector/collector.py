@@ -142,6 +142,10 @@ class Collector:
         """Return a context manager to enter while a page follows live updates, for which exports are delayed less."""
         return self._query_activity.track_page()
 
+    async def store_recent_data(self) -> None:
+        """Store the data that `unread_age` delays, for a reader that is not a user."""
+        await self._query_activity.store_recent_data()
+
     def count_inserts(self) -> int:
         """Return a number that changes whenever this collector may have stored data."""
         return sum(pipeline.log.exports.count for pipeline in self._pipelines)

@@ -38,6 +38,7 @@ class QueryActivity:
         self._open_pages = 0
         self._active_until = clock() + _ACTIVE_SECONDS
         self._catch_up_task: asyncio.Task[None] | None = None
+        self._next_catch_up = clock()
 
     @property
     def is_active(self) -> bool:
@@ -76,6 +77,12 @@ class QueryActivity:
         finally:
             self._active_until = self._clock() + _ACTIVE_SECONDS
             self._running_queries -= 1
+
+    async def store_recent_data(self) -> None:
+        """Wait up to two seconds for recent data. Unlike a query, this does not make later inserts more frequent."""
+        if not self.is_active and self._clock() >= self._next_catch_up:
+            self._next_catch_up = self._clock() + _PAGE_SECONDS
+            await self._wait_for_catch_up()
 
     async def _wait_for_catch_up(self) -> None:
         with suppress(TimeoutError):

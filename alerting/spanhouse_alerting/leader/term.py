@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
+
+from spanhouse_storage import StoreError
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.external_alerts import ExternalAlert
@@ -13,7 +16,7 @@ from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.runtime import Runtime
 
 _MAX_DELIVERIES = 16
-_DISCOVERY_INTERVAL = 20_000
+_DISCOVERY_SECONDS = 15.0
 # Longer than the windows of the built-in rules, which also notice a service that has stopped sending.
 _ACTIVE_TENANTS = "SELECT DISTINCT tenant FROM resources WHERE last_seen >= fromUnixTimestamp64Milli({since:Int64})"
 _ACTIVE_TIME = 2 * 3_600_000
@@ -26,16 +29,9 @@ class Term:
         self._runtime = runtime
         self._delivery_slots = asyncio.Semaphore(_MAX_DELIVERIES)
         self._tenants_with_data: set[str] = set()
-        self._discovered_at: int | None = None
+        self._discovery: asyncio.Task[None] | None = None
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self.workers: dict[str, TenantWorker] = {}
-
-    async def discover_tenants(self) -> None:
-        now = self._runtime.options.clock()
-        if self._discovered_at is None or abs(now - self._discovered_at) >= _DISCOVERY_INTERVAL:
-            self._discovered_at = now
-            result = await self._runtime.store.queries.rows(_ACTIVE_TENANTS, {"since": now - _ACTIVE_TIME})
-            self._tenants_with_data = {row["tenant"] for row in result.rows}
 
     def update_workers(self) -> None:
         """Create workers for new tenants, and stop those that have nothing to do."""
@@ -52,18 +48,39 @@ class Term:
             if task := self._tasks.pop(tenant, None):
                 task.cancel()
 
-    def start_workers(self) -> None:
+    def start_tasks(self) -> None:
+        if self._discovery is None:
+            self._discovery = asyncio.create_task(self._keep_discovering(), name="alerting-tenants")
         for tenant, worker in self.workers.items():
             if tenant not in self._tasks or self._tasks[tenant].done():
                 self._tasks[tenant] = asyncio.create_task(worker.run(), name="alerting-worker")
 
+    async def step(self) -> None:
+        """Do everything that is due, once."""
+        await self._discover_tenants()
+        self.update_workers()
+        for worker in self.workers.values():
+            await worker.step()
+
     async def end(self, seconds: float = 0.0) -> None:
         """Stop all work. Running deliveries get some seconds to store their outcome, so that they are not repeated."""
-        for task in self._tasks.values():
+        tasks = [*self._tasks.values(), *([self._discovery] if self._discovery else [])]
+        for task in tasks:
             task.cancel()
         deliveries = [task for worker in self.workers.values() for task in worker.outbox.tasks.values()]
         if deliveries:
             await asyncio.wait(deliveries, timeout=seconds)
         for task in deliveries:
             task.cancel()
-        await asyncio.gather(*self._tasks.values(), *deliveries, return_exceptions=True)
+        await asyncio.gather(*tasks, *deliveries, return_exceptions=True)
+
+    async def _keep_discovering(self) -> None:
+        while True:
+            await asyncio.sleep(_DISCOVERY_SECONDS)
+            with suppress(StoreError):  # the known tenants stay
+                await self._discover_tenants()
+
+    async def _discover_tenants(self) -> None:
+        since = self._runtime.options.clock() - _ACTIVE_TIME
+        result = await self._runtime.store.queries.rows(_ACTIVE_TENANTS, {"since": since})
+        self._tenants_with_data = {row["tenant"] for row in result.rows}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 from spanhouse_server.configuration.loading import Configuration
-from spanhouse_server.configuration.settings import INGEST, QUERIES, options_in
+from spanhouse_server.configuration.settings import ALERTING, INGEST, QUERIES, options_in
 
 from spanhouse_cli.errors import InvalidConfiguration
 from spanhouse_cli.flags import GroupedCommand, with_configuration
@@ -40,7 +40,7 @@ def up(configuration: Configuration) -> None:
 
 
 @click.command(cls=GroupedCommand, epilog=COLLECTOR_EXAMPLES)
-@with_configuration(exclude=(*options_in(QUERIES), "engine_memory", "jaeger_grpc"))
+@with_configuration(exclude=(*options_in(QUERIES), *options_in(ALERTING), "engine_memory", "jaeger_grpc"))
 def collector(configuration: Configuration) -> None:
     """Receive OTLP and store it on a ClickHouse server.
 

@@ -26,6 +26,7 @@ STORE = OptionGroup("Store")
 INGEST = OptionGroup("Ingest")
 RETENTION = OptionGroup("Retention")
 QUERIES = OptionGroup("Queries")
+ALERTING = OptionGroup("Alerting")
 OPERATION = OptionGroup("Operation")
 
 
@@ -256,6 +257,19 @@ class Settings:
     )
     query_threads: int = QUERIES.option(types.count(1, 256), 2, "Limit of CPU cores for a query.")
     query_clients: int = QUERIES.option(types.count(1, 64), 4, "Limit of concurrent queries. Further queries wait.")
+
+    alerting: bool = ALERTING.option(
+        types.SWITCH,
+        True,
+        "Evaluate alert rules, send notifications and serve the APIs of alerting. Of all processes that share a "
+        "ClickHouse server, one evaluates at a time.",
+    )
+    alerting_file: Path | None = ALERTING.option(
+        types.READABLE_FILE,
+        None,
+        "YAML file that names rule files and receivers. Changes of all these files are reloaded within seconds. "
+        "Without it, built-in rules report incidents in the web UI and the log.",
+    )
 
     log_level: str = OPERATION.option(
         types.choice("debug", "info", "warning", "error"),
