@@ -99,13 +99,9 @@ class Configuration:
             file = read_alertmanager_file(self._watch(section.config_file))
             for pattern in file.template_patterns:
                 self._watch(Path(pattern))
-        receivers = {receiver.name: receiver for receiver in file.receivers}
-        if section.fallback and section.fallback not in receivers:
+        if section.fallback not in ("", *(receiver.name for receiver in file.receivers)):
             raise InvalidFile(f"{self._path}: fallback: config_file has no receiver {section.fallback!r}")
-        try:
-            destinations = Destinations(receivers, NotificationTemplates(file.template_texts), url, section.fallback)
-        except TemplateError as error:
-            raise InvalidFile(f"{section.config_file}: {error}") from error
+        destinations = create_destinations(section.config_file, file, url, section.fallback)
         try:
             router = Router(file, section.maintenance, section.escalations)
         except ValueError as error:
@@ -135,6 +131,15 @@ class Configuration:
         """Remember the versions of the files before they are read, so that no later change is missed."""
         self._versions.setdefault(pattern, _read_versions(pattern))
         return pattern
+
+
+def create_destinations(path: Path | None, file: AlertmanagerFile, url: str = "", fallback: str = "") -> Destinations:
+    """Return the receivers of a file with their templates. Raises InvalidFile if a template is invalid."""
+    receivers = {receiver.name: receiver for receiver in file.receivers}
+    try:
+        return Destinations(receivers, NotificationTemplates(file.template_texts), url, fallback)
+    except TemplateError as error:
+        raise InvalidFile(f"{path}: {error}") from error
 
 
 def _enabled_builtin_groups(section: TenantSection, path: Path | None) -> dict[str, RuleGroup]:

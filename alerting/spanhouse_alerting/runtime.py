@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from spanhouse_query import QueryConfig
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_storage import Store
+from spanhouse_storage.leases import unix_milliseconds
 
 from spanhouse_alerting.commits.journal import Journal
 from spanhouse_alerting.configuration import Configuration
@@ -16,10 +17,6 @@ from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.queries import TenantQueries
-
-
-def current_time() -> int:
-    return time.time_ns() // 1_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,7 +31,8 @@ class AlertingOptions:
     query: QueryConfig = field(default_factory=QueryConfig)
     is_only_process: bool = True
     catch_up: Callable[[], Awaitable[None]] | None = None
-    clock: Callable[[], int] = current_time
+    clock: Callable[[], int] = unix_milliseconds
+    monotonic: Callable[[], float] = time.monotonic
 
 
 @dataclass(frozen=True, slots=True)

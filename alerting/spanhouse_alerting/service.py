@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 
 from prometheus_client import CollectorRegistry
 from spanhouse_storage import Store, StoreError
+from spanhouse_storage.leases import HOLD_SECONDS
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert
@@ -17,6 +18,7 @@ from spanhouse_alerting.analysis import runner
 from spanhouse_alerting.commits.journal import Journal, LeaseLost
 from spanhouse_alerting.configuration import TenantConfig
 from spanhouse_alerting.delivery.sending import deliver
+from spanhouse_alerting.evaluation.evaluator import MAX_CATCH_UP
 from spanhouse_alerting.evaluation.status import GroupStatus
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.files.documents import format_duration
@@ -46,11 +48,9 @@ RECORD_TYPES = tuple(
     )
 )
 _FOLLOW_SECONDS = 2.0
-_RENEW_INTERVAL = 4000
-_CLEAN_UP_INTERVAL = 1_800_000
+_RENEW_BELOW = HOLD_SECONDS - 3.0
 # The note of the lease has the time in such steps, so that an embedded store rarely needs a commit only for it.
 _NOTE_RESOLUTION = 600_000
-_MAX_CATCH_UP = 3_600_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,13 +77,17 @@ class Alerting:
         self.clock = options.clock
         self.started_at = self.clock()
         self.find_tenant_of_key: Callable[[str], str | None] | None = None
-        self.journal = Journal(store, RECORD_TYPES, is_only_process=options.is_only_process, clock=options.clock)
+        self.journal = Journal(
+            store,
+            RECORD_TYPES,
+            is_only_process=options.is_only_process,
+            clock=options.clock,
+            monotonic=options.monotonic,
+        )
         self._configuration = options.configuration
         self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry))
         self._outage = StoreOutage(options)
         self._term: Term | None = None
-        self._renewed_at = 0
-        self._cleaned_at = self.clock()
         self._task: asyncio.Task[None] | None = None
         self._awake = asyncio.Event()
 
@@ -144,7 +148,7 @@ class Alerting:
             is_leader=self._term is not None,
             files_differ=self._term is None and digest not in ("", self._configuration.digest),
             configuration_error=self._configuration.error or None,
-            store_error=self._outage.error or None,
+            store_error=self._outage.error or self.journal.clock_error or None,
         )
 
     async def write(self, tenant: str, records: Sequence[Record]) -> None:
@@ -192,12 +196,7 @@ class Alerting:
             self._outage.record_failure(error)
         else:
             self._outage.record_success()
-        if self._term is not None and not self.journal.is_leader:
-            logger.warning("this process no longer evaluates alert rules; another one takes over")
-            term, self._term = self._term, None
-            await term.end()
-        for state in self.journal.states.values():
-            state.remove_expired(self.clock())
+        await self._end_lost_term()
         if self._term is not None:
             self._term.update_workers()
             for tenant, worker in self._term.workers.items():
@@ -207,26 +206,33 @@ class Alerting:
         await self._outage.send_notices()
 
     async def _lead(self) -> None:
-        if not self.journal.is_leader and not await self.journal.try_to_lead():
+        await self._end_lost_term()  # its work may rest on a state that another leader has changed since
+        if not await self.journal.try_to_lead():
             return
         now = self.clock()
-        if self._term is None or abs(now - self._renewed_at) >= _RENEW_INTERVAL:
+        if (
+            self._term is None
+            or self._runtime.options.is_only_process
+            or self.journal.lease_seconds_left < _RENEW_BELOW
+        ):
             note = f"{now - now % _NOTE_RESOLUTION} {self._configuration.digest}"
             await self.journal.commit(self._report_gap(now), note)
-            self._renewed_at = now
         if self._term is None:
             self._term = Term(self._runtime)
             if not self._runtime.options.is_only_process:
                 logger.info("this process now evaluates alert rules")
-        if now - self._cleaned_at >= _CLEAN_UP_INTERVAL:
-            self._cleaned_at = now
-            await self.journal.clean_up()
+
+    async def _end_lost_term(self) -> None:
+        if self._term is not None and not self.journal.is_leader:
+            logger.warning("the lease of alerting has expired; this process stops evaluating rules")
+            term, self._term = self._term, None
+            await term.end()
 
     def _report_gap(self, now: int) -> dict[str, list[Record]]:
         """Return notifications for the `fallback` receivers if there was no leader for more than an hour."""
         noted = self.journal.note.partition(" ")[0]
         since = int(noted) + _NOTE_RESOLUTION if noted.isdigit() else now
-        if now - since <= _MAX_CATCH_UP:
+        if now - since <= MAX_CATCH_UP:
             return {}
         duration = format_duration((now - since) // 60_000 * 60_000)
         summary = f"Spanhouse evaluated no rules for {duration}. Only the last hour of this time is evaluated now."

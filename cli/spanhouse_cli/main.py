@@ -7,6 +7,7 @@ from typing import Any
 import click
 from spanhouse_server.errors import ConfigurationError, ServerError
 
+from spanhouse_cli.commands.alerts import alerts
 from spanhouse_cli.commands.config import config
 from spanhouse_cli.commands.demo import demo
 from spanhouse_cli.commands.keys import keys
@@ -42,5 +43,5 @@ def main() -> None:
     """
 
 
-for command in (up, demo, status, config, migrate, keys, quarantine, collector, query):
+for command in (up, demo, status, alerts, config, migrate, keys, quarantine, collector, query):
     main.add_command(command)

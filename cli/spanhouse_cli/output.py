@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Sequence
 
 from spanhouse_server.terminal import escape_control_characters
@@ -30,6 +31,11 @@ def humanize_size(size: int) -> str:
         if size >= length:
             return f"{size / length:.1f} {unit}"
     return f"{size} B"
+
+
+def format_age(unix_nanoseconds: str) -> str:
+    """Return the age of a time in a response of the API."""
+    return humanize_age(time.time() - int(unix_nanoseconds) / 1e9)
 
 
 def humanize_age(seconds: float) -> str:

@@ -11,7 +11,8 @@ from grpc import aio
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 # Polled by machines, and without stored data in the response.
-_IGNORED_PATHS = ("/healthz", "/readyz", "/metrics", "/api/v1/status")
+_IGNORED_PATHS = ("/healthz", "/readyz", "/metrics", "/api/v1/status", "/api/v1/alerts/summary")
+_IGNORED_PREFIX = "/alertmanager/"
 _STREAM_PATH = "/api/v1/stream"
 # The web UI sends it when it loads data again by itself.
 _REFRESH_HEADER = (b"x-spanhouse-refresh", b"1")
@@ -29,7 +30,7 @@ class QueryActivityMiddleware:
         self._track_page = track_page
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        if scope["type"] != "http" or scope["path"] in _IGNORED_PATHS or _REFRESH_HEADER in scope["headers"]:
+        if scope["type"] != "http" or _is_ignored(scope["path"]) or _REFRESH_HEADER in scope["headers"]:
             await self._app(scope, receive, send)
         elif scope["path"] == _STREAM_PATH:
             async with self._track_query():
@@ -39,6 +40,10 @@ class QueryActivityMiddleware:
         else:
             async with self._track_query():
                 await self._app(scope, receive, send)
+
+
+def _is_ignored(path: str) -> bool:
+    return path in _IGNORED_PATHS or path.startswith(_IGNORED_PREFIX)
 
 
 class QueryActivityInterceptor(aio.ServerInterceptor):

@@ -12,6 +12,11 @@ from functools import partial
 from importlib.metadata import version
 
 from prometheus_client import CollectorRegistry
+from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.files.documents import InvalidFile
+from spanhouse_alerting.http_api.app import alerting_endpoints
+from spanhouse_alerting.runtime import AlertingOptions
+from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
 from spanhouse_collector.signals import METRICS, TRACES
 from spanhouse_query import QueryConfig, QueryMetrics, create_app
@@ -31,7 +36,7 @@ from spanhouse_server import runtime_file
 from spanhouse_server.component_config import collector_config, lookback_minutes, retention, store_config
 from spanhouse_server.configuration.address import Address
 from spanhouse_server.configuration.settings import Settings
-from spanhouse_server.errors import ServerError
+from spanhouse_server.errors import ConfigurationError, ServerError
 from spanhouse_server.exposure import exposure_warnings
 from spanhouse_server.http.foreign_pages import DATA_PATHS, ForeignPageMiddleware, reject_export, reject_query
 from spanhouse_server.http.host_names import HostNames
@@ -97,6 +102,7 @@ class Server:
 
     _store: Store
     _collector: Collector | None = None
+    _alerting: Alerting | None = None
     _readiness: ReadinessMiddleware
 
     def __init__(self, role: Role, settings: Settings, shutdown: Shutdown, stack: AsyncExitStack) -> None:
@@ -119,6 +125,7 @@ class Server:
     async def run(self) -> None:
         """Start all parts of the server, and wait until a shutdown is requested."""
         self._listen()
+        alerting_files = self._load_alerting_files()
         self._lock_data_directory()
         if not await self._open_store():
             return
@@ -126,6 +133,8 @@ class Server:
         self._stack.push_async_callback(self._http_servers.stop)
         if self._role.collects:
             await self._start_collector()
+        if alerting_files is not None:
+            await self._start_alerting(alerting_files)
         await self._start_query_api()
         self._start_background_tasks()
         if self._collector is not None:
@@ -149,6 +158,14 @@ class Server:
             require_available("otlp_grpc", settings.otlp_grpc)
         if self._role.answers and settings.jaeger_grpc:
             require_available("jaeger_grpc", settings.jaeger_grpc)
+
+    def _load_alerting_files(self) -> Configuration | None:
+        if not (self._role.answers and self._settings.alerting):
+            return None
+        try:
+            return Configuration(self._settings.alerting_file, self._url("http"))
+        except InvalidFile as error:
+            raise ConfigurationError(f"invalid alerting_file\n\n{error}") from error
 
     def _lock_data_directory(self) -> None:
         if self._role.collects:
@@ -220,16 +237,30 @@ class Server:
         # The other half of the time is for the HTTP servers, the queries and the engine.
         await collector.stop(self._shutdown.remaining(share=0.5))
 
+    async def _start_alerting(self, files: Configuration) -> None:
+        options = AlertingOptions(
+            configuration=files,
+            query=self._query_config(),
+            is_only_process=self._settings.embedded,
+            catch_up=self._collector.store_recent_data if self._collector else None,
+        )
+        alerting = self._alerting = Alerting(self._store, options, self._registry)
+        self._stack.push_async_callback(lambda: alerting.stop(self._shutdown.remaining(share=0.3)))
+        await alerting.start()
+
+    def _query_config(self) -> QueryConfig:
+        return QueryConfig(
+            otlp_http=self._url("otlp_http") if "otlp_http" in self._addresses else "",
+            otlp_grpc=self._addresses.get("otlp_grpc", ""),
+            lookback=lookback_minutes(self._settings),
+            retention=retention(self._settings),
+        )
+
     async def _start_query_api(self) -> None:
         """Start the HTTP server for queries and health checks, and Jaeger's gRPC API if it has an address."""
         app: ASGIApp
         if self._role.answers:
-            config = QueryConfig(
-                otlp_http=self._url("otlp_http") if "otlp_http" in self._addresses else "",
-                otlp_grpc=self._addresses.get("otlp_grpc", ""),
-                lookback=lookback_minutes(self._settings),
-                retention=retention(self._settings),
-            )
+            config = self._query_config()
             metrics = QueryMetrics(self._registry, self._store)
             if self._settings.jaeger_grpc:
                 await self._start_jaeger(str(self._settings.jaeger_grpc), config, metrics)
@@ -241,6 +272,7 @@ class Server:
                 metrics=metrics,
                 stops_within=self._shutdown.wait_for,
                 count_inserts=self._collector.count_inserts if self._collector and self._settings.embedded else None,
+                more_endpoints=alerting_endpoints(self._alerting) if self._alerting else None,
             )
             if self._collector is not None:
                 app = TestTraceMiddleware(app, self._collector.http_app)

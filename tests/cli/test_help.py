@@ -7,7 +7,7 @@ from click.testing import CliRunner
 from spanhouse_cli.main import main
 from spanhouse_server.configuration.settings import OPTIONS
 
-COMMANDS = ["up", "demo", "status", "config", "migrate", "keys", "quarantine", "collector", "query"]
+COMMANDS = ["up", "demo", "status", "alerts", "config", "migrate", "keys", "quarantine", "collector", "query"]
 
 
 def help_text(*command):

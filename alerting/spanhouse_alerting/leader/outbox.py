@@ -77,7 +77,7 @@ class Outbox:
                     current = journal.states[self._tenant][Notification].get(result.key)
                     if current and current.outcome == "superseded" and result.outcome == "due":
                         result = replace(current, attempts=result.attempts)
-                    await journal.commit({self._tenant: [result, *reports]}, journal.note)
+                    await journal.commit({self._tenant: [result, *reports]})
             except LeaseLost:
                 return
             except StoreError:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
+import logging
+from collections.abc import Awaitable, Callable
 
 from spanhouse_storage import StoreError
 
@@ -15,8 +16,11 @@ from spanhouse_alerting.leader.worker import TenantWorker
 from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.runtime import Runtime
 
+logger = logging.getLogger("spanhouse")
+
 _MAX_DELIVERIES = 16
 _DISCOVERY_SECONDS = 15.0
+_CLEAN_UP_SECONDS = 1800.0
 # Longer than the windows of the built-in rules, which also notice a service that has stopped sending.
 _ACTIVE_TENANTS = "SELECT DISTINCT tenant FROM resources WHERE last_seen >= fromUnixTimestamp64Milli({since:Int64})"
 _ACTIVE_TIME = 2 * 3_600_000
@@ -29,7 +33,7 @@ class Term:
         self._runtime = runtime
         self._delivery_slots = asyncio.Semaphore(_MAX_DELIVERIES)
         self._tenants_with_data: set[str] = set()
-        self._discovery: asyncio.Task[None] | None = None
+        self._chores: list[asyncio.Task[None]] = []
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self.workers: dict[str, TenantWorker] = {}
 
@@ -49,8 +53,13 @@ class Term:
                 task.cancel()
 
     def start_tasks(self) -> None:
-        if self._discovery is None:
-            self._discovery = asyncio.create_task(self._keep_discovering(), name="alerting-tenants")
+        if not self._chores:
+            self._chores = [
+                asyncio.create_task(_repeat(self._discover_tenants, _DISCOVERY_SECONDS), name="alerting-tenants"),
+                asyncio.create_task(
+                    _repeat(self._runtime.journal.clean_up, _CLEAN_UP_SECONDS), name="alerting-clean-up"
+                ),
+            ]
         for tenant, worker in self.workers.items():
             if tenant not in self._tasks or self._tasks[tenant].done():
                 self._tasks[tenant] = asyncio.create_task(worker.run(), name="alerting-worker")
@@ -64,7 +73,7 @@ class Term:
 
     async def end(self, seconds: float = 0.0) -> None:
         """Stop all work. Running deliveries get some seconds to store their outcome, so that they are not repeated."""
-        tasks = [*self._tasks.values(), *([self._discovery] if self._discovery else [])]
+        tasks = [*self._tasks.values(), *self._chores]
         for task in tasks:
             task.cancel()
         deliveries = [task for worker in self.workers.values() for task in worker.outbox.tasks.values()]
@@ -74,13 +83,16 @@ class Term:
             task.cancel()
         await asyncio.gather(*tasks, *deliveries, return_exceptions=True)
 
-    async def _keep_discovering(self) -> None:
-        while True:
-            await asyncio.sleep(_DISCOVERY_SECONDS)
-            with suppress(StoreError):  # the known tenants stay
-                await self._discover_tenants()
-
     async def _discover_tenants(self) -> None:
         since = self._runtime.options.clock() - _ACTIVE_TIME
         result = await self._runtime.store.queries.rows(_ACTIVE_TENANTS, {"since": since})
         self._tenants_with_data = {row["tenant"] for row in result.rows}
+
+
+async def _repeat(work: Callable[[], Awaitable[None]], seconds: float) -> None:
+    while True:
+        await asyncio.sleep(seconds)
+        try:
+            await work()
+        except StoreError as error:
+            logger.warning("a regular task of alerting failed; trying again in %.0f s: %s", seconds, error)

@@ -82,7 +82,6 @@ class TenantWorker:
         if (catch_up := self._runtime.options.catch_up) and due_at is not None and due_at <= self._clock():
             await catch_up()
         now = self._clock()
-        self._state.remove_expired(now)
         try:
             changes = await self.evaluator.evaluate(groups, self._state, now, config.evaluation)
             changes += merge_external_alerts(self._state.updated(changes), now, config.evaluation.severities)
@@ -92,7 +91,6 @@ class TenantWorker:
                     changes += dispatch(config.router, self._state.updated(changes), now)
                 await self._commit(changes)
         except Exception:
-            self.evaluator = RuleEvaluator(self._queries)  # which repeats the instants that were not stored
             self._runtime.metrics.failed_rounds.inc()
             raise
         self.outbox.start_due(self._clock())
@@ -132,7 +130,7 @@ class TenantWorker:
             return
         incidents = {change.key: change for change in changes if isinstance(change, Incident)}
         previous = {key: self._state[Incident].get(key) for key in incidents}
-        await self._runtime.journal.commit({self._tenant: changes}, self._runtime.journal.note)
+        await self._runtime.journal.commit({self._tenant: changes})
         for key, incident in incidents.items():
             _log_incident(self._tenant, incident, previous[key])
 

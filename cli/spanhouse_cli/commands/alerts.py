@@ -1,0 +1,200 @@
+"""The commands `spanhouse alerts ...`, which check and try rules, and show alerts."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from functools import wraps
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+from urllib.parse import urlencode
+
+import click
+from spanhouse_server.configuration.loading import Configuration
+from spanhouse_server.terminal import escape_control_characters
+
+from spanhouse_cli.errors import CommandError
+from spanhouse_cli.flags import CommandGroup, GroupedCommand, with_configuration
+from spanhouse_cli.output import format_age, format_json, format_table
+from spanhouse_cli.running_server import find_server
+
+if TYPE_CHECKING:
+    from spanhouse_alerting.check import FileContents
+
+_TIMEOUT_SECONDS = 300.0
+_FILES = click.argument("files", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path))
+_JSON = click.option("--json", "as_json", is_flag=True, help="Print the response of the server.")
+
+
+@dataclass(frozen=True, slots=True)
+class Api:
+    """The HTTP API of the running Spanhouse, for one tenant."""
+
+    configuration: Configuration
+    tenant: str
+
+    def request(self, path: str, body: object = None, **parameters: str) -> Any:
+        """Return the JSON response to a GET, or to a POST if there is a body. Raises CommandError."""
+        server = find_server(self.configuration)
+        headers = {"X-Scope-OrgID": self.tenant, "Content-Type": "application/json"}
+        method, content = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
+        code, response = server.request(method, f"{path}?{urlencode(parameters)}", content, headers, _TIMEOUT_SECONDS)
+        detail = "is this Spanhouse?"
+        with suppress(ValueError, AttributeError):
+            document = json.loads(response)
+            if code == 200:
+                return document
+            detail = document.get("detail", detail)
+        raise CommandError(f"{server.url}{path} answered {code}: {detail}")
+
+
+def with_api(function: Callable[..., None]) -> Callable[..., None]:
+    """Add the flags that select a server and a tenant. The command gets an Api as its first argument."""
+
+    @wraps(function)
+    def command(configuration: Configuration, tenant: str, **values: Any) -> None:
+        from spanhouse_storage.tenant import tenant_of
+
+        try:
+            api = Api(configuration, tenant_of(tenant))
+        except ValueError:
+            raise click.BadParameter("use 1 to 64 letters, digits and . _ -", param_hint="--tenant") from None
+        function(api, **values)
+
+    option = click.option("--tenant", default="default", show_default=True, metavar="NAME", help="Tenant of the data.")
+    decorated: Callable[..., None] = with_configuration(only=("data_dir", "http"))(option(command))
+    return decorated
+
+
+@click.group(cls=CommandGroup)
+def alerts() -> None:
+    """Show alerts, and check and try rules and receivers.
+
+    The commands connect to --http if it is set, otherwise to the process that runs on --data-dir.
+    """
+
+
+@alerts.command(name="list", cls=GroupedCommand, epilog="spanhouse alerts list")
+@with_api
+@_JSON
+def list_(api: Api, as_json: bool) -> None:
+    """List the open incidents and the active alerts."""
+    incidents = [item for item in api.request("/api/v1/incidents")["incidents"] if item["status"] != "resolved"]
+    active = [alert for alert in api.request("/api/v1/alerts")["alerts"] if alert["state"] != "resolved"]
+    if as_json:
+        click.echo(format_json({"incidents": incidents, "alerts": active}))
+        return
+    for incident in incidents:
+        cause = f" {incident['cause']['summary']}" if incident["cause"] else ""
+        _echo(f"incident {incident['id']} ({incident['severity']}, {incident['status']}): {incident['title']}.{cause}")
+    rows = [
+        (alert["state"], alert["severity"], format_age(alert["started"]), alert["incident"] or "", _describe(alert))
+        for alert in active
+    ]
+    click.echo(format_table([("STATE", "SEVERITY", "SINCE", "INCIDENT", "ALERT"), *rows]) if rows else "no alerts")
+
+
+@alerts.command(cls=GroupedCommand, epilog="spanhouse alerts check alerting.yaml rules/*.yaml alertmanager.yml")
+@with_api
+@_FILES
+def check(api: Api, files: Sequence[Path]) -> None:
+    """Check rule files, Alertmanager files and alerting files.
+
+    Also finds labels that contain $value, unreachable routes and, if Spanhouse runs, metrics that do not exist. Exit
+    code 1 means that there is a problem.
+    """
+    contents, problems = _read_files(files, api.tenant)
+    metrics = None
+    if contents.groups:
+        try:
+            metrics = set(api.request("/prometheus/api/v1/label/__name__/values")["data"])
+        except CommandError:
+            click.echo("no Spanhouse answers, so the names of metrics are not checked", err=True)
+    problems += contents.find_problems(metrics)
+    for problem in problems:
+        _echo(problem)
+    if problems:
+        raise CommandError(f"problems: {len(problems)}")
+    click.echo(f"no problems; rules: {sum(len(group.rules) for group in contents.groups.values())}")
+
+
+@alerts.command(cls=GroupedCommand, epilog="spanhouse alerts replay rules.yaml --from now-7d")
+@with_api
+@click.option("--from", "start", default="now-7d", show_default=True, metavar="TIME", help="Start of the time range.")
+@click.option("--to", "end", default="now", show_default=True, metavar="TIME", help="End of the time range.")
+@_FILES
+def replay(api: Api, start: str, end: str, files: Sequence[Path]) -> None:
+    """Show when rules would have fired in the past. Nothing is stored or sent."""
+    contents, problems = _read_files(files, api.tenant)
+    if problems:
+        raise CommandError("\n".join(problems))
+    for group in contents.groups.values():
+        body = {"group": group.model_dump(mode="json", by_alias=True, exclude_defaults=True), "from": start, "to": end}
+        answer = api.request("/api/v1/alerts/replay", body)
+        fired = [alert for alert in answer["alerts"] if alert["fired"]]
+        more = " or more" if answer["meta"]["truncated"] else ""
+        _echo(f"{group.name}: alerts: {len(fired)}{more}, notifications: {answer['total_notifications']}")
+        rows = [(_format_time(alert["fired"]), _format_time(alert["ended"]), _describe(alert)) for alert in fired]
+        if rows:
+            click.echo(format_table([("FIRED", "RESOLVED", "ALERT"), *rows]))
+        problems += answer["errors"]
+    if problems:
+        raise CommandError("\n".join(problems))
+
+
+@alerts.command(name="test-message", cls=GroupedCommand, epilog="spanhouse alerts test-message team-shop")
+@with_api
+@click.argument("receiver")
+def test_message(api: Api, receiver: str) -> None:
+    """Send a test notification to a receiver, and show the responses."""
+    notification = api.request("/api/v1/notifications/test", {"receiver": receiver})
+    for attempt in notification["attempts"]:
+        _echo(f"{attempt['integration']}: {'delivered' if attempt['delivered'] else 'failed'}: {attempt['response']}")
+    if notification["outcome"] != "delivered":
+        raise CommandError(f"the notification did not reach {receiver}")
+    if not notification["attempts"]:
+        _echo(f"{receiver} has no recipients, so it discards all notifications")
+
+
+@alerts.command(cls=GroupedCommand, epilog="spanhouse alerts analyse capacity --look-ahead 1w")
+@with_api
+@click.option("--look-ahead", metavar="DURATION", help="Replaces the `horizon` of each capacity.")
+@click.argument("analysis", type=click.Choice(["capacity"]))
+def analyse(api: Api, look_ahead: str | None, analysis: str) -> None:
+    """Forecast now when the `capacities` of the alerting file reach their limits."""
+    parameters = {"look_ahead": look_ahead} if look_ahead else {}
+    insights = api.request(f"/api/v1/insights/{analysis}", None, **parameters)["insights"]
+    rows = [(insight["analysis"], insight["summary"]) for insight in insights]
+    click.echo(format_table(rows) if rows else "the alerting file has no `capacities`")
+
+
+def _read_files(paths: Sequence[Path], tenant: str) -> tuple[FileContents, list[str]]:
+    """Return the contents of the valid files, and the errors of the others."""
+    from spanhouse_alerting.check import FileContents
+    from spanhouse_alerting.files.documents import InvalidFile
+
+    contents, errors = FileContents(), []
+    for path in paths:
+        try:
+            contents.read(path, tenant)
+        except InvalidFile as error:
+            errors += str(error).splitlines()
+    return contents, errors
+
+
+def _echo(line: str) -> None:
+    click.echo(escape_control_characters(line))
+
+
+def _describe(alert: dict[str, Any]) -> str:
+    labels = {name: value for name, value in sorted(alert["labels"].items()) if name not in ("alertname", "severity")}
+    return " ".join([alert["name"], *(f"{name}={value}" for name, value in labels.items())])
+
+
+def _format_time(unix_nanoseconds: str | None) -> str:
+    if unix_nanoseconds is None:
+        return "still firing"
+    return f"{datetime.fromtimestamp(int(unix_nanoseconds) // 10**9, UTC):%Y-%m-%dT%H:%M:%SZ}"

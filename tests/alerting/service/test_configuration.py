@@ -1,0 +1,87 @@
+"""The alerting file and the files that it names."""
+
+import pytest
+from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.files.documents import InvalidFile
+
+from tests.alerting.service.files import write_files
+
+URL = "http://127.0.0.1:1"
+RULE = {"alert": "Always", "expr": "vector(1)"}
+
+
+def rule_names(config):
+    return {rule.name for group in config.groups.values() for rule in group.rules}
+
+
+def test_all_tenants_have_builtin_rules_without_a_file():
+    configuration = Configuration(None)
+    assert all("ServiceFailing" in rule_names(configuration.of(tenant)) for tenant in ("default", "shop"))
+    assert not configuration.has_changed()
+
+
+def test_other_tenants_get_neither_rules_nor_receivers_of_the_default_tenant(tmp_path):
+    configuration = Configuration(write_files(tmp_path, URL, rules=[RULE], fallback="backup"))
+    receivers = {
+        tenant: [receiver.name for receiver in configuration.of(tenant).alertmanager_file.receivers]
+        for tenant in ("default", "_spanhouse", "shop")
+    }
+    assert receivers == {"default": ["team", "backup"], "_spanhouse": ["team", "backup"], "shop": ["log"]}
+    assert [rule_names(configuration.of(tenant)) for tenant in receivers] == [{"Always"}, set(), set()]
+    assert configuration.fallbacks == {"default": "backup"}
+
+
+def test_single_builtin_rules_can_be_disabled(tmp_path):
+    path = write_files(tmp_path, URL, builtin_rules=True, disabled_rules=["ServiceSlow"])
+    assert rule_names(Configuration(None).of("shop")) - rule_names(Configuration(path).of("shop")) == {"ServiceSlow"}
+
+
+def test_new_file_that_matches_a_pattern_is_loaded(tmp_path):
+    configuration = Configuration(write_files(tmp_path, URL, rules=[RULE], rule_files=["more/*.yaml"]))
+    digest = configuration.digest
+    (tmp_path / "more").mkdir()
+    (tmp_path / "rules.yaml").rename(tmp_path / "more/rules.yaml")
+    assert (configuration.has_changed(), configuration.reload(), configuration.has_changed()) == (True, True, False)
+    assert rule_names(configuration.of("default")) == {"Always"}
+    assert configuration.digest != digest
+
+
+def test_invalid_file_keeps_the_previous_configuration_until_it_is_corrected(tmp_path):
+    configuration = Configuration(write_files(tmp_path, URL, rules=[RULE]))
+    (tmp_path / "rules.yaml").write_text("groups:\n- name: shop\n  rules:\n  - alert: Broken\n    expr: rate(\n")
+    assert (configuration.reload(), configuration.has_changed()) == (False, False)
+    assert configuration.error.startswith(f"{tmp_path}/rules.yaml:5: groups[0].rules[0].expr: ")
+    assert rule_names(configuration.of("default")) == {"Always"}
+
+    (tmp_path / "rules.yaml").write_text("groups: []")
+    assert (configuration.has_changed(), configuration.reload(), configuration.error) == (True, True, "")
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"rule_file": []}, "rule_file: this key is unknown"),
+        ({"rule_files": ["missing.yaml"]}, "missing.yaml: No such file"),
+        ({"fallback": "nobody"}, "has no receiver 'nobody'"),
+        ({"escalations": [{"receiver": "nobody"}]}, "nobody"),
+        ({"maintenance": [{"time_intervals": ["never"]}]}, "never"),
+        ({"disabled_rules": ["Unknown"]}, "no built-in rule 'Unknown'"),
+        ({"alertmanagers": ["localhost:9093"]}, "must begin with http://"),
+        ({"heartbeat": {"every": "1m"}}, "set either url or url_file"),
+        ({"missing_data": 5}, "'5' is not a duration"),
+        ({"tenants": {"default": {}}}, "at the top level"),
+        ({"tenants": {"a b": {}}}, "a tenant has"),
+        ({"counts": [{"name": "a", "q": "status = error"}] * 2}, "'a' is repeated"),
+    ],
+)
+def test_error_names_the_cause(tmp_path, settings, message):
+    with pytest.raises(InvalidFile, match=message):
+        Configuration(write_files(tmp_path, URL, **settings))
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_files_of_windows_are_read(tmp_path, encoding):
+    path = tmp_path / "alerting.yaml"
+    path.write_bytes("# é\r\nmissing_data: 1m30s\r\nexternal_labels: {region: no}\r\n".encode(encoding))
+    options = Configuration(path).of("default").evaluation
+    assert (options.missing_data, options.external_labels) == (90_000, {"region": "no"})

@@ -1,0 +1,141 @@
+"""From rules to webhooks, on a real store and with a clock that the tests advance."""
+
+import time
+from collections import Counter
+
+import pytest
+from prometheus_client import CollectorRegistry
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.runtime import AlertingOptions
+from spanhouse_alerting.service import Alerting
+
+from tests.alerting.service.files import write_files
+
+pytestmark = pytest.mark.anyio
+
+MINUTE = 60_000
+START = time.time_ns() // 10**6 // (10 * MINUTE) * (10 * MINUTE)
+ALWAYS = {"alert": "Always", "expr": "vector(1)"}
+
+
+class Process:
+    """Alerting in the only process of a store."""
+
+    def __init__(self, store, path):
+        self.store, self.path, self.now = store, path, START
+        self.restart()
+
+    def restart(self):
+        self.registry = CollectorRegistry()
+        options = AlertingOptions(configuration=Configuration(self.path), clock=lambda: self.now)
+        self.alerting = Alerting(self.store, options, self.registry)
+
+    async def step_at(self, *seconds):
+        for second in seconds:
+            self.now = START + second * 1000
+            await self.alerting.step()
+
+    def records(self, record_type):
+        return list(self.alerting.state("default")[record_type].values())
+
+
+def messages(webhook, path="/team"):
+    documents = [request.json for request in webhook.requests if request.path == path]
+    return [(document["status"], document["commonLabels"].get("alertname")) for document in documents]
+
+
+async def test_receiver_is_told_when_an_alert_fires_and_resolves(store, tmp_path, webhook):
+    rule = {"alert": "Early", "expr": f"vector(time() >= bool {START // 1000 + 90}) == 0"}
+    process = Process(store, write_files(tmp_path, webhook.url, rules=[rule]))
+    await process.step_at(0, 60, 120, 180, 240)
+    assert messages(webhook) == [("firing", "Early"), ("resolved", "Early")]
+    labels = {"receiver": "team", "outcome": "delivered"}
+    assert process.registry.get_sample_value("spanhouse_notification_attempts_total", labels) == 2
+
+
+async def test_pending_alert_fires_at_the_same_instant_after_a_gap(store, tmp_path, webhook):
+    process = Process(store, write_files(tmp_path, webhook.url, rules=[ALWAYS | {"for": "15m"}]))
+    await process.step_at(0)
+    (pending,) = process.records(Alert)
+    await process.step_at(420)
+    process.restart()
+    await process.step_at(1020)
+    assert [alert.fired_at for alert in process.records(Alert)] == [pending.active_at + 15 * MINUTE]
+    assert messages(webhook) == [("firing", "Always")]
+
+
+async def test_restart_and_reload_repeat_no_notification(store, tmp_path, webhook):
+    rules = [ALWAYS | {"labels": {"number": str(number)}} for number in range(500)]
+    process = Process(store, write_files(tmp_path, webhook.url, rules=rules))
+    await process.step_at(0)
+    process.restart()
+    await process.step_at(60)
+    write_files(tmp_path, webhook.url, rules=rules[::-1], route={"routes": [{"matchers": ["a=b"]}]})
+    await process.step_at(120, 180)
+    assert Counter(alert.state for alert in process.records(Alert)) == {"firing": 500}
+    assert messages(webhook) == [("firing", "Always")]
+
+
+async def test_failing_webhook_is_reported_and_gets_the_notification_once_it_recovers(store, tmp_path, webhook):
+    webhook.respond = lambda request: (503, "down") if request.path == "/team" else (200, "")
+    process = Process(store, write_files(tmp_path, webhook.url, rules=[ALWAYS], fallback="backup"))
+    await process.step_at(0, 1, 6, 31, 32)
+    assert (len(messages(webhook)), len(messages(webhook, "/backup"))) == (4, 1)
+
+    await process.step_at(300)
+    process.restart()
+    webhook.respond = lambda request: (200, "")
+    webhook.requests.clear()
+    await process.step_at(600, 660, 720)
+    assert (messages(webhook), messages(webhook, "/backup")) == ([("firing", "Always")], [])
+    assert {notification.outcome for notification in process.records(Notification)} == {"delivered"}
+
+
+async def test_fallback_is_told_of_a_gap_of_more_than_an_hour(store, tmp_path, webhook):
+    process = Process(store, write_files(tmp_path, webhook.url, fallback="backup"))
+    await process.step_at(0, 3600)
+    process.restart()
+    await process.step_at(4 * 3600, 4 * 3600 + 1)
+    assert messages(webhook, "/backup") == [("resolved", "SpanhouseAlertingGap")]
+
+
+async def test_fallback_is_told_when_the_store_fails_and_recovers(store, tmp_path, webhook):
+    heartbeat = {"url": f"{webhook.url}/heartbeat", "every": "1m"}
+    process = Process(store, write_files(tmp_path, webhook.url, fallback="backup", heartbeat=heartbeat))
+    await process.step_at(0, 30)
+    assert [request.path for request in webhook.requests] == ["/heartbeat"]
+
+    store.command("RENAME TABLE leases TO hidden_leases")
+    try:
+        await process.step_at(600, 660)
+        assert "leases" in process.alerting.status().store_error
+        await process.step_at(720, 780)
+    finally:
+        store.command("RENAME TABLE hidden_leases TO leases")
+    await process.step_at(840)
+    assert [request.path for request in webhook.requests] == ["/heartbeat", "/backup", "/backup", "/heartbeat"]
+    assert messages(webhook, "/backup") == [(status, "SpanhouseAlertingDown") for status in ("firing", "resolved")]
+
+
+async def test_alertmanagers_get_alerts_instead_of_receivers(store, tmp_path, webhook):
+    process = Process(store, write_files(tmp_path, webhook.url, rules=[ALWAYS], alertmanagers=[webhook.url]))
+    await process.step_at(0, 30, 60)
+    assert [(request.path, len(request.json)) for request in webhook.requests] == [("/api/v2/alerts", 1)] * 2
+
+    webhook.respond = lambda request: (503, "down")
+    await process.step_at(120)
+    assert list(process.alerting.failing_requests("default")) == ["alertmanagers[0]"]
+
+
+async def test_alerts_of_a_tenant_do_not_reach_the_receivers_of_another(store, tmp_path, webhook, caplog):
+    process = Process(store, write_files(tmp_path, webhook.url))
+    await process.step_at(0)
+    alert = ExternalAlert(labels={"alertname": "Foreign"}, starts_at=START, ends_at=START + 10**6, received_at=START)
+    await process.alerting.write("shop", [alert])
+    await process.step_at(1, 60)
+    assert [item.receiver for item in process.alerting.state("shop")[Notification].values()] == ["log"]
+    assert (webhook.requests, process.records(Alert)) == ([], [])
+    assert "incident: " in caplog.text
