@@ -48,7 +48,7 @@ class Matcher:
         return (compile_regex(self.value)(value) if self.is_regex else value == self.value) == self.is_equal
 
     def __str__(self) -> str:
-        return f"{self.name if _NAME.fullmatch(self.name) else _quote(self.name)}{self.operator}{_quote(self.value)}"
+        return f"{self.name if _NAME.fullmatch(self.name) else quote(self.name)}{self.operator}{quote(self.value)}"
 
 
 def matches(matchers: Iterable[Matcher], labels: Labels) -> bool:
@@ -61,7 +61,9 @@ def parse_matchers(text: str) -> tuple[Matcher, ...]:
 
     Raises ValueError.
     """
-    text = text.strip().removeprefix("{").removesuffix("}").rstrip()
+    text = text.strip()
+    if text.startswith("{"):
+        text = text[1:].removesuffix("}").strip()
     matchers = []
     position = 0
     while position < len(text) and (item := _UP_TO_COMMA.match(text, position)):
@@ -81,7 +83,7 @@ def _parse_matcher(text: str) -> Matcher:
     return Matcher(_unquote(parts[1]), cast("Operator", parts[2]), _unquote(parts[3].strip()))
 
 
-def _quote(text: str) -> str:
+def quote(text: str) -> str:
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n") + '"'
 
 

@@ -27,8 +27,9 @@ class Maintenance(Section):
 class Escalation(Section):
     """An additional receiver for alerts that nobody has acknowledged. By default, critical ones after 15 minutes.
 
-    after: how long an alert must have fired. repeats, within: how often it must have begun to fire in that time. If
-    both conditions are given, either is enough.
+    after: how long an alert must have fired without being suppressed. repeats, within: how often it must have begun to
+    fire in that time. If both conditions are given, either is enough. Silences, inhibition and maintenance also
+    suppress escalations; the time intervals of routes do not.
     """
 
     receiver: str
@@ -45,13 +46,11 @@ class Escalation(Section):
             raise ValueError("within must be more than 0s and at most 1h")
         return self
 
-    def due_at(self, alert: Alert) -> int | None:
-        """Return when the latest firing of a matching alert escalates, or None if it does not."""
-        if alert.fired_at is None:
-            return None
+    def due_at(self, alert: Alert, since: int) -> int | None:
+        """Return when a matching alert escalates that has fired and not been suppressed since a time, if it does."""
         if self.repeats is None:
-            return alert.fired_at + (_DEFAULT_DELAY if self.after is None else self.after)
-        firings = {alert.fired_at, *(at for at in alert.recent_firings if at >= alert.fired_at - self.within)}
-        if len(firings) >= self.repeats:
-            return alert.fired_at
-        return None if self.after is None else alert.fired_at + self.after
+            return since + (_DEFAULT_DELAY if self.after is None else self.after)
+        fired_at = alert.fired_at or since
+        if len({fired_at, *(at for at in alert.recent_firings if at >= fired_at - self.within)}) >= self.repeats:
+            return 0
+        return None if self.after is None else since + self.after

@@ -107,6 +107,8 @@ def _atoms(token: re.Match[str]) -> Iterator[str]:
     if text == "(?":
         raise ValueError("RE2 does not support this use of (?")
     if token["quoted"] is not None:
+        if not text.endswith(r"\E"):
+            raise ValueError(r"missing closing \E")
         yield from map(_literal, token["quoted"])
     elif text in _OPERATORS:
         yield _OPERATORS[text]

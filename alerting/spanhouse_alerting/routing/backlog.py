@@ -1,0 +1,110 @@
+"""Limits on the notifications that wait for a receiver that is down."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from spanhouse_alerting.alert import SEVERITIES, Alert, fingerprint
+from spanhouse_alerting.notification import MAX_ALERTS, Notification
+
+MAX_PER_GROUP = 10
+"""Undelivered notifications of a group, from which on a new one absorbs the last."""
+MAX_ENDED_GROUPS = 100
+"""Groups that began and ended during the outage of a receiver, from which on further ones are summarized."""
+SUMMARY_DELAY = 3_600_000
+"""How long a receiver must be behind for that, so that a burst of notifications is delivered in full."""
+
+_SUMMARY_KEY = "backlog:{}"
+
+
+def most_important(alerts: Iterable[Alert]) -> tuple[Alert, ...]:
+    """Return the alerts that a notification lists: firing before resolved, then by severity, then the latest."""
+    ordered = sorted(
+        alerts, key=lambda alert: (alert.state != "firing", -SEVERITIES.index(alert.severity), -(alert.fired_at or 0))
+    )
+    return tuple(ordered[:MAX_ALERTS])
+
+
+class Backlog:
+    """The undelivered notifications of each group, in order. changes: the new versions of notifications, by id."""
+
+    def __init__(self, notifications: Iterable[Notification], now: int) -> None:
+        self.changes: dict[str, Notification] = {}
+        self._now = now
+        self._queues: defaultdict[str, defaultdict[str, list[Notification]]] = defaultdict(lambda: defaultdict(list))
+        due = (item for item in notifications if item.outcome == "due" and item.reason not in ("test", "failure"))
+        for notification in sorted(due, key=lambda item: item.created_at):
+            self._queues[notification.receiver][notification.group_key].append(notification)
+
+    def add(self, notification: Notification) -> None:
+        """Add a notification. It supersedes the last of its group if it says all that this says, or at the limit."""
+        queue = self._queues[notification.receiver][notification.group_key]
+        if queue and (len(queue) >= MAX_PER_GROUP or _covers(notification, queue[-1])):
+            notification = _absorb(notification, queue[-1])
+            self._supersede([queue.pop()])
+        queue.append(notification)
+        self.changes[notification.id] = notification
+
+    def summarize(self) -> None:
+        """Merge groups that began and ended while their receiver was down into one notification, beyond the limit."""
+        for receiver in {notification.receiver for notification in self.changes.values()}:
+            queues = self._queues[receiver]
+            down_since = min(queue[0].created_at for queue in queues.values())
+            if self._now - down_since < SUMMARY_DELAY:
+                continue
+            summaries = queues.pop(_SUMMARY_KEY, [])
+            ended = [queue for queue in queues.values() if _began_and_ended(queue, down_since)]
+            if excess := [item for queue in ended[MAX_ENDED_GROUPS:] for item in queue]:
+                self._supersede([*summaries, *excess])
+                summary = self._summary([*summaries, *excess])
+                self.changes[summary.id] = summary
+
+    def _summary(self, notifications: Sequence[Notification]) -> Notification:
+        ended = [alert for item in notifications for alert in item.alerts if alert.state == "resolved"]
+        alerts = most_important(ended)
+        omitted = sum(item.omitted_alerts for item in notifications if item.status == "resolved")
+        return Notification(
+            id=fingerprint({item.id: "" for item in notifications}),
+            receiver=notifications[0].receiver,
+            group_key=_SUMMARY_KEY,
+            reason="past",
+            created_at=self._now,
+            alerts=alerts,
+            omitted_alerts=omitted + len(ended) - len(alerts),
+            title=f"{omitted + len(ended)} alerts fired and resolved while notifications could not be delivered",
+            retry_interval=notifications[-1].retry_interval,
+        )
+
+    def _supersede(self, notifications: Iterable[Notification]) -> None:
+        for notification in notifications:
+            self.changes[notification.id] = replace(notification, outcome="superseded", finished_at=self._now)
+
+
+def _facts(notification: Notification) -> set[tuple[str, str, int | None]]:
+    return {(alert.key, alert.state, alert.fired_at) for alert in notification.alerts}
+
+
+def _covers(newer: Notification, older: Notification) -> bool:
+    return newer.omitted_alerts >= older.omitted_alerts and _facts(newer) >= _facts(older)
+
+
+def _absorb(newer: Notification, older: Notification) -> Notification:
+    """Return a notification that also reports the ended alerts of an older one, to the integrations that it was for."""
+    listed = {alert.key for alert in newer.alerts}
+    carried = [alert for alert in older.alerts if alert.state == "resolved" and alert.key not in listed]
+    alerts = most_important([*newer.alerts, *carried])
+    omitted = newer.omitted_alerts + len(newer.alerts) + len(carried) - len(alerts)
+    if older.status == "resolved":
+        omitted += older.omitted_alerts
+    reason = newer.reason
+    if reason in ("repeated", "resolved") and older.reason != "resolved":
+        reason = older.reason if newer.status == "firing" else "past"
+    return replace(newer, alerts=alerts, omitted_alerts=omitted, reason=reason)
+
+
+def _began_and_ended(queue: Sequence[Notification], down_since: int) -> bool:
+    """Return whether a group has ended and its receiver, which gets notifications in order, never heard of it."""
+    fired = (alert.fired_at or 0 for item in queue for alert in item.alerts)
+    return queue[-1].status == "resolved" and min(fired) > down_since

@@ -1,0 +1,180 @@
+"""Dispatch, which decides when the receiver of a group is notified.
+
+- A new group waits `group_wait`. Further news waits as long, and until `group_interval` after the last notification.
+- When all alerts of a group have resolved, the notification follows after `group_wait`.
+- When a silence ends and its alert still fires, the notification is due at once.
+- Without news, the notification is repeated after `repeat_interval`, unless all alerts are acknowledged.
+- A receiver that was told of an alert is always told of its end; if the alert is suppressed then, afterwards.
+- A flapping alert counts as firing. That it begins and ceases to flap is news.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from weakref import WeakKeyDictionary
+
+from spanhouse_alerting.acknowledgement import Acknowledgement
+from spanhouse_alerting.alert import Alert, fingerprint
+from spanhouse_alerting.incidents.incident import Incident
+from spanhouse_alerting.notification import Notification, Reason
+from spanhouse_alerting.record import Record
+from spanhouse_alerting.routing.backlog import Backlog, most_important
+from spanhouse_alerting.routing.membership import Member, Membership
+from spanhouse_alerting.routing.records import Announcement, NotificationGroup
+from spanhouse_alerting.routing.router import Router
+from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.state import TenantState
+
+RECORD_TYPES: tuple[type[Record], ...] = (Announcement, NotificationGroup, Notification, Silence)
+"""The records that dispatch writes, and silences."""
+
+_INPUTS: tuple[type[Record], ...] = (Alert, Announcement, NotificationGroup, Silence, Acknowledgement)
+
+
+@dataclass(frozen=True, slots=True)
+class _IdlePeriod:
+    """A period in which there is nothing to do, unless one of the records in `inputs` changes."""
+
+    inputs: list[list[Record]]
+    start: int
+    end: int | None
+
+
+_idle_periods: WeakKeyDictionary[Router, _IdlePeriod] = WeakKeyDictionary()
+
+
+def dispatch(router: Router, state: TenantState, now: int) -> list[Record]:
+    """Return the notifications that are due and the records that change with them. Commit them together."""
+    return _plan(router, state, now)[0]
+
+
+def next_dispatch(router: Router, state: TenantState, now: int) -> int | None:
+    """Return when `dispatch` may next return something, not before `now`, or None if the state must change first."""
+    records, deadline = _plan(router, state, now)
+    return now if records else deadline
+
+
+def _plan(router: Router, state: TenantState, now: int) -> tuple[list[Record], int | None]:
+    # Lists compare identical elements without looking at them.
+    inputs = [list(state[record_type].values()) for record_type in _INPUTS]
+    idle = _idle_periods.get(router)
+    if idle and idle.start <= now and (idle.end is None or now < idle.end) and idle.inputs == inputs:
+        return [], idle.end
+
+    membership = Membership(router, state, now)
+    backlog = Backlog(state[Notification].values(), now)
+    groups = [
+        replace(group, closed_at=now)
+        for group_id, group in state[NotificationGroup].items()
+        if group.closed_at is None and group_id not in membership.members
+    ]
+    for group_id, members in membership.members.items():
+        group = state[NotificationGroup].get(group_id)
+        due_at = _due_at(members, group)
+        if due_at is not None and due_at <= now:
+            notification = _notification(members, group, state, now)
+            backlog.add(notification)
+            groups.append(_record_announcement(notification, members, membership.announcements, state))
+        elif due_at is not None:
+            membership.deadlines.add(due_at)
+    backlog.summarize()
+
+    records: list[Record] = [*backlog.changes.values(), *groups, *membership.announcements.values()]
+    deadline = min((at for at in membership.deadlines if at > now), default=None)
+    if not records:
+        _idle_periods[router] = _IdlePeriod(inputs, now, deadline)
+    return records, deadline
+
+
+def _due_at(members: Sequence[Member], group: NotificationGroup | None) -> int | None:
+    """Return when the next notification of a group is due if nothing changes."""
+    node = members[0].node
+    visible = [member for member in members if not member.is_suppressed]
+    if any(member.is_urgent for member in visible):
+        return 0
+    changes = [member.changed_at for member in visible if member.is_news]
+    if group is None or not any(member.announced for member in members):
+        return min(changes) + node.group_wait if changes else None
+    instants = []
+    if changes:
+        wait = min(node.group_wait, node.group_interval)
+        instants.append(max(min(changes) + wait, group.notified_at + node.group_interval))
+        if all(member.phase == "resolved" for member in members):
+            instants.append(max(changes) + node.group_wait)
+    if any(not member.is_news and not member.is_acknowledged for member in visible):
+        instants.append(group.notified_at + max(node.repeat_interval, node.group_interval))
+    return min(instants, default=None)
+
+
+def _notification(
+    members: Sequence[Member], group: NotificationGroup | None, state: TenantState, now: int
+) -> Notification:
+    identity = members[0].group
+    visible = [member for member in members if not member.is_suppressed]
+    news = [member for member in visible if member.is_news]
+    alerts = most_important(member.alert for member in sorted(visible, key=lambda member: member.key))
+    incident = _common_incident([member.alert for member in visible], state)
+    # The previous id distinguishes repetitions. The clock has no part, so every leader derives the same id.
+    facts = {member.key: f"{member.phase} {member.alert.fired_at}" for member in news or visible}
+    return Notification(
+        id=fingerprint({**facts, "group": identity.id, "previous": group.notification_id if group else ""}),
+        receiver=identity.receiver,
+        group_key=identity.key,
+        group_labels=identity.labels,
+        reason=_reason(visible),
+        created_at=now,
+        alerts=alerts,
+        omitted_alerts=len(visible) - len(alerts),
+        title=incident.title if incident else "",
+        cause=incident.cause.summary if incident and incident.cause else "",
+        retry_interval=members[0].node.group_interval,
+    )
+
+
+def _common_incident(alerts: Sequence[Alert], state: TenantState) -> Incident | None:
+    """Return the incident of all alerts, unless its title would present it as resolved while other alerts fire."""
+    incident = state[Incident].get(alerts[0].incident)
+    if incident is None or any(alert.incident != incident.id for alert in alerts):
+        return None
+    if any(alert.state == "firing" for alert in alerts):
+        return incident
+    others = (state[Alert].get(key) for key in incident.alerts)
+    return (
+        None
+        if any(other and other.state == "firing" and other.incident == incident.id for other in others)
+        else incident
+    )
+
+
+def _reason(visible: Sequence[Member]) -> Reason:
+    changes = {(member.announced, member.phase) for member in visible if member.is_news}
+    if visible[0].node.escalation and any(announced is None for announced, _ in changes):
+        return "escalated"
+    if any(phase == "flapping" for _, phase in changes):
+        return "flapping"
+    if any(phase == "firing" for _, phase in changes):
+        return "changed"
+    if (None, "resolved") in changes:
+        return "past"
+    return "resolved" if changes and not any(member.is_urgent for member in visible) else "repeated"
+
+
+def _record_announcement(
+    notification: Notification, members: Sequence[Member], changed: dict[str, Announcement], state: TenantState
+) -> NotificationGroup:
+    """Put what a notification says into the announcements of its alerts, and return the new version of its group."""
+    identity = members[0].group
+    # For the recipient, the whole group ends. Alerts that are suppressed and still fire will therefore be news again.
+    is_resolved = notification.status == "resolved"
+    for member in members:
+        if (is_resolved and member.announced) if member.is_suppressed else member.is_news:
+            announcement = changed.get(member.key) or state[Announcement][member.key]
+            announced = {**announcement.announced, identity.id: member.phase}
+            if is_resolved or member.phase == "resolved":
+                del announced[identity.id]
+            missed_by = tuple(name for name in announcement.missed_by if name != identity.receiver)
+            changed[member.key] = replace(announcement, announced=announced, missed_by=missed_by)
+    now = notification.created_at
+    closed_at = now if all(member.phase == "resolved" and not member.is_suppressed for member in members) else None
+    return NotificationGroup(identity=identity, notification_id=notification.id, notified_at=now, closed_at=closed_at)

@@ -1,0 +1,71 @@
+"""The records with which dispatch remembers what receivers have been told."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import ClassVar, Literal, TypeAlias
+
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.record import Record
+from spanhouse_alerting.routing.tree import GroupIdentity
+
+Phase: TypeAlias = Literal["firing", "flapping", "resolved"]
+Hold: TypeAlias = Literal["", "silence", "inhibition", "maintenance"]
+
+CLOSED_RETENTION = 3_600_000
+
+
+def phase_of(alert: Alert) -> Phase:
+    if alert.state != "firing":
+        return "resolved"
+    return "flapping" if alert.is_flapping else "firing"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NotificationGroup(Record):
+    """A group whose receiver has been notified. closed_at: since when it has no alerts."""
+
+    kind: ClassVar[str] = "notification_group"
+
+    identity: GroupIdentity
+    notification_id: str
+    notified_at: int
+    closed_at: int | None = None
+
+    @property
+    def key(self) -> str:
+        return self.identity.id
+
+    @property
+    def expires_at(self) -> int | None:
+        return None if self.closed_at is None else self.closed_at + CLOSED_RETENTION
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Announcement(Record):
+    """What receivers know about an alert. It is separate from the group, so that a change writes one small record.
+
+    alert: its version when it last began or ceased to fire; this outlasts the alert until its end is reported.
+    changed_at: when dispatch saw its phase change or its suppression end. announced: the phase that each group has
+    reported, unless that was `resolved`. missed_by: receivers that must still hear that it fired in the past.
+    hold: what suppresses it. released_at: when a suppression last ended.
+    """
+
+    kind: ClassVar[str] = "announcement"
+
+    fingerprint: str
+    alert: Alert
+    changed_at: int
+    announced: Mapping[str, Phase] = field(default_factory=dict)
+    missed_by: tuple[str, ...] = ()
+    hold: Hold = ""
+    released_at: int = 0
+
+    @property
+    def key(self) -> str:
+        return self.fingerprint
+
+    @property
+    def expires_at(self) -> int | None:
+        return None if self.announced or self.missed_by else self.alert.expires_at

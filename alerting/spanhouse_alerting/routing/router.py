@@ -1,0 +1,171 @@
+"""The router, which knows where an alert goes and what suppresses it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, TypeAlias
+
+from spanhouse_alerting.alert import Alert, Labels
+from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
+from spanhouse_alerting.routing.matchers import matches
+from spanhouse_alerting.routing.policies import Escalation, Maintenance
+from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.routing.time_intervals import TimeInterval
+from spanhouse_alerting.routing.tree import GroupIdentity, Node, build_tree, escalation_node
+from spanhouse_alerting.state import TenantState
+
+_Inhibition: TypeAlias = tuple[int, tuple[str, ...], bool]
+"""The index of an inhibit rule, the values of its `equal` labels, and whether an alert may match both of its sides."""
+
+_MAX_CACHED = 50_000
+
+
+class Placement(NamedTuple):
+    node: Node
+    group: GroupIdentity
+
+
+@dataclass(frozen=True, slots=True)
+class Suppression:
+    """Why nobody is notified of an alert: ids of silences, fingerprints of alerts and names of time intervals."""
+
+    silenced_by: tuple[str, ...] = ()
+    inhibited_by: tuple[str, ...] = ()
+    muted_by: tuple[str, ...] = ()
+
+    def __bool__(self) -> bool:
+        return bool(self.silenced_by or self.inhibited_by or self.muted_by)
+
+
+@dataclass(frozen=True, slots=True)
+class AlertGroup:
+    """The firing alerts that a route groups together."""
+
+    receiver: str
+    key: str
+    labels: Labels
+    alerts: tuple[Alert, ...]
+
+
+@dataclass(slots=True)
+class Routing:
+    """What follows from the labels of an alert. silenced_by: which of `checked_silences` match."""
+
+    labels: Labels
+    routes: tuple[Placement, ...]
+    escalations: tuple[Placement, ...]
+    maintenance: tuple[TimeInterval, ...]
+    source_of: tuple[_Inhibition, ...]
+    target_of: tuple[_Inhibition, ...]
+    checked_silences: tuple[Silence, ...] = ()
+    silenced_by: tuple[str, ...] = ()
+
+
+class Router:
+    """The routing configuration of a tenant. Raises ValueError for an undefined receiver or time interval."""
+
+    def __init__(
+        self, file: AlertmanagerFile, maintenance: Sequence[Maintenance] = (), escalations: Sequence[Escalation] = ()
+    ) -> None:
+        intervals = file.intervals_by_name
+        for index, window in enumerate(maintenance):
+            if undefined := [name for name in window.time_intervals if name not in intervals]:
+                raise ValueError(f"maintenance[{index}]: the time interval {undefined[0]!r} is not defined")
+        for index, escalation in enumerate(escalations):
+            if escalation.receiver not in file.receivers_by_name:
+                raise ValueError(f"escalations[{index}]: the receiver {escalation.receiver!r} is not defined")
+        self.file = file
+        self._root = build_tree(file)
+        self._escalations = [escalation_node(escalation, self._root) for escalation in escalations]
+        self._windows = [(window.matchers, intervals[name]) for window in maintenance for name in window.time_intervals]
+        self._inhibit_rules = [(rule.source, rule.target, rule.equal) for rule in file.inhibit_rules]
+        self._routings: dict[tuple[str, str], Routing] = {}
+        self._silences: tuple[Silence, ...] = ()
+        self._indexed_alerts: list[Alert] = []
+        self._sources: dict[_Inhibition, str] = {}
+
+    def receivers_of(self, alert: Alert) -> list[str]:
+        """Return the receivers of all matching routes, each once."""
+        return list(dict.fromkeys(node.receiver for node, _ in self.routing(alert.key, alert).routes))
+
+    def groups(self, state: TenantState) -> list[AlertGroup]:
+        """Return the firing alerts, including suppressed ones, by their current routes and `group_by`."""
+        identities: dict[str, GroupIdentity] = {}
+        alerts: defaultdict[str, list[Alert]] = defaultdict(list)
+        for key, alert in state[Alert].items():
+            for _, group in self.routing(key, alert).routes if alert.state == "firing" else ():
+                identities[group.id] = group
+                alerts[group.id].append(alert)
+        groups = sorted(identities.values(), key=lambda group: (list(group.labels.items()), group.receiver))
+        return [AlertGroup(group.receiver, group.key, group.labels, tuple(alerts[group.id])) for group in groups]
+
+    def suppression(self, alert: Alert, state: TenantState, now: int) -> Suppression:
+        """Return what suppresses an alert. Time intervals of routes count only if they mute all its routes."""
+        routing = self.routing(alert.key, alert)
+        muted_by = [interval.name for interval in routing.maintenance if interval.contains(now)]
+        if all(by_route := [node.muted_by(now) for node, _ in routing.routes]):
+            muted_by += [name for names in by_route for name in names]
+        sources = self.inhibiting_alerts(state) if routing.target_of else {}
+        return Suppression(
+            silenced_by(routing, self.active_silences(state, now)),
+            tuple(dict.fromkeys(sources[target] for target in routing.target_of if target in sources)),
+            tuple(dict.fromkeys(muted_by)),
+        )
+
+    def routing(self, key: str, alert: Alert) -> Routing:
+        """Return the routing of the alert with a fingerprint, from the cache if possible."""
+        routing = self._routings.get((key, alert.incident))
+        if routing is None:
+            if len(self._routings) >= _MAX_CACHED:
+                self._routings.clear()
+            routing = self._routings[key, alert.incident] = self._route(alert.routed_labels)
+        return routing
+
+    def active_silences(self, state: TenantState, now: int) -> tuple[Silence, ...]:
+        """Return the active silences, as the same object while they do not change."""
+        silences = tuple(silence for silence in state[Silence].values() if silence.starts_at <= now < silence.ends_at)
+        if silences != self._silences:
+            self._silences = silences
+        return self._silences
+
+    def inhibiting_alerts(self, state: TenantState) -> dict[_Inhibition, str]:
+        """Return the fingerprint of a firing source for each inhibition that is in effect. Silenced sources count."""
+        if self._inhibit_rules and (alerts := list(state[Alert].values())) != self._indexed_alerts:
+            self._indexed_alerts = alerts
+            self._sources = {
+                source: key
+                for key, alert in state[Alert].items()
+                if alert.state == "firing"
+                for source in self.routing(key, alert).source_of
+            }
+        return self._sources
+
+    def _route(self, labels: Labels) -> Routing:
+        source_of: list[_Inhibition] = []
+        target_of: list[_Inhibition] = []
+        for index, (source, target, equal) in enumerate(self._inhibit_rules):
+            is_source, is_target = matches(source, labels), matches(target, labels)
+            values = tuple(labels.get(name, "") for name in equal)
+            # Alerts that match both sides inhibit neither themselves nor each other.
+            if is_source:
+                source_of += [(index, values, True), (index, values, is_target)]
+            if is_target:
+                target_of.append((index, values, not is_source))
+        return Routing(
+            labels,
+            tuple(Placement(node, node.group_of(labels)) for node in self._root.match(labels)),
+            tuple(Placement(node, node.group_of(labels)) for node in self._escalations if node.match(labels)),
+            tuple(interval for matchers, interval in self._windows if matches(matchers, labels)),
+            tuple(source_of),
+            tuple(target_of),
+        )
+
+
+def silenced_by(routing: Routing, silences: tuple[Silence, ...]) -> tuple[str, ...]:
+    """Return the ids of the silences that match an alert."""
+    if routing.checked_silences is not silences:
+        routing.silenced_by = tuple(silence.id for silence in silences if matches(silence.matchers, routing.labels))
+        routing.checked_silences = silences
+    return routing.silenced_by

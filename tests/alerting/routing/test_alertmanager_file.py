@@ -1,0 +1,108 @@
+import pytest
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.files.alertmanager_file import default_alertmanager_file, read_alertmanager_file
+from spanhouse_alerting.files.documents import InvalidFile
+from spanhouse_alerting.routing.reachability import unreachable_routes
+from spanhouse_alerting.routing.router import Router
+from spanhouse_alerting.state import TenantState
+
+from tests.alerting.routing.timeline import parse_file
+
+EMAIL = "route: {receiver: team}\nreceivers:\n  - {name: team, email_configs: [{to: shop@example.org}]}\n"
+
+
+def test_receivers_inherit_global_settings(tmp_path):
+    path = tmp_path / "alertmanager.yml"
+    path.write_text(EMAIL)
+    with pytest.raises(InvalidFile, match=r"alertmanager.yml:3: receivers\[0\]: "):
+        read_alertmanager_file(path)
+    path.write_text(EMAIL + "global: {smtp_smarthost: 'localhost:25', smtp_from: a@example.org, resolve_timeout: 5m}")
+    assert read_alertmanager_file(path).receivers[0].email_configs[0].smarthost == "localhost:25"
+
+
+def test_templates_are_read_relative_to_the_file(tmp_path):
+    directory = tmp_path / "config[1]"
+    (directory / "templates" / "directory.tmpl").mkdir(parents=True)
+    for path in [directory / "templates" / "b.tmpl", directory / "templates" / "a.tmpl", tmp_path / "c.tmpl"]:
+        path.write_text(path.stem)
+    path = directory / "alertmanager.yml"
+    patterns = f"['templates/*.tmpl', 'missing/*', '{tmp_path}/*.tmpl']"
+    path.write_text(f"{{route: {{receiver: a}}, receivers: [{{name: a}}], templates: {patterns}}}")
+    file = read_alertmanager_file(path)
+    assert file.template_texts == ("a", "b", "c")
+    assert file.template_patterns[0] == f"{tmp_path}/config[[]1]/templates/*.tmpl"
+
+
+def test_default_file_groups_by_incident_and_sends_to_the_log():
+    file, state = default_alertmanager_file(), TenantState()
+    state.apply(Alert(labels={"alertname": name}, state="firing", active_at=0, incident="i1") for name in "AB")
+    (group,) = Router(file).groups(state)
+    assert (group.receiver, group.labels, len(group.alerts)) == ("log", {"incident": "i1"}, 2)
+    assert list(file.receivers[0].integrations) == ["log[0]"]
+
+
+@pytest.mark.parametrize(
+    ("route", "problem"),
+    [
+        ("{receiver: ''}", "root route needs a receiver"),
+        ("{match: {a: b}}", "root route cannot have"),
+        ("{continue: true}", "root route cannot have"),
+        ("{routes: [{routes: [{receiver: x}]}]}", r"route.routes\[0\].routes\[0\]: the receiver 'x' is not defined"),
+        ("{routes: [{active_time_intervals: [x]}]}", "the time interval 'x' is not defined"),
+        ("{group_by: [a, '...']}", "cannot be combined"),
+        ("{group_by: [a, a]}", "repeated"),
+        ("{repeat_interval: 0s}", "cannot be zero"),
+        ("{routes: [{match_re: {a: '(?=b)'}}]}", r"yml:\d+: route.routes\[0\].match_re.a: invalid regular expression"),
+        ("{routes: [{matchers: [severity]}]}", "'severity' is not a matcher"),
+        ("{routes: [{matchers: [{a: b}]}]}", "a list of texts"),
+    ],
+)
+def test_invalid_route(route, problem):
+    with pytest.raises(InvalidFile, match=problem):
+        parse_file(route)
+
+
+@pytest.mark.parametrize(
+    ("period", "problem"),
+    [
+        ("times: [{start_time: '22:00', end_time: '06:00'}]", "over midnight"),
+        ("times: [{start_time: '9:00', end_time: '10:00'}]", "not a time"),
+        ("weekdays: ['saturday:sunday']", "ends before it starts"),
+        ("weekdays: [mon]", "such as monday:friday"),
+        ("days_of_month: ['-1:5']", "ends before it starts"),
+        ("days_of_month: ['0']", "not a day"),
+        ("months: ['13']", "such as may:august"),
+        ("location: Europe", "not a time zone"),
+        ("location: ../Berlin", "not a time zone"),
+    ],
+)
+def test_invalid_time_interval(period, problem):
+    with pytest.raises(InvalidFile, match=problem):
+        parse_file(time_intervals=f"[{{name: a, time_intervals: [{{{period}}}]}}]")
+
+
+def test_names_are_unique():
+    with pytest.raises(InvalidFile, match="the time interval 'a' is defined more than once"):
+        parse_file(time_intervals="[{name: a}]", mute_time_intervals="[{name: a}]")
+    with pytest.raises(InvalidFile, match="the receiver 'team' is defined more than once"):
+        parse_file(receivers="[{name: team}, {name: team}]")
+
+
+@pytest.mark.parametrize(
+    ("routes", "positions"),
+    [
+        ("{}, {match: {a: x}, routes: [{}, {}]}", ["[1]"]),
+        ("{continue: true}, {match: {a: x}}, {match: {a: y}}, {}", []),
+        ("{match: {a: x}}, {matchers: [a=x, b=y]}", ["[1]"]),
+        ("{matchers: [a=x, b=y]}, {match: {a: x}}", []),
+        ("{matchers: ['a=~x.*']}, {matchers: ['a=~x1|x2']}, {matchers: ['a=~x1|y']}", ["[1]"]),
+        (
+            "{match: {a: x}, routes: [{match: {a: y}}, {match: {a: x}}, {match: {b: y}}]}",
+            ["[0].routes[0]", "[0].routes[2]"],
+        ),
+        ("{matchers: ['a=~x.+', 'a!~x.+']}", ["[0]"]),
+    ],
+)
+def test_unreachable_routes(routes, positions):
+    problems = unreachable_routes(parse_file(f"{{routes: [{routes}]}}"))
+    assert [problem.split()[0].removeprefix("route.routes") for problem in problems] == positions

@@ -1,0 +1,71 @@
+from spanhouse_alerting.routing import backlog
+
+from tests.alerting.routing.timeline import Timeline
+
+
+def outage(route="{}"):
+    timeline = Timeline(route)
+    timeline.is_receiver_down = True
+    return timeline
+
+
+def fire_and_resolve(timeline, name):
+    alert = timeline.fire(name)
+    timeline.run("6m")
+    timeline.resolve(alert)
+    timeline.run("6m")
+
+
+def test_newer_notification_supersedes_one_that_it_covers():
+    timeline = outage()
+    timeline.fire("A")
+    timeline.run("1m")
+    timeline.fire("B")
+    timeline.run("3d")
+    (notification,) = timeline.undelivered
+    assert (notification.reason, len(notification.alerts)) == ("changed", 2)
+    assert notification == timeline.sent[-1]
+
+
+def test_resolution_does_not_supersede_the_firing():
+    timeline = outage()
+    fire_and_resolve(timeline, "A")
+    fire_and_resolve(timeline, "A")
+    assert [item.status for item in timeline.undelivered] == ["firing", "resolved"] * 2
+
+
+def test_queue_of_a_group_is_bounded_and_names_every_alert():
+    timeline = outage()
+    names = {f"A{index}" for index in range(30)}
+    for name in sorted(names):
+        fire_and_resolve(timeline, name)
+    assert len(timeline.undelivered) == backlog.MAX_PER_GROUP
+    assert {alert.name for item in timeline.undelivered for alert in item.alerts if alert.state == "resolved"} == names
+    assert timeline.undelivered[-1].reason == "past"
+
+
+def test_groups_that_begin_and_end_during_a_long_outage_are_summarized(monkeypatch):
+    monkeypatch.setattr(backlog, "MAX_ENDED_GROUPS", 3)
+    timeline = Timeline("{group_by: [alertname], repeat_interval: 10d}")
+    known = timeline.fire("Known")
+    timeline.run("1m")
+    timeline.is_receiver_down = True
+    timeline.fire("Lasting")
+    timeline.run("1m")
+    for index in range(120):
+        fire_and_resolve(timeline, f"A{index}")
+    timeline.resolve(known)
+    timeline.run("1m")
+    *_, summary, resolution = timeline.undelivered
+    assert len(timeline.undelivered) == 1 + 3 * 2 + 2
+    assert (summary.reason, len(summary.alerts), summary.omitted_alerts) == ("past", 100, 17)
+    assert summary.title.startswith("117 alerts fired and resolved")
+    assert [alert.name for alert in resolution.alerts] == ["Known"]
+
+
+def test_burst_is_not_summarized(monkeypatch):
+    monkeypatch.setattr(backlog, "MAX_ENDED_GROUPS", 1)
+    timeline = outage("{group_by: [alertname]}")
+    for index in range(4):
+        fire_and_resolve(timeline, f"A{index}")
+    assert len(timeline.undelivered) == 8

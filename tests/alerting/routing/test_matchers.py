@@ -1,0 +1,38 @@
+import pytest
+from spanhouse_alerting.routing.matchers import Matcher, format_matchers, parse_matchers
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("{}", []),
+        (' { a = "x, y" , b!~ c d ,} ', [("a", "=", "x, y"), ("b", "!~", "c d")]),
+        ("a=", [("a", "=", "")]),
+        (r'a=~"\d+\\.\"\n"', [("a", "=~", '\\d+\\."\n')]),
+        ('service.name!="ü", "a b"=c', [("service.name", "!=", "ü"), ("a b", "=", "c")]),
+        ("a=~x{2}", [("a", "=~", "x{2}")]),
+    ],
+)
+def test_matchers_are_parsed_and_formatted(text, expected):
+    matchers = parse_matchers(text)
+    assert matchers == tuple(Matcher(*fields) for fields in expected)
+    assert parse_matchers(format_matchers(matchers)) == matchers
+
+
+@pytest.mark.parametrize("text", ["a", "=b", 'a="b', 'a=b"c', 'a="b"c', "a=b,,c=d", '""=a', "a=~("])
+def test_invalid_matchers(text):
+    with pytest.raises(ValueError, match=r"matcher|double quote|regular expression"):
+        parse_matchers(text)
+
+
+@pytest.mark.parametrize("expression", ["(a+)+b", "(a|aa)*b", "(.*a){20}b", "(a*)*b"])
+def test_regular_expressions_do_not_backtrack(expression):
+    matcher = Matcher("name", "=~", expression)
+    assert not matcher.accepts("a" * 10_000 + "!b!")
+    assert matcher.accepts("a" * 10_000 + "b")
+
+
+@pytest.mark.parametrize("expression", ["a{1000}" * 11, "a" * 200_000, "(" * 5000 + ")" * 5000], ids=len)
+def test_huge_regular_expressions_are_rejected(expression):
+    with pytest.raises(ValueError, match="invalid regular expression"):
+        Matcher("name", "=~", expression)

@@ -1,0 +1,157 @@
+import pytest
+from spanhouse_alerting.files.documents import InvalidFile, parse_document
+from spanhouse_alerting.routing.policies import Escalation
+from spanhouse_alerting.routing.router import Suppression
+from spanhouse_alerting.routing.time_intervals import Period
+
+from tests.alerting.routing.timeline import Timeline, instant
+
+LUNCH = (
+    "[{name: lunch, time_intervals: [{times: [{start_time: '13:00', end_time: '14:00'}], location: Europe/Berlin}]}]"
+)
+INHIBIT_RULES = [
+    "[{source_matchers: [severity=critical], target_matchers: ['severity=~warning|critical'], equal: [host]}]",
+    "[{source_match: {severity: critical}, target_match_re: {severity: warning|critical}, equal: [host]}]",
+]
+
+
+def suppression(timeline, alert):
+    return timeline.router.suppression(alert, timeline.state, timeline.now)
+
+
+def test_alert_is_sent_at_once_when_its_silence_ends():
+    timeline = Timeline()
+    timeline.silence("incident=i1", "2m")
+    silenced = timeline.fire("A", "i1")
+    timeline.fire("B")
+    assert suppression(timeline, silenced) == Suppression(silenced_by=("incident=i1",))
+    assert timeline.run("1h") == ["30s team changed +B", "2m team changed +A +B"]
+    assert not suppression(timeline, silenced)
+
+
+def test_planned_silence_stops_repetitions():
+    timeline = Timeline("{repeat_interval: 1h}")
+    timeline.fire("A")
+    timeline.silence("alertname=~A|B", "2h", delay="90m")
+    assert timeline.run("4h") == ["30s team changed +A", "1h30s team repeated +A", "3h30m team repeated +A"]
+
+
+@pytest.mark.parametrize("has_leader", [True, False])
+def test_alert_within_a_silence_is_never_reported(has_leader):
+    timeline = Timeline()
+    wait = timeline.run if has_leader else timeline.skip
+    timeline.silence("alertname=A", "10m")
+    alert = timeline.fire("A")
+    wait("5m")
+    timeline.resolve(alert)
+    wait("10m")
+    timeline.run("2h")
+    assert timeline.sent == []
+
+
+def test_end_of_an_announced_alert_is_reported_after_its_silence():
+    timeline = Timeline()
+    alert = timeline.fire("A")
+    timeline.run("1m")
+    timeline.silence("alertname=A", "3h")
+    timeline.resolve(alert)
+    assert timeline.run("2h") == []
+    assert timeline.run("2h") == ["1h30s team resolved -A"]
+
+
+@pytest.mark.parametrize("rules", INHIBIT_RULES)
+def test_inhibition(rules):
+    timeline = Timeline(inhibit_rules=rules)
+    target = timeline.fire("Slow", severity="warning", host="1")
+    timeline.fire("Other", severity="warning", host="2")
+    source = timeline.fire("Down", severity="critical", host="1")
+    twin = timeline.fire("Dead", severity="critical", host="1")
+    assert suppression(timeline, target).inhibited_by in [(source.key,), (twin.key,)]
+    assert timeline.run("10m") == ["30s team changed +Dead +Down +Other"]
+    timeline.resolve(source, twin)
+    assert not suppression(timeline, target)
+    assert timeline.run("10m") == ["30s team changed +Other +Slow -Dead -Down"]
+
+
+def test_silenced_source_inhibits_and_missing_labels_are_equal():
+    timeline = Timeline(inhibit_rules=INHIBIT_RULES[0])
+    timeline.silence("alertname=Down", "1h")
+    timeline.fire("Down", severity="critical"), timeline.fire("Slow", severity="warning")
+    assert timeline.run("10m") == []
+
+
+def test_inhibited_alert_is_news_again_after_its_group_was_reported_as_resolved():
+    timeline = Timeline("{group_by: [severity]}", inhibit_rules=INHIBIT_RULES[0])
+    timeline.fire("Slow", severity="warning", host="1")
+    timeline.run("1m")
+    other = timeline.fire("Other", severity="warning", host="2")
+    source = timeline.fire("Down", severity="critical", host="1")
+    timeline.run("10m")
+    timeline.resolve(other)
+    assert timeline.run("2h") == ["30s team resolved -Other"]
+    timeline.resolve(source)
+    assert sorted(timeline.run("1m")) == ["30s team changed +Slow", "30s team resolved -Down"]
+    assert len({item.id for item in timeline.sent}) == len(timeline.sent)
+
+
+@pytest.mark.parametrize("key", ["time_intervals", "mute_time_intervals"])
+def test_time_intervals_of_routes(key):
+    routes = """
+        repeat_interval: 10h
+        routes:
+          - {mute_time_intervals: [lunch], continue: true, routes: [{match: {alertname: B}, receiver: lead}]}
+          - {active_time_intervals: [lunch], receiver: on-call}
+        """
+    timeline = Timeline(routes, **{key: LUNCH})
+    alert = timeline.fire("A")
+    assert not suppression(timeline, alert)
+    assert timeline.run("10m") == ["30s on-call changed +A"]
+    timeline.fire("B")
+    assert sorted(timeline.run("1h")) == ["30s lead changed +B", "30s on-call changed +A +B", "50m team changed +A"]
+
+
+def test_maintenance_window():
+    timeline = Timeline(time_intervals=LUNCH, maintenance=["{matchers: ['host=~db-.*'], time_intervals: [lunch]}"])
+    alert = timeline.fire("A", host="db-1")
+    timeline.fire("B", host="web-1")
+    assert suppression(timeline, alert) == Suppression(muted_by=("lunch",))
+    assert timeline.run("2h") == ["30s team changed +B", "1h30s team changed +A +B"]
+
+
+def test_policies_need_defined_names():
+    with pytest.raises(ValueError, match=r"maintenance\[0\]: the time interval 'night' is not defined"):
+        Timeline(maintenance=["{time_intervals: [night]}"])
+    with pytest.raises(ValueError, match=r"escalations\[0\]: the receiver 'boss' is not defined"):
+        Timeline(escalations=["{receiver: boss}"])
+
+
+@pytest.mark.parametrize(("keys", "problem"), [("within: 5m", "needs repeats"), ("repeats: 2, within: 2h", "most 1h")])
+def test_invalid_escalation(keys, problem):
+    with pytest.raises(InvalidFile, match=problem):
+        parse_document(f"{{receiver: lead, {keys}}}", Escalation, "alerting.yml")
+
+
+@pytest.mark.parametrize(("day", "minutes"), [("2030-03-31", 0), ("2030-06-02", 60), ("2030-10-27", 120)])
+def test_daylight_saving_time_skips_or_doubles_an_hour(day, minutes):
+    period = parse_document("{times: [{start_time: 02:00, end_time: 03:00}], location: Europe/Berlin}", Period, "")
+    start = instant(f"{day}T00:00+03:00")
+    assert sum(period.contains(start + minute * 60_000) for minute in range(6 * 60)) == minutes
+
+
+@pytest.mark.parametrize(
+    ("period", "inside", "outside"),
+    [
+        ("times: [{start_time: 09:00, end_time: 24:00}]", "2030-01-01T23:59:59", "2030-01-01T08:59:59"),
+        ("times: [{start_time: 09:00, end_time: 17:00}]", "2030-01-01T09:00", "2030-01-01T17:00"),
+        ("weekdays: ['Monday:friday']", "2030-01-11T23:59", "2030-01-12T00:00"),
+        ("weekdays: [sunday], location: Australia/Sydney", "2030-01-12T13:00", "2030-01-13T13:00"),
+        ("days_of_month: ['-2:-1']", "2032-02-28T00:00", "2032-02-27T00:00"),
+        ("days_of_month: ['2:-2']", "2030-04-29T00:00", "2030-04-30T00:00"),
+        ("days_of_month: ['30:31']", "2030-04-30T00:00", "2030-02-28T00:00"),
+        ("months: ['may:8', 12], years: ['2030:2031']", "2031-12-01T00:00", "2032-05-01T00:00"),
+    ],
+)
+def test_periods(period, inside, outside):
+    period = parse_document(f"{{{period}}}", Period, "")
+    assert period.contains(instant(f"{inside}Z"))
+    assert not period.contains(instant(f"{outside}Z"))
