@@ -105,6 +105,6 @@ def _absorb(newer: Notification, older: Notification) -> Notification:
 
 
 def _began_and_ended(queue: Sequence[Notification], down_since: int) -> bool:
-    """Return whether a group has ended and its receiver, which gets notifications in order, never heard of it."""
+    """Return whether a group has ended and began during the outage, so that its end closes nothing at the recipient."""
     fired = (alert.fired_at or 0 for item in queue for alert in item.alerts)
     return queue[-1].status == "resolved" and min(fired) > down_since

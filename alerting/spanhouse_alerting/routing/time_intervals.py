@@ -97,7 +97,7 @@ class Period(Section):
     def contains(self, now: int) -> bool:
         local = datetime.fromtimestamp(now // 1000, _time_zone(self.location))
         after_last_day = calendar.monthrange(local.year, local.month)[1] + 1
-        minutes = self.times and tuple((times.start_time, times.end_time - 1) for times in self.times)
+        minutes = None if self.times is None else tuple((span.start_time, span.end_time - 1) for span in self.times)
         days = self.days_of_month and tuple(
             (first + after_last_day * (first < 0), last + after_last_day * (last < 0))
             for first, last in self.days_of_month

@@ -1,3 +1,4 @@
+import random
 from dataclasses import replace
 
 import pytest
@@ -6,6 +7,7 @@ from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.incident import Cause, Incident
 from spanhouse_alerting.routing import dispatch as dispatch_module
 from spanhouse_alerting.routing.dispatch import RECORD_TYPES, dispatch, next_dispatch
+from spanhouse_alerting.routing.records import Announcement, NotificationGroup
 from spanhouse_alerting.routing.tree import Node
 
 from tests.alerting.routing.timeline import Timeline
@@ -281,3 +283,47 @@ def test_unchanged_alerts_are_neither_routed_nor_examined_again(monkeypatch):
     monkeypatch.delattr(dispatch_module, "Membership")
     assert dispatch(timeline.router, timeline.state, timeline.now + HOUR) == []
     assert next_dispatch(timeline.router, timeline.state, timeline.now) == timeline.sent[0].created_at + 4 * HOUR
+
+
+@pytest.mark.parametrize("seed", range(int(__import__("os").environ.get("SEEDS", 5))))
+def test_recipients_follow_random_changes(seed):
+    rng = random.Random(seed)
+    routes = ["{group_by: [incident]}", "{group_by: [incident], routes: [{match: {host: '1'}, group_by: [host]}]}"]
+    sections = {
+        "escalations": ["{after: 10m, receiver: lead}"],
+        "inhibit_rules": "[{source_match: {alertname: A0}, target_match: {alertname: A1}}]",
+    }
+    timeline, firing, open_groups = Timeline(routes[0], **sections), {}, {}
+
+    def run(duration):
+        count = len(timeline.sent)
+        timeline.run(duration)
+        for item in timeline.sent[count:]:
+            assert all((alert.state == "firing") == (alert.name in firing) for alert in item.alerts)
+            open_groups[item.receiver, item.group_key] = item.status == "firing"
+
+    for _ in range(80):
+        index, incident, action = rng.randrange(6), f"i{rng.randrange(3)}", rng.random()
+        name = f"A{index}"
+        if action < 0.1:
+            timeline.silence(f"alertname={name}", "20m")
+        elif action < 0.2:
+            timeline.restart()
+            timeline.reload(rng.choice(routes), **sections)
+        elif name not in firing:
+            firing[name] = timeline.fire(name, incident, host=str(index % 2), severity="critical")
+        elif action < 0.6:
+            timeline.change(firing[name], incident=incident)
+        else:
+            timeline.resolve(firing.pop(name))
+        run(rng.choice(["0s", "10s", "1m", "7m"]))
+    run("1h")
+    announced = {(item.receiver, alert.name, alert.state) for item in timeline.sent for alert in item.alerts}
+    assert all((receiver, name, "firing") in announced for name in firing.keys() - {"A1"} for receiver in ("team", "lead"))
+    while firing:
+        timeline.resolve(firing.popitem()[1])
+    run("2h")
+    assert not any(open_groups.values())
+    assert len({item.id for item in timeline.sent}) == len(timeline.sent)
+    assert not timeline.state[Announcement]
+    assert not timeline.state[NotificationGroup]
