@@ -12,10 +12,14 @@ R = TypeVar("R", bound=Record)
 
 
 class TenantState:
-    """The latest version of each record that has not expired. `state[Alert]` has the alerts by key."""
+    """The latest version of each record that has not expired. `state[Alert]` has the alerts by key.
+
+    revision: how often records were applied, so that an index of them can tell whether it is current.
+    """
 
     def __init__(self) -> None:
         self._records: defaultdict[str, dict[str, Any]] = defaultdict(dict)
+        self.revision = 0
 
     def __getitem__(self, record_type: type[R]) -> Mapping[str, R]:
         return self._records[record_type.kind]
@@ -23,6 +27,7 @@ class TenantState:
     def apply(self, records: Iterable[Record]) -> None:
         for record in records:
             self._records[record.kind][record.key] = record
+            self.revision += 1
 
     def updated(self, records: Iterable[Record]) -> TenantState:
         """Return a copy with some changes that are not committed yet."""
