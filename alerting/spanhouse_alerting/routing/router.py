@@ -83,7 +83,7 @@ class Router:
         self._inhibit_rules = [(rule.source, rule.target, rule.equal) for rule in file.inhibit_rules]
         self._routings: dict[tuple[str, str], Routing] = {}
         self._silences: tuple[Silence, ...] = ()
-        self._indexed_alerts: list[Alert] = []
+        self._indexed_state: tuple[TenantState, int] | None = None
         self._sources: dict[_Inhibition, str] = {}
 
     def receivers_of(self, alert: Alert) -> list[str]:
@@ -132,8 +132,8 @@ class Router:
 
     def inhibiting_alerts(self, state: TenantState) -> dict[_Inhibition, str]:
         """Return the fingerprint of a firing source for each inhibition that is in effect. Silenced sources count."""
-        if self._inhibit_rules and (alerts := list(state[Alert].values())) != self._indexed_alerts:
-            self._indexed_alerts = alerts
+        if self._inhibit_rules and self._indexed_state != (state, state.revision):
+            self._indexed_state = state, state.revision
             self._sources = {
                 source: key
                 for key, alert in state[Alert].items()

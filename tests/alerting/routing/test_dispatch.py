@@ -285,7 +285,7 @@ def test_unchanged_alerts_are_neither_routed_nor_examined_again(monkeypatch):
     assert next_dispatch(timeline.router, timeline.state, timeline.now) == timeline.sent[0].created_at + 4 * HOUR
 
 
-@pytest.mark.parametrize("seed", range(int(__import__("os").environ.get("SEEDS", 5))))
+@pytest.mark.parametrize("seed", range(5))
 def test_recipients_follow_random_changes(seed):
     rng = random.Random(seed)
     routes = ["{group_by: [incident]}", "{group_by: [incident], routes: [{match: {host: '1'}, group_by: [host]}]}"]
@@ -319,7 +319,9 @@ def test_recipients_follow_random_changes(seed):
         run(rng.choice(["0s", "10s", "1m", "7m"]))
     run("1h")
     announced = {(item.receiver, alert.name, alert.state) for item in timeline.sent for alert in item.alerts}
-    assert all((receiver, name, "firing") in announced for name in firing.keys() - {"A1"} for receiver in ("team", "lead"))
+    assert all(
+        (receiver, name, "firing") in announced for name in firing.keys() - {"A1"} for receiver in ("team", "lead")
+    )
     while firing:
         timeline.resolve(firing.popitem()[1])
     run("2h")
