@@ -1,0 +1,73 @@
+"""The series `traces_new_exceptions`, which counts the exceptions that a release has introduced."""
+
+from __future__ import annotations
+
+from spanhouse_query.metrics.series import METRIC_NAME
+from spanhouse_query.store_access.time_range import MILLISECOND, SPANS_IN_RANGE, TimeRange, range_parameters
+
+from spanhouse_alerting.evaluation.recording import Sample, store_series
+from spanhouse_alerting.queries import TenantQueries
+from spanhouse_alerting.releases import read_releases
+
+_INTERVAL = 60_000
+_WATCH_TIME = 30 * 60_000
+_COMPARED_TIME = 3 * 3_600_000
+_MAX_RELEASES = 10
+# Without spans of an earlier version, nothing is known about its exceptions.
+_MIN_EARLIER_SPANS = 100
+
+_NEW_TYPES_SQL = f"""
+SELECT type, later AS exceptions
+FROM
+(
+    SELECT
+        type, countIf(is_released) AS later, countIf(NOT is_released) AS earlier,
+        sumIf(earlier, type = '') OVER () AS earlier_spans
+    FROM
+    (
+        SELECT
+            resource_id IN (
+                SELECT id FROM resources
+                WHERE tenant = {{tenant:String}} AND attributes['service.version'] = {{version:String}}
+            ) AS is_released,
+            arrayJoin(arrayDistinct(arrayPushBack(
+                arrayMap((name, pairs) -> if(name = 'exception', pairs['exception.type'], ''),
+                    events.name, events.attributes),
+                ''))) AS type
+        FROM all_spans
+        WHERE {SPANS_IN_RANGE} AND service = {{service:String}}
+    )
+    GROUP BY type
+)
+WHERE type != '' AND earlier = 0 AND earlier_spans >= {_MIN_EARLIER_SPANS}
+ORDER BY exceptions DESC, type
+LIMIT 20
+"""
+
+
+class NewExceptionCounter:
+    """Counts, for 30 minutes after a release, its spans with types of exceptions that other versions did not raise.
+
+    The other versions are read from three hours before the release on. Only the ten latest releases are watched.
+    Without a release, no spans are read.
+    """
+
+    def __init__(self, queries: TenantQueries) -> None:
+        self._queries = queries
+        self._minute: int | None = None
+
+    async def update(self, now: int) -> None:
+        """Store the current counts, unless this was tried in the same minute. Raises StoreError."""
+        if self._minute == now // _INTERVAL:
+            return
+        self._minute = now // _INTERVAL
+        samples: list[Sample] = []
+        with self._queries.context(now) as context:
+            for release in (await read_releases(context.reader, now - _WATCH_TIME))[:_MAX_RELEASES]:
+                names = {"service": release.service, "version": release.version}
+                time_range = TimeRange((release.since - _COMPARED_TIME) * MILLISECOND, now * MILLISECOND)
+                for row in await context.reader.rows(_NEW_TYPES_SQL, range_parameters(time_range), **names):
+                    labels = {METRIC_NAME: "traces_new_exceptions", **names, "exception_type": row["type"]}
+                    samples.append((labels, now, row["exceptions"]))
+        if samples:
+            await store_series(self._queries.store, self._queries.tenant, samples)

@@ -1,0 +1,78 @@
+import subprocess
+from pathlib import Path
+
+import yaml
+from spanhouse_alerting import rules
+from spanhouse_alerting.rules import builtin_groups
+
+from tests.support.programs import require_program
+
+DIRECTORY = Path(rules.__file__).parent
+ZERO, GROWING = "0x120", "0+60x120"
+# For each rule: a series, its values on a faulty instance, and on one that is just healthy. One value is a minute.
+OWN_RULES = {
+    "Down": ('up{job="spanhouse",', ZERO, "1x58 0 0 1"),
+    "LevelsNotPolled": ('spanhouse_level_poll_failures_total{levels="tables",', GROWING, "0x49 1x20"),
+    "RefusesData": ('spanhouse_otlp_requests_total{outcome="overloaded",', GROWING, "0x57 1x20"),
+    "CannotWrite": ("spanhouse_log_write_failures_total{", "0x58 1x5", "1x120"),
+    "CannotSync": ("spanhouse_log_sync_failures_total{", "0x58 1x5", "1x120"),
+    "LoadsFail": ("spanhouse_segment_load_failing{", "1x120", "0x57 1x5"),
+    "LagGrows": ("spanhouse_log_oldest_seconds{", "61x120", "59x120"),
+    "QuotaNear": ("spanhouse_log_bytes{", "810x120", "790x120"),
+    "QuotaReachedWithinAnHour": ("spanhouse_log_bytes{", "0+10x120", "0+5x120"),
+    "DiskNear": ("spanhouse_log_disk_free_bytes{", "3000-10x120", "3000-5x120"),
+    "SegmentUnreadable": ('spanhouse_segments_total{outcome="unreadable",', "0x58 1x5", "1x120"),
+    "QuarantineGrows": ("spanhouse_frames_quarantined_total{", "_x58 1x5", "1x120"),
+    "RollupLags": ("spanhouse_edge_rollup_lag_seconds{", "301x120", "299x120"),
+    "MetricRollupLags": ("spanhouse_metric_rollup_lag_seconds{", "3601x120", "3599x120"),
+    "TooManyParts": ("spanhouse_table_max_parts_per_partition{", "701x120", "699x120"),
+    "QueriesFail": ('spanhouse_query_requests_failed_total{problem="store-error",', GROWING, "0x57 1x20"),
+    "QueriesHitLimits": ('spanhouse_query_requests_failed_total{problem="query-timeout",', "0+4x120", "0+2x120"),
+}
+LIMITS = {
+    "spanhouse_log_quota_bytes{": "1000x120",
+    "spanhouse_log_disk_reserve_bytes{": "1000x120",
+    "spanhouse_query_requests_total{": GROWING,
+}
+
+
+def promtool(*arguments):
+    result = subprocess.run([require_program("promtool"), *arguments], capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_prometheus_accepts_the_files():
+    promtool("check", "rules", *DIRECTORY.glob("*.yaml"))
+
+
+def test_all_groups_of_the_files_are_built_in():
+    groups = [group for path in DIRECTORY.glob("*.yaml") for group in yaml.safe_load(path.read_text())["groups"]]
+
+    assert sorted(builtin_groups()) == sorted(group["name"] for group in groups)
+    assert [name for name, group in builtin_groups().items() if group.interval < 60_000] == ["services-failing"]
+
+
+def test_rules_for_spanhouse_fire_only_for_the_faulty_instance(tmp_path):
+    series = [
+        {"series": f'{start}instance="{name}-{health}"}}', "values": values}
+        for name, (selector, faulty, healthy) in OWN_RULES.items()
+        for health, own in [("faulty", faulty), ("healthy", healthy)]
+        for start, values in {**LIMITS, selector: own}.items()
+    ]
+    checks = [
+        {
+            "expr": "count by (instance) "
+            f'(ALERTS{{alertname="Spanhouse{name}", alertstate="firing", instance=~"{name}-.*"}})',
+            "eval_time": "60m",
+            "exp_samples": [{"labels": f'{{instance="{name}-faulty"}}', "value": 1}],
+        }
+        for name in OWN_RULES
+    ]
+    tests = [{"interval": "1m", "input_series": series, "promql_expr_test": checks}]
+    path = tmp_path / "tests.yaml"
+    path.write_text(yaml.safe_dump({"rule_files": [str(DIRECTORY / "spanhouse.yaml")], "tests": tests}))
+
+    promtool("test", "rules", path)
+
+    names = [rule.name for group in builtin_groups().values() for rule in group.rules]
+    assert [name for name in names if name.startswith("Spanhouse")] == [f"Spanhouse{name}" for name in OWN_RULES]

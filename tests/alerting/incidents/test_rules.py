@@ -1,0 +1,222 @@
+"""Each rule gets OTLP data of nodes that it must report, and of similar ones that it must not."""
+
+import anyio
+import pytest
+from opentelemetry.proto.metrics.v1.metrics_pb2 import HistogramDataPoint
+from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from spanhouse_alerting.queries import TenantQueries
+from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
+
+from tests.alerting.incidents.rule_results import results_of
+from tests.alerting.incidents.system import HOUR, MINUTE, NOW, SECOND, System
+from tests.query.service import fresh_tenant
+from tests.support.metrics import counter, histogram, metrics_request, number
+from tests.support.spans import CONSUMER, INTERNAL, MILLISECOND, PRODUCER, SERVER, key_values, span
+
+AT = NOW - 30 * SECOND
+RECENT, EARLIER = AT - 30 * SECOND, AT - 40 * MINUTE
+
+
+def requests(service, at, count, *, errors=0, milliseconds=50, kind=SERVER, **options):
+    options |= {"kind": kind, "start": at * MILLISECOND, "duration": milliseconds * MILLISECOND}
+    return [(service, span(error=index < errors, **options)) for index in range(count)]
+
+
+def reported(system, rule, label):
+    return {labels[label] for labels in results_of(rule, system.queries, AT)}
+
+
+def test_service_that_fails_most_requests_is_reported_without_history(system):
+    spans = [
+        *requests("broken", RECENT, 15, errors=10),
+        *requests("worker", RECENT, 10, errors=10, kind=CONSUMER),
+        *requests("laptop", RECENT, 9, errors=9),
+        *requests("unreliable", RECENT, 100, errors=30),
+        *requests("batch", RECENT, 20, errors=20, kind=INTERNAL),
+        *requests("recovered", AT - 90 * SECOND, 20, errors=20),
+    ]
+    system.send(spans, AT)
+
+    assert reported(system, "ServiceFailing", "service") == {"broken", "worker"}
+
+
+def test_errors_are_compared_with_the_usual_ratio(system):
+    # Requests and errors, earlier and now.
+    services = {
+        "first errors": (100, 0, 100, 11),
+        "more errors": (100, 10, 100, 35),
+        "usual errors": (100, 15, 100, 25),
+        "few errors": (100, 0, 20, 10),
+        "small share": (100, 0, 300, 12),
+        "new": (99, 0, 100, 30),
+    }
+    spans = []
+    for name, (usual, usual_errors, count, errors) in services.items():
+        spans += requests(name, EARLIER, usual, errors=usual_errors) + requests(name, RECENT, count, errors=errors)
+    system.send(spans, AT)
+
+    assert reported(system, "ServiceErrorsRising", "service") == {"first errors", "more errors"}
+
+
+def test_latency_is_compared_with_the_usual_percentile(system):
+    # Requests and milliseconds, earlier and now.
+    services = {
+        "slow": (101, 200, 101, 600),
+        "still fast": (101, 10, 101, 200),
+        "always slow": (101, 2000, 101, 3000),
+        "rare": (101, 200, 50, 2000),
+        "new": (50, 200, 101, 2000),
+    }
+    spans = []
+    for name, (usual, usual_time, count, time) in services.items():
+        spans += requests(name, EARLIER, usual, milliseconds=usual_time)
+        spans += requests(name, RECENT, count, milliseconds=time)
+    system.send(spans, AT)
+
+    assert reported(system, "ServiceSlow", "service") == {"slow"}
+
+
+def test_only_a_steady_service_is_silent_and_only_while_others_run(system):
+    yesterday, night = RECENT - 24 * HOUR, RECENT - 12 * HOUR
+    spans = requests("daily job", yesterday, 101) + requests("imported", EARLIER, 101)
+    for name, count in [("down", 101), ("running", 101), ("rare", 20)]:
+        spans += requests(name, yesterday, count) + requests(name, night, 5) + requests(name, EARLIER, 5)
+    system.send(spans, AT)
+    assert reported(system, "ServiceSilent", "service") == set()
+
+    system.send(requests("running", RECENT, 1), AT)
+
+    assert reported(system, "ServiceSilent", "service") == {"down"}
+
+
+def test_queue_grows_if_less_than_its_usual_share_is_received(system):
+    # Sent and received messages, earlier and now.
+    queues = {
+        "stopped": (101, 101, 101, 0),
+        "behind": (101, 101, 101, 60),
+        "drained": (101, 101, 101, 95),
+        "batches": (101, 10, 101, 10),
+        "untraced receiver": (101, 0, 101, 0),
+        "rare": (101, 101, 20, 0),
+    }
+    spans = []
+    for queue, counts in queues.items():
+        attributes = {"messaging.system": "kafka", "messaging.destination.name": queue}
+        for at, (sent, received) in [(EARLIER, counts[:2]), (RECENT, counts[2:])]:
+            messages = requests("web", at, sent, kind=PRODUCER, attributes=attributes)
+            spans += messages
+            for _, message in messages[:received]:
+                spans += requests("worker", at + SECOND, 1, kind=CONSUMER, attributes=attributes, parent=message)
+    # The worker also receives more than it sends, but is no queue.
+    spans += requests("worker", EARLIER, 20, kind=PRODUCER, attributes={"messaging.destination.name": "results"})
+    system.send(spans, AT)
+
+    assert reported(system, "QueueGrowing", "server") == {"stopped", "behind"}
+
+
+def test_exception_is_new_if_earlier_versions_did_not_raise_it(system):
+    def raising(service, at, count, exception_type):
+        spans = requests(service, at, count, errors=count)
+        for _, own in spans:
+            own.events.append(Span.Event(name="exception", attributes=key_values({"exception.type": exception_type})))
+        return spans
+
+    earlier = AT - 2 * HOUR
+    spans = requests("web", earlier, 100) + raising("web", earlier, 1, "TimeoutError") + requests("rare", earlier, 5)
+    system.send(spans + requests("same", earlier, 100), earlier)
+    spans = raising("web", RECENT, 10, "TimeoutError") + raising("web", RECENT, 9, "ValueError")
+    for service in ("web", "rare", "same", "first"):
+        spans += raising(service, RECENT, 10, "KeyError")
+    system.send(spans, RECENT, {"web": "2.0", "rare": "2.0"})
+
+    for minutes, expected in [(0, [{"service": "web", "version": "2.0", "exception_type": "KeyError"}]), (30, [])]:
+        anyio.run(NewExceptionCounter(system.queries).update, AT + minutes * MINUTE)
+        assert results_of("NewExceptionAfterRelease", system.queries, AT + minutes * MINUTE) == expected
+
+
+def points(value_at, attributes, minutes=70):
+    """Return a point for each of the last minutes. value_at: returns the value of a minute from 0 to 70."""
+    times = {minute: (AT - (70 - minute) * MINUTE) * MILLISECOND for minute in range(70 - minutes, 71)}
+    return [number(float(value_at(minute)), attributes, at=at) for minute, at in times.items()]
+
+
+def cpu(busy, attribute="state"):
+    shares = {"user": busy, "idle": 1 - busy}
+    series = [points(lambda minute, s=share: 60 * minute * s, {attribute: key}, 10) for key, share in shares.items()]
+    return counter("system.cpu.time", *series[0], *series[1], unit="s")
+
+
+def usage(name, attributes, **states):
+    series = [points(lambda _, v=value: v, {"state": state, **attributes}, 1) for state, value in states.items()]
+    return counter(name, *(point for own in series for point in own), unit="By", monotonic=False)
+
+
+def messages(hop_type, usual, recent, minutes=70):
+    """Return a counter of a peer, with messages per minute before and in the last five minutes."""
+    total = lambda minute: usual * min(minute, 65) + recent * max(minute - 65, 0)  # noqa: E731
+    return counter(
+        "spanhouse.peers.messages", *points(total, {"spanhouse.hop.type": hop_type}, minutes), unit="{message}"
+    )
+
+
+def connections(added):
+    series = points(lambda minute: 500 + added * (minute == 70), {"state": "ESTABLISHED"}, 5)
+    return counter("system.network.connections", *series, unit="{connections}", monotonic=False)
+
+
+def responses(per_minute):
+    series = [
+        HistogramDataPoint(
+            time_unix_nano=(AT - (10 - minute) * MINUTE) * MILLISECOND,
+            attributes=key_values({"http.response.status_code": status}),
+            count=count * minute,
+            bucket_counts=[count * minute],
+        )
+        for status, count in per_minute.items()
+        for minute in range(11)
+    ]
+    return histogram("http.server.request.duration", *series)
+
+
+@pytest.fixture(scope="module")
+def hosts(service):
+    memory, disk = "system.memory.usage", "system.filesystem.usage"
+    metrics = {
+        "calm": [
+            cpu(0.75),
+            usage(memory, {}, used=50, free=2, cached=48),
+            usage(disk, {"mountpoint": "/", "mode": "rw"}, used=85, free=15),
+            usage(disk, {"mountpoint": "/snap", "mode": "ro"}, used=100, free=0),
+            responses({200: 100, 401: 100}),
+        ],
+        "busy": [cpu(0.85), usage(memory, {}, used=95, free=2, cached=3), connections(500)],
+        "full": [cpu(0.95, "cpu.mode"), usage(disk, {"mountpoint": "/", "mode": "rw"}, used=95, free=5)],
+        "mac": [cpu(0.1, "cpu.mode"), usage(memory, {}, used=95, free=1), responses({401: 10})],
+        "login": [responses({200: 10, 401: 50, 403: 50})],
+        "peer": [messages("sent", 10, 10), messages("received", 60, 200), connections(50)],
+        "isolated": [messages("sent", 10, 10), messages("received", 10, 0)],
+        "publisher": [messages("sent", 10, 10)],
+        "idle": [messages("sent", 10, 0), messages("received", 10, 0)],
+        "flooded": [messages("received", 60, 400), connections(150)],
+        "started": [messages("received", 400, 400, minutes=8), connections(150)],
+    }
+    system = System(service, TenantQueries(service.store, fresh_tenant()))
+    service.store.insert_metrics(system.queries.tenant, metrics_request(metrics).SerializeToString())
+    return system
+
+
+@pytest.mark.parametrize(
+    ("rule", "jobs"),
+    [
+        ("HostCpuHigh", {"busy", "full"}),
+        ("HostCpuExhausted", {"full"}),
+        ("HostMemoryHigh", {"busy"}),
+        ("HostDiskSpaceLow", {"full"}),
+        ("PeerIsolated", {"isolated"}),
+        ("AuthenticationFailures", {"login"}),
+        ("PeerTrafficSpike", {"flooded"}),
+        ("PeerConnectionFlood", {"flooded"}),
+    ],
+)
+def test_rules_on_received_metrics(hosts, rule, jobs):
+    assert reported(hosts, rule, "job") == jobs
