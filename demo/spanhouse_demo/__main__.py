@@ -16,6 +16,7 @@ _DEFAULTS = DemoOptions()
 @click.option("--rate", default=_DEFAULTS.rate, show_default=True, help="Journeys per second.")
 @click.option("--journeys", type=int, help="Number of journeys. [default: run until stopped]")
 @click.option("--seed", default=_DEFAULTS.seed, show_default=True, help="Seed of the random journeys.")
+@click.option("--fault", metavar="SERVICE", help="Let this service fail all its requests, such as payment.")
 @click.option(
     "--ready-timeout", default=_DEFAULTS.ready_timeout, show_default=True, help="Time limit for the start in seconds."
 )

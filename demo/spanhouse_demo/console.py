@@ -22,6 +22,8 @@ def print_address(options: DemoOptions) -> None:
     """Print that the demo shop is running, and the address of the web UI that shows its traces."""
     limit = f", {options.journeys} in total" if options.journeys else ""
     click.echo(f"The shop is open: {options.rate:g} customer journeys per second{limit}. Ctrl-C stops it.")
+    if options.fault:
+        click.echo(f"{options.fault} fails all its requests. Spanhouse reports an incident within a minute.")
     click.echo(f"Look at {click.style(options.ui_url, bold=True)}\n")
 
 
@@ -36,7 +38,7 @@ def print_note(message: str) -> None:
     click.echo(f"{click.style('Note:', fg='yellow')} {message}")
 
 
-def print_result(tally: Tally) -> None:
+def print_result(tally: Tally, *, has_fault: bool = False) -> None:
     """Print how many simulated shop visits were completed, and how many calls between services they caused."""
     _clear_progress()
     calls = expected_calls(tally.journeys.elements())
@@ -45,6 +47,8 @@ def print_result(tally: Tally) -> None:
         return
     click.echo(f"The shop is closed after {_describe(tally)}:")
     click.echo("  " + ", ".join(f"{tally.journeys[kind]} {kind}" for kind in JOURNEYS if tally.journeys[kind]))
+    if has_fault:
+        return  # journeys ended early, so their calls are unknown
     click.echo("The shop made these calls:")
     for edge, count in calls.items():
         click.echo(f"  {edge.client:>10} -> {edge.server:<10} {edge.connection:<9} {count:>7}")

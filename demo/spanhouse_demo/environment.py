@@ -5,6 +5,7 @@ from importlib.metadata import version
 from importlib.util import find_spec
 
 from spanhouse_demo.extra import installed_instrumentations
+from spanhouse_demo.fault import FAULT_VARIABLE
 from spanhouse_demo.options import DemoOptions
 from spanhouse_demo.plan import JOURNEYS_VARIABLE, RATE_VARIABLE, SEED_VARIABLE
 from spanhouse_demo.rundir import DIRECTORY_VARIABLE, RunDirectory
@@ -28,6 +29,8 @@ def service_environment(service: Service, directory: RunDirectory, options: Demo
     }
     if options.journeys is not None:
         environment[JOURNEYS_VARIABLE] = str(options.journeys)
+    if service.name == options.fault:
+        environment[FAULT_VARIABLE] = "1"
     return environment
 
 

@@ -111,4 +111,5 @@ class Shop:
         return orders == 0 or self._directory.shipments() >= orders
 
     def _orders(self) -> int:
-        return self._directory.tally().journeys["order"]
+        """Return the number of orders that will be shipped."""
+        return 0 if self._options.fault else self._directory.tally().journeys["order"]

@@ -56,11 +56,11 @@ def _run_shop(directory: RunDirectory, options: DemoOptions, stop: StopFlag) -> 
     finally:
         killed_services = shop.close()
     tally = directory.tally()
-    console.print_result(tally)
+    console.print_result(tally, has_fault=options.fault is not None)
     if endpoints.has_missed_spans:
         problem = problem or "spans were lost while the OTLP endpoints did not answer"
     if killed_services:
         problem = problem or f"{', '.join(killed_services)} did not stop in time, so their last spans are lost"
     if problem:
         console.print_error(problem)
-    return 1 if problem or tally.failures else 0
+    return 1 if problem or (tally.failures and not options.fault) else 0

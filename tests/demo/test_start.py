@@ -61,6 +61,7 @@ def test_help_names_the_options():
         ({"rate": 0.0}, "rate is 0.0: it must be more than 0 and at most 100 journeys per second"),
         ({"journeys": 0}, "journeys is 0: it must be 1 or more"),
         ({"ready_timeout": -1.0}, r"ready_timeout is -1.0: it must be more than 0 seconds"),
+        ({"fault": "shopper"}, "fault is 'shopper': it must be one of storefront, catalog, cart, checkout, payment, "),
     ],
 )
 def test_invalid_options_are_rejected(values, message):

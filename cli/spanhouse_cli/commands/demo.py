@@ -28,6 +28,7 @@ spanhouse demo --up                          everything, with data in a temporar
 spanhouse demo --up --data-dir ./traces      the same, with data that is kept
 spanhouse demo                               only the shop, for a running Spanhouse
 spanhouse demo --journeys 200 --rate 20
+spanhouse demo --up --fault payment          shows an incident with its cause
 """
 
 
@@ -37,7 +38,10 @@ spanhouse demo --journeys 200 --rate 20
 @click.option("--rate", type=float, default=5.0, show_default=True, metavar="NUMBER", help="Journeys per second.")
 @click.option("--journeys", type=int, metavar="NUMBER", help="Number of journeys.  [default: run until Ctrl-C]")
 @click.option("--seed", type=int, default=1, show_default=True, metavar="NUMBER", help="Seed of the random journeys.")
-def demo(configuration: Configuration, up: bool, rate: float, journeys: int | None, seed: int) -> None:
+@click.option("--fault", metavar="SERVICE", help="Let this service fail all its requests, such as payment.")
+def demo(
+    configuration: Configuration, up: bool, rate: float, journeys: int | None, seed: int, fault: str | None
+) -> None:
     """Run an example shop that sends traces.
 
     Starts seven services, instrumented without code changes, and customers that use them. Finds Spanhouse in the same
@@ -49,7 +53,7 @@ def demo(configuration: Configuration, up: bool, rate: float, journeys: int | No
     if configuration.settings.keys_file is not None:
         raise InvalidConfiguration("the shop has no API key, but keys_file is set")
     with _started_server(configuration) if up else _running_server(configuration) as addresses:
-        exit_code = _run_shop(addresses, rate=rate, journeys=journeys, seed=seed)
+        exit_code = _run_shop(addresses, rate=rate, journeys=journeys, seed=seed, fault=fault)
     sys.exit(exit_code)
 
 

@@ -9,6 +9,7 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
+from spanhouse_demo.fault import fail_if_faulty
 from spanhouse_demo.rundir import peer
 from spanhouse_demo.serving import serve_asgi
 
@@ -23,11 +24,13 @@ def catalog() -> httpx2.AsyncClient:
 
 
 async def show(request: Request) -> Response:
+    fail_if_faulty()
     return JSONResponse(baskets.get(request.path_params["visitor"], []))
 
 
 async def add(request: Request) -> Response:
     """Add a product to a visitor's basket, with the current price from the catalog service."""
+    fail_if_faulty()
     item = await request.json()
     response = await catalog().get(f"/products/{item['product']}")
     if response.status_code != 200:
@@ -41,6 +44,7 @@ async def add(request: Request) -> Response:
 
 
 async def empty(request: Request) -> Response:
+    fail_if_faulty()
     baskets.pop(request.path_params["visitor"], None)
     return Response(status_code=204)
 

@@ -8,6 +8,7 @@ from typing import Any
 
 from fastapi import Body, FastAPI, HTTPException
 
+from spanhouse_demo.fault import fail_if_faulty
 from spanhouse_demo.rundir import this_run
 from spanhouse_demo.serving import serve_asgi
 
@@ -17,6 +18,7 @@ app = FastAPI(title="catalog")
 
 def query(statement: str, *values: object) -> list[dict[str, Any]]:
     """Execute an SQL statement on the product database, commit it, and return the rows."""
+    fail_if_faulty()
     with closing(sqlite3.connect(this_run().database, timeout=10)) as connection:
         cursor = connection.execute(statement, values)
         names = [column[0] for column in cursor.description or ()]

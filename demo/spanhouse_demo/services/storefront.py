@@ -6,11 +6,13 @@ from typing import Any
 import requests
 from flask import Flask, Response, request
 
+from spanhouse_demo.fault import fail_if_faulty
 from spanhouse_demo.rundir import peer
 from spanhouse_demo.serving import serve_wsgi
 
 TIMEOUT_SECONDS = 10
 app = Flask(__name__)
+app.before_request(fail_if_faulty)
 
 
 def call(method: str, service: str, path: str, json: Any = None) -> requests.Response:
