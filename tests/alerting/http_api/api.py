@@ -3,6 +3,7 @@
 import contextlib
 from dataclasses import dataclass
 
+from jsonschema import Draft202012Validator
 from prometheus_client import CollectorRegistry
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.configuration import Configuration
@@ -12,7 +13,7 @@ from spanhouse_alerting.service import Alerting
 from spanhouse_query import create_app
 from starlette.testclient import TestClient
 
-from tests.query.http_api.test_openapi import validator
+from tests.query.http_api.test_openapi import strict
 
 MINUTE = 60_000
 HOUR = 60 * MINUTE
@@ -98,7 +99,8 @@ class Api:
         content = response.json() if "json" in media_type else response.text
         documented = self.document["paths"][self._route(method, path)][method.lower()]["responses"][str(status)]
         if media_type:
-            validator(self.document, documented["content"][media_type]["schema"]).validate(content)
+            schema = documented["content"][media_type]["schema"]
+            Draft202012Validator(schema | {"components": self.document["components"]}).validate(content)
         return content
 
     def get(self, path, parameters=None, **options):
@@ -132,4 +134,4 @@ def running_api(store, folder, **options):
     clock = Clock(current_time() // HOUR * HOUR - 24 * HOUR)
     alerting, app = create_alerting(store, folder, clock=clock, **options)
     with TestClient(app, "http://localhost:8080", client=("127.0.0.1", 50000)) as client:
-        yield Api(alerting, client, client.get("/openapi.json").json())
+        yield Api(alerting, client, strict(client.get("/openapi.json").json()))

@@ -242,3 +242,14 @@ def test_invalid_body_is_explained(api, content, status, detail):
         problem = api.post(path, None, content=content, headers={"Content-Type": "application/json"}, status=status)
 
         assert detail in problem["detail"]
+
+
+def test_openapi_document_describes_bodies_and_all_models(api):
+    schemas = api.document["components"]["schemas"]
+    operations = api.document["paths"]["/api/v1/alerts/groups/{name}"]
+
+    assert set(operations) == {"put", "delete"}
+    assert [parameter["name"] for parameter in operations["put"]["parameters"]] == ["name", "X-Scope-OrgID"]
+    assert operations["put"]["requestBody"]["content"]["application/json"]["schema"]["$ref"].endswith("/RuleGroupBody")
+    # Models with the same name would get their modules as a prefix.
+    assert [name for name, schema in schemas.items() if "__" in name or not schema.get("description")] == []

@@ -83,7 +83,7 @@ def test_amtool_shows_the_reason_of_a_rejection(amtool):
 
 
 def test_amtool_reads_the_routes(amtool):
-    configuration = amtool("config", "show", output="extended")
+    configuration = amtool("config", "show", output="simple")
 
     assert "monday:friday" in configuration
     assert SECRET not in configuration
