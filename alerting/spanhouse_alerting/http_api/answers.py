@@ -61,9 +61,11 @@ class AlertAnswer(Answer):
     generator_url: str
     flapping: bool
     acknowledged: AcknowledgementAnswer | None = None
-    silenced_by: list[str] = Field([], description="Ids of silences. Like the next two fields, only for the present.")
-    inhibited_by: list[str] = Field([], description="Fingerprints of inhibiting alerts.")
-    muted_by: list[str] = Field([], description="Time intervals of maintenance.")
+    silenced_by: list[str] = Field(
+        default=[], description="Ids of silences. Like the next two fields, only for the present."
+    )
+    inhibited_by: list[str] = Field(default=[], description="Fingerprints of inhibiting alerts.")
+    muted_by: list[str] = Field(default=[], description="Time intervals of maintenance.")
 
 
 class AlertsAnswer(Answer):
