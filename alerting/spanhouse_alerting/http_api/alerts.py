@@ -27,9 +27,7 @@ def _check_matchers(text: str) -> str:
     return text
 
 
-MatchersText = Annotated[
-    str, Field(max_length=10_000, examples=['severity="critical"']), AfterValidator(_check_matchers)
-]
+MatchersText = Annotated[str, Field(examples=['severity="critical"']), AfterValidator(_check_matchers)]
 
 
 class AlertsParameters(Parameters):

@@ -118,6 +118,8 @@ def _operation(endpoint: Endpoint, response_schema: Any) -> dict[str, Any]:
 
 
 def _error(status: int, model: type[BaseModel] | None) -> dict[str, Any]:
+    if status == 413:  # the middleware answers, which knows no other format
+        model = None
     schema = {"$ref": _REF.format(model=(model or ProblemDetails).__name__)}
     media_type = getattr(model, "media_type", "application/json") if model else MEDIA_TYPE
     return {"description": _ERRORS[status], "content": {media_type: {"schema": schema}}}
