@@ -8,9 +8,10 @@ from prometheus_client import CollectorRegistry
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.http_api.app import alerting_endpoints
-from spanhouse_alerting.runtime import AlertingOptions, current_time
+from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_query import create_app
+from spanhouse_storage.leases import unix_milliseconds
 from starlette.testclient import TestClient
 
 from tests.query.http_api.test_openapi import strict
@@ -118,7 +119,7 @@ def nanoseconds(milliseconds):
     return str(milliseconds * 1_000_000)
 
 
-def create_alerting(store, folder, *, settings="", hook_port=1, clock=current_time):
+def create_alerting(store, folder, *, settings="", hook_port=1, clock=unix_milliseconds):
     """Return alerting with the files above, and the application that serves it."""
     (folder / "alertmanager.yml").write_text(ROUTES.replace("PORT", str(hook_port)))
     (folder / "alerting.yaml").write_text(SETTINGS + settings)
@@ -131,7 +132,7 @@ def create_alerting(store, folder, *, settings="", hook_port=1, clock=current_ti
 @contextlib.contextmanager
 def running_api(store, folder, **options):
     # The store deletes by the real time, so the clock cannot begin at a fixed one.
-    clock = Clock(current_time() // HOUR * HOUR - 24 * HOUR)
+    clock = Clock(unix_milliseconds() // HOUR * HOUR - 24 * HOUR)
     alerting, app = create_alerting(store, folder, clock=clock, **options)
     with TestClient(app, "http://localhost:8080", client=("127.0.0.1", 50000)) as client:
         yield Api(alerting, client, strict(client.get("/openapi.json").json()))
