@@ -164,6 +164,10 @@ bench-queries: $(TOOLS) ## Measure queries and rollups over 10 million spans and
 bench-metrics: $(TOOLS) ## Measure ingest of metrics, and PromQL over 10,000 series and a day
 	@$(BIN)/python -m benchmarks.bench_metrics $(ARGS)
 
+.PHONY: bench-alerting
+bench-alerting: $(TOOLS) ## Measure the evaluation of 10,000 rules, and the replay of a week
+	@$(BIN)/python -m benchmarks.bench_alerting $(ARGS)
+
 .PHONY: bench-page
 bench-page: $(TOOLS) ## Measure the web page in a real browser, with large traces and a large map
 	@$(BIN)/python -m benchmarks.bench_page $(ARGS)

@@ -34,9 +34,12 @@ class Catalogue:
     def __contains__(self, name: str) -> bool:
         return name in self.parts or name in self._names
 
+    def is_from_spans(self, name: str) -> bool:
+        return name in SPAN_METRICS and name not in self.parts
+
     def source(self, context: RequestContext, name: str) -> SeriesSource:
         """Return the source of a metric, or of all metrics if the name is empty."""
-        if name in SPAN_METRICS and name not in self.parts:
+        if self.is_from_spans(name):
             return SpanMetrics(context)
         received = StoredMetrics(context.reader, cache=context.cache, parts=self.parts.get(name, self._all_parts))
         return received if name else AllMetrics(received, SpanMetrics(context))

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
+import numpy as np
 from promql_parser import VectorSelector
 from spanhouse_query.metrics.promql import LOOKBACK, BadExpression
 from spanhouse_query.metrics.promql.parser import selector_of
@@ -115,4 +116,5 @@ class Job:
 
 
 def _at_any_step(matrix: Matrix, count: int) -> Matrix:
-    return Matrix(matrix.labels, matrix.values[:, :1], matrix.has_sample.any(axis=1, keepdims=True)).repeat(count)
+    has_sample = np.asarray(matrix.has_sample.any(axis=1, keepdims=True))
+    return Matrix(matrix.labels, matrix.values[:, :1], has_sample).repeat(count)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 import anyio
 from spanhouse_query.metrics.clickhouse import StoredMetrics
+from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS
 from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, run_in_worker
 from spanhouse_query.metrics.series import Grouping, Matrix, Selection, Selector, WindowQuery
 from spanhouse_query.metrics.series.selector import POINT_LABELS
@@ -20,11 +21,12 @@ from spanhouse_storage.concurrently import run_all
 
 from spanhouse_alerting.evaluation.catalogue import Catalogue
 from spanhouse_alerting.evaluation.expression import metric_name
-from spanhouse_alerting.evaluation.label_index import LabelIndex, filter_in_worker
+from spanhouse_alerting.evaluation.label_index import FilterValues, LabelIndex, filter_in_worker
 from spanhouse_alerting.queries import TenantQueries
 
 _CONCURRENT_QUERIES = 2
-_MAX_METRICS = 1000
+_MAX_SELECTORS = 1000
+"""Of one query: names of received metrics, or conditions on spans."""
 _MAX_SERIES = 20_000
 """Of one metric. The labels of larger ones are better compared in ClickHouse."""
 _SHARE_OF_TIMEOUT = 0.25
@@ -75,18 +77,20 @@ class SharedReader:
             return await source.evaluate(selection, query, read.grouping)
 
     def _batch_key(self, read: Read) -> object:
+        """Return a key that is equal for the reads that can share a query."""
         name = metric_name(read.selector)
-        kinds = {part.part for part in self.catalogue.parts.get(name, ())}
         matchers, *other_alternatives = read.selector.alternatives
-        is_shared = (
-            kinds - {"info"}
-            and not other_alternatives
-            and self.catalogue.series[name] <= _MAX_SERIES
-            and read.selector not in self._failing
-            and all(_VISIBLE_LABEL.fullmatch(matcher.name) for matcher in matchers)
-        )
+        has_visible_labels = all(_VISIBLE_LABEL.fullmatch(matcher.name) for matcher in matchers)
+        if name not in self.catalogue or other_alternatives or not has_visible_labels or read.selector in self._failing:
+            return read
+        if self.catalogue.is_from_spans(name):
+            # Buckets are cheap only if the source adds up the series before it creates them.
+            return read if SPAN_METRICS[name].part == "bucket" else (read.query, name)
+        kinds = {part.part for part in self.catalogue.parts.get(name, ())}
+        if not kinds - {"info"} or self.catalogue.series[name] > _MAX_SERIES:
+            return read
         # Native histograms would give all other series their buckets.
-        return (read.query, name if "histogram" in kinds else "") if is_shared else read
+        return read.query, name if "histogram" in kinds else ""
 
     async def _read_batch(self, reads: Sequence[Read], results: dict[Read, Matrix | Exception]) -> None:
         """Read together what is possible. If that fails, read each half, to find the cause."""
@@ -97,7 +101,7 @@ class SharedReader:
                     results[reads[0]] = await self.read(reads[0])
                     self._failing.discard(reads[0].selector)
                     return
-                if len(names) <= _MAX_METRICS:
+                if len(reads if self.catalogue.is_from_spans(names[0]) else names) <= _MAX_SELECTORS:
                     results.update(zip(reads, await self._read_together(names, reads), strict=True))
                     return
         except StoreUnavailable:
@@ -112,17 +116,20 @@ class SharedReader:
 
     async def _read_together(self, names: Sequence[str], reads: Sequence[Read]) -> list[Matrix]:
         """Read all series that any of the selectors matches, and divide the result."""
-        query = reads[0].query
+        query, is_from_spans = reads[0].query, self.catalogue.is_from_spans(names[0])
         with self._queries.context(self._now) as context, anyio.fail_after(self._max_seconds * _SHARE_OF_TIMEOUT):
-            parts = [part for name in names for part in self.catalogue.parts[name]]
-            source = StoredMetrics(context.reader, cache=context.cache, parts=parts)
-            whole = await source.select(
-                Selector(names="prometheus"), query.steps.start - query.window, query.steps.last
-            )
+            if is_from_spans:
+                source = self.catalogue.source(context, names[0])
+                selector = Selector(tuple(read.selector.alternatives[0] for read in reads))
+            else:
+                parts = [part for name in names for part in self.catalogue.parts[name]]
+                source = StoredMetrics(context.reader, cache=context.cache, parts=parts)
+                selector = Selector(names="prometheus")
+            whole = await source.select(selector, query.steps.start - query.window, query.steps.last)
 
             def read(call: EventLoopCaller) -> list[Matrix]:
                 filter_values = filter_in_worker(context.reader, call)
-                selection = _narrow(whole, LabelIndex([series.labels for series in whole.series], filter_values), reads)
+                selection = whole if is_from_spans else _narrow(whole, reads, filter_values)
                 matrix = call(lambda: source.evaluate(selection, query))
                 index = LabelIndex(matrix.labels, filter_values)
                 return [index.select(matrix, read.selector, read.grouping) for read in reads]
@@ -130,8 +137,9 @@ class SharedReader:
             return await run_in_worker(read)
 
 
-def _narrow(whole: Selection, index: LabelIndex, reads: Sequence[Read]) -> Selection:
+def _narrow(whole: Selection, reads: Sequence[Read], filter_values: FilterValues) -> Selection:
     """Return the series that the reads need. They do not have the labels of their points yet."""
+    index = LabelIndex([series.labels for series in whole.series], filter_values)
     rows: set[int] = set()
     for read in reads:
         rows |= index.find(matcher for matcher in read.selector.alternatives[0] if matcher.name not in POINT_LABELS)

@@ -1,6 +1,7 @@
 import secrets
 
 import pytest
+from spanhouse_storage import QueryLimits
 
 from tests.alerting.evaluation.scenario import Scenario
 
@@ -12,7 +13,8 @@ def anyio_backend():
 
 @pytest.fixture(scope="module")
 def store(embedded_stores, tmp_path_factory):
-    with embedded_stores.open(tmp_path_factory.mktemp("store") / "engine") as store:
+    # A shared query that times out on a busy machine would be split, which changes the number of queries.
+    with embedded_stores.open(tmp_path_factory.mktemp("store") / "engine", limits=QueryLimits(seconds=600)) as store:
         yield store
 
 

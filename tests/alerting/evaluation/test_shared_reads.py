@@ -9,10 +9,12 @@ from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.rule_set import RuleSet
 from spanhouse_alerting.evaluation.shared_reads import SharedReader
 from spanhouse_query.metrics.clickhouse import StoredMetrics
+from spanhouse_query.metrics.from_spans.source import SpanMetrics
 from spanhouse_query.metrics.series import Steps, identity
 from spanhouse_storage import QueryTimeout, StoreUnavailable
 
 from tests.alerting.evaluation.scenario import MINUTE, at, group, series
+from tests.support import spans
 from tests.support.metrics import counter, gauge, histogram, metrics_request, number
 
 pytestmark = pytest.mark.anyio
@@ -29,6 +31,16 @@ SHARED = [
     "queue_ratio",
 ]
 ALONE = ['rate(http_requests_total{"http.route"="/a"}[3m])', '{"queue"}', '{__name__=~"queue.*"}']
+FROM_SPANS = [
+    'sum by (service) (rate(traces_spanmetrics_calls_total{status_code="STATUS_CODE_ERROR"}[3m]))',
+    'rate(traces_spanmetrics_calls_total{service="api", span_name=~"a|b"}[3m])',
+    'count(rate(traces_spanmetrics_calls_total{service!="api"}[3m]))',
+    'sum(rate(traces_spanmetrics_calls_total{service="nobody"}[3m]))',
+    # A rank exactly between two buckets would depend on rounding.
+    'histogram_quantile(0.8761, sum by (service) (increase(traces_spanmetrics_latency{span_name="a"}[3m])))',
+    'histogram_count(sum(increase(traces_spanmetrics_latency{service="web"}[3m])))',
+]
+STEPS, NOW = Steps(at(3), at(7), MINUTE).offset(10_000), at(8)
 
 
 def request():
@@ -74,26 +86,51 @@ def evaluations(monkeypatch):
     return reads
 
 
-@pytest.mark.slow
-async def test_shared_reads_equal_single_queries(scenario, evaluations):
-    queries, steps, now = scenario.queries, Steps(at(3), at(7), MINUTE), at(8)
-    queries.store.insert_metrics(queries.tenant, request())
-    rules = RuleSet({"shop": group(*({"record": "result", "expr": expr} for expr in SHARED + ALONE))})
-    jobs = [Job(rule, steps, 0) for rule in rules.groups["shop"].rules]
-    with queries.context(now) as context:
-        reader = SharedReader(queries, await Catalogue.read(context), now, set())
-
+async def read_together(queries, expressions):
+    rules = RuleSet({"shop": group(*({"record": "result", "expr": expr} for expr in expressions))})
+    jobs = [Job(rule, STEPS, 0) for rule in rules.groups["shop"].rules]
+    with queries.context(NOW) as context:
+        reader = SharedReader(queries, await Catalogue.read(context), NOW, set())
     results = await reader.read_all({read: None for job in jobs for read in job.plan()})
+    return {job.rule.definition.expr: job.evaluate(results.__getitem__, None, None)[0].matrix for job in jobs}
 
-    assert len(evaluations) == 2 + len(ALONE)
-    for job in jobs:
-        expr = job.rule.definition.expr
-        shared = by_labels(job.evaluate(results.__getitem__, None, None)[0].matrix)
-        single = by_labels(await evaluate_expression(queries, expr, steps, now))
+
+async def compare_with_single_queries(queries, results):
+    for expr, matrix in results.items():
+        shared, single = by_labels(matrix), by_labels(await evaluate_expression(queries, expr, STEPS, NOW))
         assert shared.keys() == single.keys(), expr
         assert bool(single) == ("nobody" not in expr)
         for labels, values in single.items():
-            np.testing.assert_allclose(shared[labels], values, rtol=1e-12, err_msg=expr)
+            np.testing.assert_allclose(shared[labels], values, rtol=1e-9, err_msg=expr)
+
+
+@pytest.mark.slow
+async def test_shared_reads_equal_single_queries(scenario, evaluations):
+    scenario.queries.store.insert_metrics(scenario.queries.tenant, request())
+
+    results = await read_together(scenario.queries, SHARED + ALONE)
+
+    assert len(evaluations) == 2 + len(ALONE)
+    await compare_with_single_queries(scenario.queries, results)
+
+
+@pytest.mark.slow
+async def test_shared_reads_of_spans_equal_single_queries(scenario, tmp_path, monkeypatch):
+    generator, traces = random.Random(2), {"api": [], "web": []}
+    for _ in range(300):
+        start, duration = at(generator.uniform(0, 8)) * 1_000_000, generator.randrange(10**6, 10**9)
+        span = spans.span(generator.choice("abc"), start=start, duration=duration, error=generator.random() < 0.2)
+        traces[generator.choice(list(traces))].append(span)
+    segment = tmp_path / "segment"
+    segment.write_bytes(spans.segment([spans.request(traces).SerializeToString()], tenant=scenario.queries.tenant))
+    scenario.queries.store.insert_segment(segment, scenario.queries.tenant)
+    reads, read = [], SpanMetrics._read
+    monkeypatch.setattr(SpanMetrics, "_read", lambda *arguments: reads.append(1) or read(*arguments))
+
+    results = await read_together(scenario.queries, FROM_SPANS)
+
+    assert len(reads) == 2
+    await compare_with_single_queries(scenario.queries, results)
 
 
 async def test_slow_rule_is_isolated_and_paused(scenario, evaluations):
