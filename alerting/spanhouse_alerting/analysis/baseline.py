@@ -46,6 +46,7 @@ from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 
+_HISTORY = HISTORY_STEPS * STEP + DAY
 _MODEL_STEPS = 6 * HOUR // STEP
 
 
@@ -109,11 +110,13 @@ class Baseline(AlertingAnalysis):
         return self._group([self._alert("Anomaly", expr, "warning", summary, baseline=self.name)])
 
     async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
+        if queries.config.retention.minutes * 1000 < _HISTORY:
+            raise ValueError("a baseline needs retention_minutes of at least 29d, or it would never finish learning")
         step = latest_step(now)
         steps = Steps(step - (CONSECUTIVE_STEPS - 1) * STEP, step, STEP)
         stored = model = state[BaselineModel].get(self.id)
         if model is None or model.digest != self.digest or not model.start <= steps.start < step < model.expires_at:
-            history = Steps(steps.start - (HISTORY_STEPS + STEPS_PER_DAY) * STEP, steps.start - STEP, STEP)
+            history = Steps(steps.start - _HISTORY, steps.start - STEP, STEP)
             matrix = await evaluate_expression(queries, self.expr, history, now)
             model = await to_thread.run_sync(self._fit, matrix, history)
         recent = await evaluate_expression(queries, self.expr, steps, now)

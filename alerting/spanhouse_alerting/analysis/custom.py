@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from functools import cache
 from importlib.metadata import entry_points
+from itertools import islice
 from typing import Protocol
 
 from pydantic import TypeAdapter
@@ -104,9 +105,10 @@ class Plugin:
         # A daemon thread does not delay the end of the process.
         threading.Thread(target=_run, args=(factory, context, future), name=f"analysis {self.id}", daemon=True).start()
         try:
-            return Result(await asyncio.wrap_future(future), context.samples)
+            findings = await asyncio.wrap_future(future)
         finally:
             has_ended.set()
+        return Result(findings, context.samples)
 
 
 @cache
@@ -128,11 +130,9 @@ def installed_analyses() -> Sequence[Plugin]:
 
 def _run(factory: type[CustomAnalysis], context: AnalysisContext, future: Future[list[Finding]]) -> None:
     try:
-        findings: list[Finding] = []
-        for finding in factory().run(context) or ():
-            findings.append(finding)
-            if not isinstance(finding, Finding) or len(findings) > _MAX_FINDINGS:
-                raise ValueError(f"run must return at most {_MAX_FINDINGS} objects of the class Finding")
+        findings = list(islice(factory().run(context) or (), _MAX_FINDINGS + 1))
+        if len(findings) > _MAX_FINDINGS or not all(isinstance(finding, Finding) for finding in findings):
+            raise ValueError(f"run must return at most {_MAX_FINDINGS} objects of the class Finding")
         # A finding that cannot be stored would fail the commit of all analyses.
         findings = _FINDINGS.validate_json(_FINDINGS.dump_json(findings, warnings=False, fallback=float))
         if not all(math.isfinite(value) for finding in findings for value in finding.values.values()):

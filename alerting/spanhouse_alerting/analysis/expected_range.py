@@ -88,7 +88,7 @@ def _threshold(scores: Floats, days_per_false_alarm: float) -> float:
     # One peak for each two hours, because an episode causes one alarm however long it lasts.
     blocks = np.pad(np.nan_to_num(scores), (0, CONSECUTIVE_STEPS - 1)).reshape(-1, 2 * STEPS_PER_HOUR)
     peaks = np.sort(blocks.max(axis=1))[::-1]
-    count = min(_PEAKS, np.count_nonzero(peaks))
+    count = min(_PEAKS, int(np.count_nonzero(peaks)))
     if not count:
         return 1.0
     base = peaks[count]

@@ -16,6 +16,7 @@ class Finding:
 
     type: the subject, such as `capacity`. category: the verdict, such as `normal`, `learning` or `failure`. labels: of
     the series that it concerns. start, end: the time range that it concerns. values: finite numbers behind the summary.
+    An analysis has one finding for each combination of type and labels.
     """
 
     type: str

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import ClassVar
 
@@ -62,12 +62,15 @@ async def run_analyses(
     counts: Sequence[Count] = (),
     state: TenantState,
     now: int,
+    catch_up: Callable[[], Awaitable[object]] | None = None,
     max_seconds: float = 60,
 ) -> list[Record]:
     """Run up to four analyses that are due, the most overdue first, and return the changed records.
 
     An analysis is due after each step, and at once if its configuration has changed. If it fails or takes longer than
     `max_seconds`, it gets an insight with the category `failure` until it succeeds.
+
+    catch_up: waits until received data is stored. It is called only if something is due.
     """
     analyses: list[Analysis] = [*counts, *slos, *baselines, *capacities, *installed_analyses()]
     due_times = {analysis.id: (_due_at(analysis, state), analysis) for analysis in analyses}
@@ -76,6 +79,8 @@ async def run_analyses(
     for progress in state[Progress].values():
         if progress.analysis not in due_times and progress.removed_at is None:
             records += [replace(progress, removed_at=now), *_changed_insights(progress.analysis, [], state, now)]
+    if due and catch_up:
+        await catch_up()
     runs = [_run(analysis, queries, state, now, max_seconds) for _, analysis in due[:_MAX_AT_ONCE]]
     return records + [record for changes in await asyncio.gather(*runs) for record in changes]
 

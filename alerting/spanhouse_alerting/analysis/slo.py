@@ -50,7 +50,10 @@ class Slo(AlertingAnalysis):
     """An objective for the percentage of good requests in a window.
 
     Requests are the server and consumer spans of `service`, or of its `operation`. They are bad if they fail or take
-    longer than `faster_than` (seconds, to within 2 %). Alternatively, `errors` and `total` name counters in PromQL.
+    longer than `faster_than` (seconds, to within 2 %). A request that does both counts twice, because rollups of
+    durations have no status. Alternatively, `errors` and `total` name counters in PromQL.
+
+    The test of significance takes a sampled span for all that it represents, so it is too lenient with few of them.
 
     The series are `slo:requests`, `slo:errors` and `slo:burn_rate` by `window`, and `slo:budget_remaining`. They have
     the name in the label `slo`.
@@ -116,11 +119,12 @@ class Slo(AlertingAnalysis):
         spans = f'service={_quote(self.service)}, span_kind=~"SPAN_KIND_SERVER|SPAN_KIND_CONSUMER"'
         spans += f", span_name={_quote(self.operation)}" if self.operation else ""
         errors = _sum(f'traces_spanmetrics_calls_total{{{spans}, status_code="STATUS_CODE_ERROR"}}', window)
+        total = _sum(f"traces_spanmetrics_calls_total{{{spans}}}", window)
         if self.faster_than:
-            others = f'sum(increase(traces_spanmetrics_latency{{{spans}, status_code!="STATUS_CODE_ERROR"}}[{window}]))'
-            slow = f"histogram_fraction({self.faster_than!r}, +Inf, {others}) * histogram_count({others})"
-            errors += f" + ({slow} > 0 or vector(0))"
-        return errors, _sum(f"traces_spanmetrics_calls_total{{{spans}}}", window)
+            durations = f"sum(increase(traces_spanmetrics_latency{{{spans}}}[{window}]))"
+            slow = f"histogram_fraction({self.faster_than!r}, +Inf, {durations}) * histogram_count({durations})"
+            errors = f"clamp_max({errors} + ({slow} > 0 or vector(0)), scalar({total}))"
+        return errors, total
 
     def rule_group(self) -> RuleGroup:
         # Names are labels of recording rules, which alerts inherit. In labels of alerts they would be templates.

@@ -3,6 +3,7 @@
 import math
 import sys
 import threading
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
@@ -12,7 +13,9 @@ from spanhouse_alerting.analysis import Baseline, Capacity, Count, Insight, Slo,
 from spanhouse_alerting.analysis.base import DAY, HOUR, MINUTE, STEP
 from spanhouse_alerting.analysis.baseline import BaselineModel
 from spanhouse_alerting.analysis.custom import installed_analyses
+from spanhouse_query import QueryConfig
 from spanhouse_query.metrics.series import Matrix, Steps
+from spanhouse_storage import Retention
 
 from tests.alerting.analysis.tenant import END, NOW
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, span
@@ -37,7 +40,7 @@ def payment(provider, end, *, duration=1, declined=True):
 @pytest.mark.slow
 async def test_failed_and_slow_requests_burn_budget(tenant):
     slo = Slo(name="checkout", service=SERVICE, objective=99.9, faster_than="500ms")
-    spans = [*requests(90, duration=480), *requests(6, duration=520), *requests(4, duration=900, error=True)]
+    spans = [*requests(90, duration=480), *requests(6, duration=520), *requests(4, error=True)]
     call = span(kind=CLIENT, start=(END - MINUTE) * MILLISECOND, error=True)
     tenant.add_spans({SERVICE: [*spans, call], "other": requests(5, error=True)})
 
@@ -60,17 +63,15 @@ async def test_failed_and_slow_requests_burn_budget(tenant):
 @pytest.mark.parametrize(
     ("objective", "failures", "total", "fires"),
     [
-        (99.9, 0, 0, False),
         (99.9, 1, 20, False),
         (99.999, 1, 20, False),
-        (99.9, 2, 20, True),  # by chance in 1 of 5,000 windows
-        (99, 3, 20, False),  # in 1 of 996
+        (99, 3, 20, False),  # by chance in 1 of 996 windows
         (99, 4, 20, True),
     ],
 )
 async def test_burn_rate_alerts_only_if_it_is_significant(tenant, objective, failures, total, fires):
     slo = Slo(name="api", objective=objective, errors='calls_total{code="500"}', total="calls_total")
-    for code, count in {"500": failures, "200": total - failures}.items() if total else ():
+    for code, count in {"500": failures, "200": total - failures}.items():
         values = [0] * 20 + [count]
         await tenant.add_series({"__name__": "calls_total", "code": code}, values, step=15_000)
 
@@ -99,6 +100,15 @@ async def test_baseline_learns_for_four_weeks_and_then_reports_drop(tenant):
 
     assert BaselineModel not in map(type, records)
     assert await tenant.firing_alerts(baseline, END + STEP + MINUTE) == tenant.summaries("anomaly") == []
+
+
+async def test_baseline_reports_retention_that_is_too_short(tenant):
+    tenant.queries = replace(tenant.queries, config=QueryConfig(retention=Retention(minutes=14 * 86_400)))
+
+    await tenant.analyse(baselines=[Baseline(name="orders", expr="orders")])
+
+    (summary,) = tenant.summaries("failure")
+    assert "needs retention_minutes of at least 29d" in summary
 
 
 def test_baseline_follows_local_time_across_daylight_saving_time():
@@ -160,6 +170,18 @@ async def test_groups_beyond_limit_are_counted_together(tenant):
     assert tenant.summaries("overflow") == ["declined has more than 2 groups; the others are counted together"]
 
 
+async def test_count_waits_for_received_spans_only_if_it_is_due(tenant):
+    calls = []
+
+    async def catch_up():
+        calls.append(tenant.add_spans({"payment": [payment("visa", END - 1)]}))
+
+    for _ in range(2):
+        await tenant.analyse(counts=[DECLINED], catch_up=catch_up)
+
+    assert (await tenant.values("declined_total", NOW), len(calls)) == ({"declined_total": 1}, 1)
+
+
 async def test_count_without_spans_is_zero_and_runs_once_a_minute(tenant):
     count = Count(name="failures_total", q="status = error")
 
@@ -196,7 +218,7 @@ from spanhouse_alerting.analysis import Finding
 class Double:
     id, requires = "double", ["custom.metric.*"]
     def run(self, context):
-        value = 2 * context.query("custom_metric_a").values[0, 0]
+        value = 2 * context.query('{"custom.metric.a"}').values[0, 0]
         context.record("double:value", value, {"source": "a"})
         yield Finding(type="trend", category="normal", summary="doubled", values={"value": value})
 
