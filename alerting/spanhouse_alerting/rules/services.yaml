@@ -23,7 +23,8 @@ groups:
       description: Most requests of the last minute have failed.
 
 - name: services
-  interval: 1m
+  # These rules need ten queries. Evaluated each minute, they alone would use 1 % of a core.
+  interval: 2m
   rules:
   # 5 % is where the service map calls a node degraded. Services that always have errors need twice as many as usual.
   # Ten more exclude chance where there are few, and the usual ratio is known only after 100 requests.
@@ -98,21 +99,23 @@ groups:
   # The value is how many messages are received for each one sent, relative to the usual number. That is not 1 for
   # topics, for batches, or if some receivers send no spans. Bursts are the purpose of a queue, so a quarter must be
   # left over for ten minutes. Services also send and receive messages, and are excluded by their requests.
+  # The inner sums are equal, so that each window is read once.
   - alert: QueueGrowing
     expr: |
       (
         (
-          label_replace(sum by (client) (increase(traces_service_graph_request_total{
-            connection_type="messaging_system"}[5m])), "server", "$1", "client", "(.*)")
-          or on (server) 0 * sum by (server) (increase(traces_service_graph_request_total{
-            connection_type="messaging_system"}[5m]))
+          label_replace(sum by (client) (sum by (client, server) (increase(traces_service_graph_request_total{
+            connection_type="messaging_system"}[5m]))), "server", "$1", "client", "(.*)")
+          or on (server) 0 * sum by (server) (sum by (client, server) (increase(traces_service_graph_request_total{
+            connection_type="messaging_system"}[5m])))
         )
-        / on (server) (sum by (server) (increase(traces_service_graph_request_total{
-          connection_type="messaging_system"}[5m])) >= 100)
-        / on (server) label_replace(sum by (client) (increase(traces_service_graph_request_total{
-          connection_type="messaging_system"}[1d] offset 15m)), "server", "$1", "client", "(.*)")
-        * on (server) (sum by (server) (increase(traces_service_graph_request_total{
-          connection_type="messaging_system"}[1d] offset 15m)) >= 100)
+        / on (server) (sum by (server) (sum by (client, server) (increase(traces_service_graph_request_total{
+          connection_type="messaging_system"}[5m]))) >= 100)
+        / on (server) label_replace(
+          sum by (client) (sum by (client, server) (increase(traces_service_graph_request_total{
+            connection_type="messaging_system"}[1d] offset 15m))), "server", "$1", "client", "(.*)")
+        * on (server) (sum by (server) (sum by (client, server) (increase(traces_service_graph_request_total{
+          connection_type="messaging_system"}[1d] offset 15m))) >= 100)
         unless on (server) label_replace(sum by (service) (increase(traces_spanmetrics_calls_total{
           span_kind=~"SPAN_KIND_SERVER|SPAN_KIND_CONSUMER"}[1d] offset 15m)), "server", "$1", "service", "(.*)")
       ) < 0.75

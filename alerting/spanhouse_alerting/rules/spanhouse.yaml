@@ -1,8 +1,9 @@
 # Rules for the metrics of Spanhouse itself (docs/monitoring.md), which it stores under the tenant `_spanhouse`.
 # To use them with Prometheus, add this file to `rule_files`, and scrape Spanhouse with the job name `spanhouse`.
+# Rules use `rate` even for rare events, because those with the same function and window share one query.
 groups:
 - name: spanhouse-process
-  interval: 1m
+  interval: 2m
   rules:
   # Only Prometheus has `up`. A restart takes less than two minutes.
   - alert: SpanhouseDown
@@ -15,7 +16,7 @@ groups:
       description: Prometheus could not scrape this instance for two minutes.
   # A single failed poll leaves the window before `for` has passed.
   - alert: SpanhouseLevelsNotPolled
-    expr: sum by (instance, levels) (increase(spanhouse_level_poll_failures_total[15m])) > 0
+    expr: sum by (instance, levels) (rate(spanhouse_level_poll_failures_total[15m])) > 0
     for: 15m
     labels:
       severity: warning
@@ -26,7 +27,7 @@ groups:
         the log of Spanhouse for the reason.
 
 - name: spanhouse-ingest
-  interval: 1m
+  interval: 2m
   rules:
   # Senders retry after a short overload, but their buffers last only minutes.
   - alert: SpanhouseRefusesData
@@ -41,14 +42,14 @@ groups:
         full. The label `cause` of spanhouse_otlp_requests_overloaded_total shows the reason, such as log_quota.
   # A working disk never fails, so one failure is enough here and in the next rule.
   - alert: SpanhouseCannotWrite
-    expr: increase(spanhouse_log_write_failures_total[5m]) > 0
+    expr: rate(spanhouse_log_write_failures_total[5m]) > 0
     labels:
       severity: critical
     annotations:
       summary: "{{ $labels.instance }} cannot write received data to disk"
       description: Requests are rejected as retryable until writing succeeds. See the log of Spanhouse.
   - alert: SpanhouseCannotSync
-    expr: increase(spanhouse_log_sync_failures_total[5m]) > 0
+    expr: rate(spanhouse_log_sync_failures_total[5m]) > 0
     labels:
       severity: critical
     annotations:
@@ -105,7 +106,7 @@ groups:
         shorter retention.
   # Each such segment contains acknowledged data.
   - alert: SpanhouseSegmentUnreadable
-    expr: increase(spanhouse_segments_total{outcome="unreadable"}[15m]) > 0
+    expr: rate(spanhouse_segments_total{outcome="unreadable"}[15m]) > 0
     labels:
       severity: critical
     annotations:
@@ -116,7 +117,7 @@ groups:
   # The first quarantined request creates the series, which is not an increase.
   - alert: SpanhouseQuarantineGrows
     expr: >-
-      sum by (instance) (increase(spanhouse_frames_quarantined_total[15m]) > 0
+      sum by (instance) (rate(spanhouse_frames_quarantined_total[15m]) > 0
       or (spanhouse_frames_quarantined_total unless spanhouse_frames_quarantined_total offset 15m)) > 0
     labels:
       severity: warning
@@ -125,7 +126,7 @@ groups:
       description: Run `spanhouse quarantine list` to see the requests and the reasons.
 
 - name: spanhouse-engine
-  interval: 1m
+  interval: 2m
   rules:
   # The rollup normally runs every few seconds.
   - alert: SpanhouseRollupLags
@@ -160,7 +161,7 @@ groups:
         3,000. Add CPU or use a faster disk.
 
 - name: spanhouse-query
-  interval: 1m
+  interval: 2m
   rules:
   # A single failure leaves the window before `for` has passed.
   - alert: SpanhouseQueriesFail
