@@ -20,7 +20,8 @@ logger = logging.getLogger("spanhouse")
 
 _MAX_DELIVERIES = 16
 _DISCOVERY_SECONDS = 15.0
-_CLEAN_UP_SECONDS = 1800.0
+_CLEAN_UP_SECONDS = 3600.0
+_MAX_FIRST_DELAY_SECONDS = 300.0
 # Longer than the windows of the built-in rules, which also notice a service that has stopped sending.
 _ACTIVE_TENANTS = "SELECT DISTINCT tenant FROM resources WHERE last_seen >= fromUnixTimestamp64Milli({since:Int64})"
 _ACTIVE_TIME = 2 * 3_600_000
@@ -90,9 +91,10 @@ class Term:
 
 
 async def _repeat(work: Callable[[], Awaitable[None]], seconds: float) -> None:
+    await asyncio.sleep(min(seconds, _MAX_FIRST_DELAY_SECONDS))
     while True:
-        await asyncio.sleep(seconds)
         try:
             await work()
         except StoreError as error:
             logger.warning("a regular task of alerting failed; trying again in %.0f s: %s", seconds, error)
+        await asyncio.sleep(seconds)

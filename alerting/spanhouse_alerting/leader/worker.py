@@ -106,6 +106,7 @@ class TenantWorker:
                 counts=settings.counts,
                 state=self._state,
                 now=self._clock(),
+                catch_up=self._runtime.options.catch_up,
             )
             await self._commit(changes)
 
