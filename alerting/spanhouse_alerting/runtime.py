@@ -41,6 +41,7 @@ class Runtime:
     journal: Journal
     options: AlertingOptions
     metrics: AlertingMetrics
+    is_store_failing: Callable[[], bool]
     cache: QueryCache = field(default_factory=QueryCache)
 
     def queries(self, tenant: str) -> TenantQueries:

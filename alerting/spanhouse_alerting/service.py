@@ -85,8 +85,8 @@ class Alerting:
             monotonic=options.monotonic,
         )
         self._configuration = options.configuration
-        self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry))
-        self._outage = StoreOutage(options)
+        self._outage = outage = StoreOutage(options)
+        self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry), lambda: bool(outage.error))
         self._term: Term | None = None
         self._task: asyncio.Task[None] | None = None
         self._awake = asyncio.Event()

@@ -117,8 +117,8 @@ class TenantWorker:
 
     def is_working(self) -> bool:
         """Return whether rules are evaluated in time and their results are stored."""
-        has_lease = self._runtime.journal.lease_seconds_left > 0
-        return has_lease and "evaluate rules" not in self._failing_tasks and not self.find_groups_behind()
+        can_commit = self._runtime.journal.is_leader and not self._runtime.is_store_failing()
+        return can_commit and "evaluate rules" not in self._failing_tasks and not self.find_groups_behind()
 
     def find_groups_behind(self) -> list[str]:
         """Return the keys of the groups whose evaluation is late by more than an interval."""

@@ -67,6 +67,7 @@ async def test_pending_alert_fires_at_the_same_instant_after_a_gap(store, tmp_pa
     assert messages(webhook) == [("firing", "Always")]
 
 
+@pytest.mark.slow
 async def test_restart_and_reload_repeat_no_notification(store, tmp_path, webhook):
     rules = [ALWAYS | {"labels": {"number": str(number)}} for number in range(500)]
     process = Process(store, write_files(tmp_path, webhook.url, rules=rules))
