@@ -47,3 +47,12 @@ async def test_series_are_recorded_while_the_collector_inserts(store, tenant, tm
 
     rows = store.rows(f"SELECT metric FROM metric_numbers WHERE tenant = '{tenant}'")
     assert sorted(row["metric"] for row in rows) == ["a", "b", "received"]
+
+
+@pytest.mark.slow
+async def test_series_are_recorded_on_a_server(server_store, tenant, spans_table):
+    await store_series(server_store, tenant, [({"__name__": "shop:load"}, START, 2.5)])
+
+    result = await evaluate_expression(TenantQueries(server_store, tenant), "shop:load", Steps.at(START), START)
+
+    assert (result.labels, result.values.tolist()) == ([{"__name__": "shop:load"}], [[2.5]])
