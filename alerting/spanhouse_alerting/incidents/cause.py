@@ -33,12 +33,12 @@ def guess_cause(alerts: Sequence[Alert], graph: CallGraph) -> Cause | None:
 
     Alerts with the labels `client` and `server` add to the edges of the service map.
     """
-    nodes = nodes_of_alerts(alerts)
+    nodes = set(nodes_of_alerts(alerts))
     if len(nodes) == 1:
-        return Cause(node=nodes[0], verdict="unclear", candidates=(Candidate(node=nodes[0], share=1.0),))
+        return replace(_rank(dict.fromkeys(nodes, 1), 1, "alerts"), verdict="unclear")
     named_calls = [(alert.labels.get("client", ""), alert.labels.get("server", "")) for alert in alerts]
     calls = Reachability([*graph.first_calls, *filter(all, named_calls)])
-    callees = {node: calls.called_by([node]).intersection(nodes) - {node} for node in nodes}
+    callees = {node: (calls.called_by([node]) & nodes) - {node} for node in nodes}
     callers = Counter(callee for own in callees.values() for callee in own)
     ends = {node: count for node, count in callers.items() if not callees[node]}
     return _rank(ends or callers, len(nodes) - 1, "alerts") if callers else None
