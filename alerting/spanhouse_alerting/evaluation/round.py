@@ -168,6 +168,7 @@ class Round:
                 external_labels=self.options.external_labels,
                 external_url=self.options.external_url,
                 query=partial(self._query, call, at),
+                now=at,
             )
         except TemplateError as error:
             return f"<error expanding template: {error}>"
