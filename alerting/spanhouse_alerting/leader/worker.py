@@ -20,6 +20,7 @@ from spanhouse_alerting.leader.outbox import Outbox
 from spanhouse_alerting.leader.outside import OutsideRequests
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing.dispatch import dispatch, next_dispatch
+from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
 from spanhouse_alerting.runtime import Runtime
 from spanhouse_alerting.state import TenantState
 
@@ -37,6 +38,7 @@ class TenantWorker:
         self._tenant = tenant
         self._clock = runtime.options.clock
         self._queries = runtime.queries(tenant)
+        self._new_exceptions = NewExceptionCounter(self._queries)
         self._awake = asyncio.Event()
         self._failing_tasks: set[str] = set()
         self.evaluator = RuleEvaluator(self._queries)
@@ -109,6 +111,8 @@ class TenantWorker:
                 catch_up=self._runtime.options.catch_up,
             )
             await self._commit(changes)
+        if settings.builtin_rules:
+            await self._new_exceptions.update(self._clock())
 
     async def _send_requests(self) -> None:
         await self.outside.forward_alerts(self._config, self._state, self._clock())

@@ -184,3 +184,25 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} cancels more than 5 % of the queries"
       description: They exceed query_timeout, query_memory or query_rows.
+
+- name: spanhouse-alerting
+  interval: 2m
+  rules:
+  # Five minutes exclude a file that somebody is editing. The next start would fail with it.
+  - alert: SpanhouseAlertingFileInvalid
+    expr: spanhouse_alerting_configuration_valid == 0
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} cannot reload its alerting files"
+      description: The previous files stay in use. The page Alerts and the log show the error.
+  # Missed instants are evaluated afterwards, so only a lasting delay matters.
+  - alert: SpanhouseRulesBehind
+    expr: spanhouse_alerting_groups_behind > 0
+    for: 10m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} evaluates {{ $value }} rule groups late"
+      description: Make the slowest rules cheaper, or give them a longer interval.

@@ -1,0 +1,29 @@
+"""The examples of the guides are valid files."""
+
+import re
+from pathlib import Path
+
+from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.files.alerting_file import AlertingFile
+
+DOCS = Path(__file__).parents[3] / "docs"
+
+
+def examples(name):
+    return re.findall(r"```yaml\n(.*?)```", (DOCS / name).read_text("utf-8"), re.DOTALL)
+
+
+def test_examples_are_a_complete_configuration(tmp_path):
+    routes, settings, rules = examples("alerting.md")
+    (tmp_path / "rules").mkdir()
+    (tmp_path / "rules/shop.yaml").write_text(rules)
+    (tmp_path / "alertmanager.yml").write_text(routes)
+    (tmp_path / "alerting.yaml").write_text("".join([settings, *examples("alerting-analyses.md")]))
+    config = Configuration(tmp_path / "alerting.yaml").of("default")
+    assert f"{tmp_path}/rules/shop.yaml;shop" in config.groups
+    assert (config.alertmanager_file.route.receiver, len(config.settings.analyses)) == ("team", 4)
+
+
+def test_every_key_of_the_alerting_file_is_documented():
+    table = (DOCS / "alerting.md").read_text("utf-8").partition("## The alerting file")[2].partition("\n## ")[0]
+    assert [key for key in AlertingFile.model_fields if f"`{key}`" not in table] == []
