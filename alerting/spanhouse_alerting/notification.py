@@ -39,7 +39,8 @@ class Notification(Record):
 
     id: derived from what changed and since when, so recipients can recognize a repetition. alerts: at most MAX_ALERTS,
     the most severe first. omitted_alerts: number of the others. title, cause: of the incident, if all alerts have the
-    same. retry_interval: time between attempts after the first quick ones.
+    same. retry_interval: time between attempts after the first quick ones. held_integrations: those that wait until
+    they have delivered an earlier notification.
     """
 
     kind: ClassVar[str] = "notification"
@@ -58,6 +59,7 @@ class Notification(Record):
     outcome: Outcome = "due"
     finished_at: int | None = None
     attempts: tuple[Attempt, ...] = ()
+    held_integrations: tuple[str, ...] = ()
 
     @property
     def key(self) -> str:
