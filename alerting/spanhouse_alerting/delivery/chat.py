@@ -1,4 +1,4 @@
-"""Messages to Slack and Discord. Templates can mention people, but labels and annotations cannot."""
+"""Messages to Slack and Discord. Templates can mention people and disguise links, but labels and annotations cannot."""
 
 from __future__ import annotations
 
@@ -52,9 +52,8 @@ def send_slack(config: SlackConfig, message: Message) -> str:
     url = message.exchange.reveal(config.api_url, config.api_url_file)
     status, body = request_with_body(message.exchange, url, config.http_config, payload)
     # `chat.postMessage` reports errors with the status 200.
-    answer = json.loads(body) if body.lstrip().startswith("{") else {}
-    if answer.get("ok") is False:
-        error = answer.get("error")
+    if re.match(r'\s*\{\s*"ok"\s*:\s*false', body):
+        error = json.loads(body).get("error")
         raise DeliveryError(f"{status}: {error}", is_permanent=error not in _SLACK_TEMPORARY_ERRORS)
     return status
 
@@ -67,10 +66,10 @@ def _slack_action(action: SlackAction, message: Message) -> dict[str, object]:
 
 def send_discord(config: DiscordConfig, message: Message) -> str:
     """Post one embed. Only `content` can notify anyone: Discord ignores mentions in embeds."""
-    markup = message.escaped(_break_mentions)
+    markup = message.escaped(lambda text: _break_mentions(text).replace("](", "]\u200b("))
     embed = without_empty(
         title=truncate(message.render(config.title, message.subject).strip() or message.subject, 256),
-        description=truncate(message.render(config.message, message.body).strip(), 4096),
+        description=truncate(markup.render(config.message, markup.body).strip(), 4096),
         color=_DISCORD_COLORS[message.notification.status],
     )
     payload = without_empty(

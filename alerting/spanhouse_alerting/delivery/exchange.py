@@ -38,12 +38,16 @@ class Exchange:
         self._secrets: set[str] = set()
         self._lock = threading.Lock()
 
+    @property
+    def is_expired(self) -> bool:
+        return time.monotonic() >= self._deadline
+
     def connect(self, host: str, port: int) -> socket.socket:
         """Open a connection that is shut down when the exchange ends."""
         connection = socket.create_connection((host, port), TIMEOUT_SECONDS)
         with self._lock:
             # Name resolution cannot be interrupted. After the deadline, another process may be the leader.
-            if time.monotonic() >= self._deadline:
+            if self.is_expired:
                 connection.close()
                 raise TimeoutError
             # TLS detaches the original from its descriptor.
@@ -89,10 +93,9 @@ async def run_exchange(integration: str, send: Callable[[Exchange], str], clock:
         is_delivered = True
     except DeliveryError as error:
         response, is_permanent = str(error), error.is_permanent
-    except TimeoutError:
-        response = f"no response within {TIMEOUT_SECONDS:g} s"
     except Exception as error:  # Custom receivers can raise anything, and must not stop the others.
-        response = f"{type(error).__name__}: {error}"
+        is_timeout = isinstance(error, TimeoutError) or exchange.is_expired
+        response = f"no response within {TIMEOUT_SECONDS:g} s" if is_timeout else f"{type(error).__name__}: {error}"
     finally:
         exchange.close()
     response = truncate(single_line(exchange.mask(str(response))), _MAX_RESPONSE_LENGTH)

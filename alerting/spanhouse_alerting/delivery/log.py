@@ -16,7 +16,8 @@ def write_log(_: LogConfig, message: Message) -> str:
     """Write one line with the title, the cause and the most severe alerts: a warning if any alert fires."""
     notification = message.notification
     alerts = sorted(notification.alerts, key=lambda alert: alert.state != notification.status)
-    parts = [message.subject + ("" if notification.reason in ("changed", "resolved") else f" ({notification.reason})")]
+    subject = message.subject if notification.title else message.subject.partition(" ")[0]
+    parts = [subject + ("" if notification.reason in ("changed", "resolved") else f" ({notification.reason})")]
     if notification.cause:
         parts.append(f"cause: {single_line(notification.cause)}")
     parts.extend(

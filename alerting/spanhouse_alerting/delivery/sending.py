@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import logging
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 import anyio
@@ -14,11 +16,17 @@ from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.delivery.alertmanagers import forward_alerts
 from spanhouse_alerting.delivery.chat import send_discord, send_slack
 from spanhouse_alerting.delivery.email import send_email
-from spanhouse_alerting.delivery.exchange import Exchange, run_exchange
+from spanhouse_alerting.delivery.exchange import DeliveryError, Exchange, run_exchange
 from spanhouse_alerting.delivery.log import write_log
 from spanhouse_alerting.delivery.message import Message, subject_of
 from spanhouse_alerting.delivery.pagerduty import send_pagerduty
-from spanhouse_alerting.delivery.schedule import RETRY_DELAYS, due_notifications, next_attempt_at, next_delivery
+from spanhouse_alerting.delivery.schedule import (
+    RETRY_DELAYS,
+    due_notifications,
+    failing_integrations,
+    last_attempts,
+    next_attempt_at,
+)
 from spanhouse_alerting.delivery.webhook import send_webhook
 from spanhouse_alerting.files import integrations
 from spanhouse_alerting.files.integrations import Integration
@@ -26,7 +34,7 @@ from spanhouse_alerting.files.receivers import Receiver
 from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.templates import NotificationTemplates, TemplateError
 
-__all__ = ["Destinations", "deliver", "due_notifications", "next_attempt_at", "next_delivery"]
+__all__ = ["Destinations", "deliver", "due_notifications", "next_attempt_at"]
 
 _log = logging.getLogger("spanhouse")
 
@@ -40,7 +48,8 @@ _SENDERS: Mapping[type[Integration], Callable[[Any, Message], str]] = {
     integrations.AlertmanagerConfig: forward_alerts,
 }
 _QUICK_ATTEMPTS = len(RETRY_DELAYS) + 1
-_LATEST_ATTEMPTS = 6
+_MAX_ATTEMPTS = 10
+_WHOLE_RECEIVER = "receiver"
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,50 +74,61 @@ class Destinations:
 async def deliver(
     notification: Notification, destinations: Destinations, clock: Callable[[], int]
 ) -> list[Notification]:
-    """Make one attempt for each integration that has neither succeeded nor failed permanently, all at once.
+    """Make one attempt for each integration that is not held and has neither succeeded nor failed permanently.
 
     Return the new version of the notification, followed by a report to the fallback if one is due. Of the attempts
     of an integration, the first four and the last six are kept.
     """
-    attempts = _by_integration(notification.attempts)
-    receiver = destinations.receivers.get(notification.receiver)
+    attempts = list(notification.attempts)
+    senders = _find_senders(notification, destinations)
+    failing = failing_integrations(attempts)
+    unfinished = senders.keys() - (last_attempts(attempts).keys() - failing)
+    held = unfinished.intersection(notification.held_integrations)
 
-    async def attempt(name: str, integration: Integration) -> None:
-        def send(exchange: Exchange) -> str:
-            message = Message(selection, destinations.external_url, destinations.templates, exchange)
-            sender = _SENDERS.get(type(integration)) or type(integration).send  # type: ignore[attr-defined]
-            return sender(integration, message)
-
-        if selection := _select_alerts(notification, integration):
-            record(await run_exchange(name, send, clock))
-
-    def record(latest: Attempt) -> None:
-        earlier = attempts.get(latest.integration, [])
+    async def attempt(name: str) -> None:
+        latest = await run_exchange(name, senders[name], clock)
+        earlier = [index for index, attempt in enumerate(attempts) if attempt.integration == name]
         _log_attempt(notification, latest, is_first=not earlier)
-        attempts[latest.integration] = (
-            earlier[:_QUICK_ATTEMPTS] + [*earlier[_QUICK_ATTEMPTS:], latest][-_LATEST_ATTEMPTS:]
-        )
+        if len(earlier) >= _MAX_ATTEMPTS:
+            del attempts[earlier[_QUICK_ATTEMPTS]]
+        attempts.append(latest)
 
-    if receiver is None:
-        names = ["receiver"]
-        response = f"the receiver {notification.receiver!r} no longer exists"
-        record(Attempt(integration="receiver", at=clock(), is_delivered=False, response=response, is_permanent=True))
-    else:
-        names = [name for name, entry in receiver.integrations.items() if _select_alerts(notification, entry)]
-        async with anyio.create_task_group() as tasks:
-            for name in names:
-                if name not in attempts or _is_retryable(attempts[name][-1]):
-                    tasks.start_soon(attempt, name, receiver.integrations[name])
+    async with anyio.create_task_group() as tasks:
+        for name in sorted(unfinished - held):
+            tasks.start_soon(attempt, name)
 
-    history = (attempt for name in sorted(attempts) for attempt in attempts[name])
-    updated = replace(notification, attempts=tuple(sorted(history, key=lambda attempt: attempt.at)))
-    failures = [attempts[name][-1] for name in names if not attempts[name][-1].is_delivered]
-    if not any(map(_is_retryable, failures)):
-        updated = replace(updated, outcome="failed" if failures else "delivered", finished_at=clock())
+    now = clock()
+    updated = replace(notification, attempts=tuple(attempts), held_integrations=tuple(sorted(held)))
+    failures = [last for _, last in sorted(last_attempts(attempts).items()) if not last.is_delivered]
+    if not held and not failing_integrations(attempts):
+        updated = replace(updated, outcome="failed" if failures else "delivered", finished_at=now)
     is_newly_reportable = _is_reportable(updated) and not _is_reportable(notification)
     if destinations.fallback and notification.reason != "failure" and is_newly_reportable:
-        return [updated, _report(updated, failures, destinations.fallback, clock())]
+        return [updated, _report(updated, failures, destinations.fallback, now)]
     return [updated]
+
+
+def _find_senders(notification: Notification, destinations: Destinations) -> dict[str, Callable[[Exchange], str]]:
+    """Return a function for each integration that sends a notification. Those that a reload has removed fail."""
+
+    def send(integration: Integration, selection: Notification, exchange: Exchange) -> str:
+        message = Message(selection, destinations.external_url, destinations.templates, exchange)
+        sender = _SENDERS.get(type(integration)) or type(integration).send  # type: ignore[attr-defined]
+        return sender(integration, message)
+
+    def fail(_: Exchange) -> str:
+        problem = "no longer exists" if receiver is None else "no longer sends it with this entry"
+        raise DeliveryError(f"the receiver {notification.receiver!r} {problem}", is_permanent=True)
+
+    receiver = destinations.receivers.get(notification.receiver)
+    failing = failing_integrations(notification.attempts)
+    if receiver is None:
+        return dict.fromkeys(failing or [_WHOLE_RECEIVER], fail)
+    senders: dict[str, Callable[[Exchange], str]] = dict.fromkeys(failing, fail)
+    for name, integration in receiver.integrations.items():
+        if selection := _select_alerts(notification, integration):
+            senders[name] = partial(send, integration, selection)
+    return senders
 
 
 def _select_alerts(notification: Notification, integration: Integration) -> Notification | None:
@@ -119,21 +139,11 @@ def _select_alerts(notification: Notification, integration: Integration) -> Noti
     return replace(notification, alerts=firing) if firing and notification.reason != "resolved" else None
 
 
-def _by_integration(attempts: Sequence[Attempt]) -> dict[str, list[Attempt]]:
-    grouped: dict[str, list[Attempt]] = {}
-    for attempt in attempts:
-        grouped.setdefault(attempt.integration, []).append(attempt)
-    return grouped
-
-
-def _is_retryable(attempt: Attempt) -> bool:
-    return not (attempt.is_delivered or attempt.is_permanent)
-
-
 def _is_reportable(notification: Notification) -> bool:
     """Return whether an integration has failed permanently or in all quick retries. Once true, this stays true."""
-    failures = _by_integration([attempt for attempt in notification.attempts if not attempt.is_delivered])
-    return any(len(attempts) >= _QUICK_ATTEMPTS or attempts[-1].is_permanent for attempts in failures.values())
+    failures = [attempt for attempt in notification.attempts if not attempt.is_delivered]
+    counts = Counter(attempt.integration for attempt in failures)
+    return any(attempt.is_permanent or counts[attempt.integration] >= _QUICK_ATTEMPTS for attempt in failures)
 
 
 def _log_attempt(notification: Notification, attempt: Attempt, *, is_first: bool) -> None:
