@@ -1,0 +1,132 @@
+import logging
+
+import pytest
+from spanhouse_alerting.delivery.sending import Destinations, due_notifications, next_attempt_at
+from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.state import TenantState
+
+from tests.alerting.delivery.recipients import NOW, TEMPLATES, alert, attempt_delivery, destinations, notification
+
+
+def test_failure_is_retried_reported_once_and_logged_once(server, caplog):
+    server.respond = lambda request: (503 if request.path == "/down" else 200, "")
+    targets = destinations(fallback="lead", webhook_configs=[{"url": server.url + path} for path in ("/up", "/down")])
+    message, seconds, reports = notification(retry_interval=60_000), [], []
+    for _ in range(14):
+        now = next_attempt_at(message)
+        seconds.append((now - NOW) // 1000)
+        message, *report = attempt_delivery(message, targets, now)
+        reports += report
+    assert seconds == [0, 1, 6, *range(31, 632, 60)]
+    assert (message.outcome, len(message.attempts)) == ("due", 1 + 10)
+    [report] = reports
+    assert (report.receiver, report.reason, report.created_at) == ("lead", "failure", NOW + 31_000)
+    assert report.cause == "webhook[1]: 503 Service Unavailable"
+    assert report.alerts[0].annotations["summary"] == "Not delivered: [FIRING:1] ErrorsHigh"
+    assert len([line for line in caplog.messages if "cannot deliver" in line]) == 1
+
+    server.respond = lambda request: (200, "")
+    [message] = attempt_delivery(message, targets, NOW + 700_000)
+    assert (message.outcome, message.finished_at) == ("delivered", NOW + 700_000)
+    assert [request.path for request in server.requests].count("/up") == 1
+    assert {request.headers["Idempotency-Key"] for request in server.requests} == {"n1"}
+
+
+def test_permanent_failure_is_reported_at_once_but_not_that_of_a_report(server):
+    server.respond = lambda request: (401, "")
+    targets = destinations(fallback="team", webhook_configs=[{"url": server.url}])
+    message, report = attempt_delivery(notification(), targets)
+    assert (message.outcome, message.finished_at) == ("failed", NOW)
+    assert attempt_delivery(notification(), targets, NOW + 1)[1].id == report.id != message.id
+    assert [item.outcome for item in attempt_delivery(report, targets)] == ["failed"]
+
+
+def test_other_integrations_are_retried_after_a_permanent_failure(server):
+    server.respond = lambda request: (int(request.path[1:]), "")
+    targets = destinations(fallback="lead", webhook_configs=[{"url": f"{server.url}/{code}"} for code in (404, 500)])
+    message, _ = attempt_delivery(notification(), targets)
+    for _ in range(4):
+        [message] = attempt_delivery(message, targets)
+    assert message.outcome == "due"
+    assert sorted(request.path for request in server.requests) == ["/404", *["/500"] * 5]
+
+
+def test_notification_fails_if_its_receiver_no_longer_exists():
+    message, report = attempt_delivery(notification(), Destinations({}, TEMPLATES, "", "lead"))
+    assert (message.outcome, message.attempts[0].response) == ("failed", "the receiver 'team' no longer exists")
+    assert "no longer exists" in report.cause
+
+
+def test_receiver_without_entries_discards():
+    [message] = attempt_delivery(notification(), destinations(fallback="lead"))
+    assert (message.outcome, message.attempts) == ("delivered", ())
+
+
+@pytest.mark.parametrize(
+    ("reason", "states", "sent"),
+    [
+        ("changed", ["firing", "resolved"], [["firing"]]),
+        ("resolved", ["firing", "resolved"], []),
+        ("failure", ["resolved"], []),
+        ("past", ["resolved"], [["resolved"]]),
+    ],
+)
+def test_integration_without_send_resolved_gets_only_news_of_firing(server, reason, states, sent):
+    message = notification(*(alert(state, state=state) for state in states), reason=reason)
+    targets = destinations(webhook_configs=[{"url": server.url, "send_resolved": False}])
+    assert attempt_delivery(message, targets)[0].outcome == "delivered"
+    assert [[item["status"] for item in request.json["alerts"]] for request in server.requests] == sent
+
+
+def test_removed_entry_is_not_retried(server):
+    server.respond = lambda request: (503, "")
+    [waiting] = attempt_delivery(notification(), destinations(webhook_configs=[{"url": server.url}]))
+    [message] = attempt_delivery(waiting, destinations(log_configs=[{}]))
+    assert (message.outcome, len(server.requests)) == ("failed", 1)
+    assert {"logged", "the receiver 'team' no longer sends it with this entry"} < {a.response for a in message.attempts}
+
+
+def test_oldest_notification_of_each_receiver_is_due():
+    state = TenantState()
+    state.apply(
+        [notification(id="a", created_at=NOW + 1), notification(id="z"), notification(id="b", outcome="failed")]
+    )
+    state.apply([notification(id="c", receiver="lead", created_at=NOW + 2)])
+    assert [item.id for item in due_notifications(state, NOW + 2)] == ["z", "c"]
+
+
+def test_each_integration_keeps_the_order_without_holding_up_the_others(server):
+    def deliver_all(now):
+        server.requests.clear()
+        while due := due_notifications(state, now):
+            state.apply(attempt_delivery(due[0], targets, now))
+        return [(request.path, request.headers["Idempotency-Key"]) for request in server.requests]
+
+    entries = [{"url": server.url + "/down"}, {"url": server.url + "/up", "send_resolved": False}]
+    targets, state = destinations(webhook_configs=entries), TenantState()
+    state.apply([notification(alert(state="resolved"), id="1", reason="resolved", created_at=NOW - 2)])
+    state.apply([notification(id="2", created_at=NOW - 1), notification(id="3")])
+    server.respond = lambda request: (503 if request.path == "/down" else 200, "")
+    assert deliver_all(NOW) == [("/down", "1"), ("/up", "2"), ("/up", "3")]
+    assert deliver_all(NOW + 999) == []
+    assert deliver_all(NOW + 1000) == [("/down", "1")]
+    server.respond = lambda request: (200, "")
+    assert deliver_all(NOW + 6000) == [("/down", "1"), ("/down", "2"), ("/down", "3")]
+    assert {item.outcome for item in state[Notification].values()} == {"delivered"}
+
+
+def test_log_has_one_line_with_title_and_cause(caplog):
+    caplog.set_level(logging.INFO)
+    alerts = [alert(f"A{index}", annotations={"summary": "two\nlines\x1b"}) for index in range(4)]
+    message = notification(*alerts, omitted_alerts=2, title="ledger fails", cause="likely ledger")
+    attempt_delivery(message, destinations(log_configs=[{}]))
+    attempt_delivery(notification(alert(state="resolved"), reason="resolved"), destinations(log_configs=[{}]))
+    listed = " | ".join(f"A{index} (service=ledger): two lines" for index in range(3))
+    assert caplog.record_tuples == [
+        (
+            "spanhouse.alerts",
+            logging.WARNING,
+            f"[FIRING:6] ledger fails | cause: likely ledger | {listed} | and 3 more",
+        ),
+        ("spanhouse.alerts", logging.INFO, "[RESOLVED:1] | ErrorsHigh (service=ledger): ledger fails"),
+    ]
