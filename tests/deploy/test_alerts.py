@@ -8,7 +8,7 @@ from spanhouse_query.http_api.problems import store_problem
 from spanhouse_storage import QueryTimeout, QueryTooLarge, StoreError, StoreUnavailable
 from spanhouse_storage.declared_metric import DeclaredMetric
 
-from docs.tables import COLLECTOR_METRICS, PROCESS_METRICS, QUERY_METRICS
+from docs.tables import ALERTING_METRICS, COLLECTOR_METRICS, PROCESS_METRICS, QUERY_METRICS
 from tests.deploy.conftest import DEPLOY, ROOT
 
 GROUPS = yaml.safe_load((DEPLOY / "prometheus" / "alerts.yaml").read_text())["groups"]
@@ -25,7 +25,7 @@ def sample_names(metric):
 
 METRICS = {
     name: metric
-    for metric in (*COLLECTOR_METRICS, *QUERY_METRICS, *PROCESS_METRICS, UP)
+    for metric in (*COLLECTOR_METRICS, *QUERY_METRICS, *ALERTING_METRICS, *PROCESS_METRICS, UP)
     for name in sample_names(metric)
 }
 

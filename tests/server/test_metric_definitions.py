@@ -2,14 +2,16 @@ from contextlib import closing
 
 import pytest
 from prometheus_client import CollectorRegistry
+from spanhouse_alerting.runtime import AlertingOptions
+from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector, CollectorConfig
 from spanhouse_query import create_app
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from spanhouse_storage import DataDirectory, EmbeddedConfig, StoreConfig, open_store
 
-from docs.tables import COLLECTOR_METRICS, PROCESS_METRICS, QUERY_METRICS
+from docs.tables import ALERTING_METRICS, COLLECTOR_METRICS, PROCESS_METRICS, QUERY_METRICS
 
-DEFINITIONS = [*COLLECTOR_METRICS, *QUERY_METRICS, *PROCESS_METRICS]
+DEFINITIONS = [*COLLECTOR_METRICS, *QUERY_METRICS, *ALERTING_METRICS, *PROCESS_METRICS]
 
 
 @pytest.mark.anyio
@@ -19,6 +21,7 @@ async def test_server_registers_exactly_the_documented_metrics(tmp_path):
     with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=tmp_path / "engine")))) as store:
         Collector(CollectorConfig(), store, DataDirectory(tmp_path / "data"), registry)
         create_app(store, registry=registry)
+        Alerting(store, AlertingOptions(), registry)
         ProcessMetrics(registry, service="spanhouse", version="1")
 
     families = [family for family in registry.collect() if family.name.startswith("spanhouse")]

@@ -19,7 +19,7 @@ def write_log(_: LogConfig, message: Message) -> str:
     subject = message.subject if notification.title else message.subject.partition(" ")[0]
     parts = [subject + ("" if notification.reason in ("changed", "resolved") else f" ({notification.reason})")]
     if notification.cause:
-        parts.append(f"cause: {single_line(notification.cause)}")
+        parts.append(single_line(notification.cause))
     parts.extend(
         describe_alert(alert) + ("" if alert.state == notification.status else " (resolved)")
         for alert in alerts[:_LISTED_ALERTS]

@@ -126,7 +126,7 @@ def test_log_has_one_line_with_title_and_cause(caplog):
         (
             "spanhouse.alerts",
             logging.WARNING,
-            f"[FIRING:6] ledger fails | cause: likely ledger | {listed} | and 3 more",
+            f"[FIRING:6] ledger fails | likely ledger | {listed} | and 3 more",
         ),
         ("spanhouse.alerts", logging.INFO, "[RESOLVED:1] | ErrorsHigh (service=ledger): ledger fails"),
     ]

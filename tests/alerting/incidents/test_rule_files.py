@@ -28,6 +28,8 @@ OWN_RULES = {
     "TooManyParts": ("spanhouse_table_max_parts_per_partition{", "701x120", "699x120"),
     "QueriesFail": ('spanhouse_query_requests_failed_total{problem="store-error",', GROWING, "0x57 1x20"),
     "QueriesHitLimits": ('spanhouse_query_requests_failed_total{problem="query-timeout",', "0+4x120", "0+2x120"),
+    "AlertingFileInvalid": ("spanhouse_alerting_configuration_valid{", ZERO, "1x56 0x5"),
+    "RulesBehind": ("spanhouse_alerting_groups_behind{", "1x120", "0x54 1x10"),
 }
 LIMITS = {
     "spanhouse_log_quota_bytes{": "1000x120",
