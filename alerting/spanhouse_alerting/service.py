@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
@@ -68,15 +68,11 @@ class AlertingStatus:
 
 
 class Alerting:
-    """Alerting in one process. All methods must be called in the same event loop.
-
-    find_tenant_of_key: function that returns the tenant of an API key. If it is set, requests with a key may write.
-    """
+    """Alerting in one process. All methods must be called in the same event loop."""
 
     def __init__(self, store: Store, options: AlertingOptions, registry: CollectorRegistry) -> None:
         self.clock = options.clock
         self.started_at = self.clock()
-        self.find_tenant_of_key: Callable[[str], str | None] | None = None
         self.journal = Journal(
             store,
             RECORD_TYPES,

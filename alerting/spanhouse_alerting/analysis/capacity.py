@@ -35,6 +35,7 @@ from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState
 
+MIN_HORIZON, MAX_HORIZON = 15 * MINUTE, 366 * DAY
 _MAX_DEFAULT_HISTORY = 28 * DAY
 _MAX_STEPS = 28 * 24
 _MIN_VALUES = 6
@@ -88,7 +89,7 @@ class Capacity(AlertingAnalysis):
 
     @model_validator(mode="after")
     def _check_durations(self) -> Self:
-        if not 15 * MINUTE <= self.horizon <= 366 * DAY:
+        if not MIN_HORIZON <= self.horizon <= MAX_HORIZON:
             raise ValueError("horizon must be between 15m and 1y")
         if self.history is not None and self.history < max(HOUR, self.horizon // 20):
             raise ValueError("history must be at least 1h, and at least a twentieth of the horizon")

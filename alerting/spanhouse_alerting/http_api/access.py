@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-import base64
 import ipaddress
 from enum import Enum
 
-from spanhouse_query.http_api.endpoint import get_tenant
 from spanhouse_query.http_api.problems import Problem
-from spanhouse_storage.tenant import TENANT_HEADER
 from starlette.requests import Request
-
-from spanhouse_alerting.service import Alerting
 
 
 class Action(Enum):
@@ -25,59 +20,20 @@ class Action(Enum):
     POST_ALERTS = "post alerts"
 
 
-def authorize(alerting: Alerting, action: Action, request: Request) -> str:
-    """Return the tenant for which a request performs an action. Raises Problem if it is not allowed."""
-    tenant = get_tenant(request) if action is Action.REPLAY else _writing_tenant(alerting, action, request)
+def authorize(action: Action, request: Request) -> None:
+    """Raise Problem if a request may not perform an action. There are no users, so only local requests may write."""
+    if action is not Action.REPLAY and (reason := _why_not_local(request)):
+        remedy = "Send the request directly to localhost on the machine of Spanhouse"
+        raise Problem(403, "forbidden", "Forbidden", f"not allowed to {action.value}: {reason}. {remedy}")
     # Pages of other origins can send forms and plain text. For JSON and DELETE, browsers ask the server first.
     media_type = request.headers.get("content-type", "").partition(";")[0].strip().lower()
     if media_type != "application/json" and request.method != "DELETE":
         detail = "send the body as JSON, with the header Content-Type: application/json"
         raise Problem(415, "unsupported-media-type", "Unsupported media type", detail)
-    return tenant
 
 
-def may_write(alerting: Alerting, request: Request) -> bool:
-    """Return whether the client of a request would be allowed to write."""
-    try:
-        return _writing_tenant(alerting, Action.ACKNOWLEDGE, request) == get_tenant(request)
-    except Problem:
-        return False
-
-
-def _writing_tenant(alerting: Alerting, action: Action, request: Request) -> str:
-    """Return the tenant. A key selects it, because amtool and older versions of Prometheus send no tenant header."""
-    tenant = get_tenant(request)
-    find_tenant = alerting.find_tenant_of_key
-    if find_tenant and (key := _key(request)):
-        owner = find_tenant(key)
-        if owner is None:
-            raise _forbidden(action, "the API key is unknown or was revoked")
-        if TENANT_HEADER in request.headers and owner != tenant:
-            raise _forbidden(action, f"the API key does not belong to the tenant in {TENANT_HEADER}; leave it out")
-        return owner
-    if reason := _why_not_local(request):
-        remedy = "send a key of the tenant" if find_tenant else "set the option keys_file and send a key of the tenant"
-        raise _forbidden(
-            action,
-            f"{reason}. Send the request directly to localhost on the machine of Spanhouse, or {remedy} in the header "
-            "Authorization: Bearer KEY",
-        )
-    return tenant
-
-
-def _forbidden(action: Action, reason: str) -> Problem:
-    return Problem(403, "forbidden", "Forbidden", f"not allowed to {action.value}: {reason}")
-
-
-def _key(request: Request) -> str:
-    """Return the bearer token of a request, or its password of basic authentication, or an empty text."""
-    scheme, _, credentials = request.headers.get("authorization", "").partition(" ")
-    if scheme.lower() != "basic":
-        return credentials.strip() if scheme.lower() == "bearer" else ""
-    try:
-        return base64.b64decode(credentials).decode().partition(":")[2]
-    except ValueError:
-        return ""
+def may_write(request: Request) -> bool:
+    return _why_not_local(request) is None
 
 
 def _why_not_local(request: Request) -> str | None:

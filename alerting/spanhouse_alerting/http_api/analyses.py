@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from pydantic import Field
+from pydantic import Field, field_validator
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import NoParameters
+from spanhouse_query.http_api.parameters import Duration, NoParameters, Parameters
 
-from spanhouse_alerting.analysis import Insight, read_budget
-from spanhouse_alerting.http_api.answers import MILLISECOND, InsightAnswer, InsightsAnswer, SloAnswer, SlosAnswer
+from spanhouse_alerting.analysis import Finding, Insight, forecast_capacity, read_budget
+from spanhouse_alerting.analysis.capacity import MAX_HORIZON, MIN_HORIZON
+from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
+from spanhouse_alerting.http_api.answers import MILLISECOND, InsightAnswer, InsightsAnswer, ListMeta, SloAnswer, SlosAnswer
 from spanhouse_alerting.http_api.listing import ListParameters, list_meta, read_records
 from spanhouse_alerting.service import Alerting
 
@@ -15,6 +17,21 @@ from spanhouse_alerting.service import Alerting
 class InsightsParameters(ListParameters):
     type: str | None = Field(None, examples=["capacity"])
     category: str | None = Field(None, examples=["learning"])
+
+
+class ForecastParameters(Parameters):
+    look_ahead: Duration | None = Field(None, description="Replaces the horizon of each capacity; 15m to 366d.")
+
+    @field_validator("look_ahead")
+    @classmethod
+    def _check_range(cls, duration: int | None) -> int | None:
+        if duration is not None and not MIN_HORIZON <= duration // MILLISECOND <= MAX_HORIZON:
+            raise ValueError("look_ahead must be between 15m and 366d")
+        return duration
+
+    @property
+    def horizon(self) -> int | None:
+        return None if self.look_ahead is None else self.look_ahead // MILLISECOND
 
 
 async def list_slos(alerting: Alerting, context: RequestContext, parameters: NoParameters) -> SlosAnswer:
@@ -46,19 +63,35 @@ async def list_insights(alerting: Alerting, context: RequestContext, parameters:
         and parameters.category in (None, insight.category)
     ]
     selected.sort(key=lambda insight: (-insight.at, insight.key))
-    answers = [
-        InsightAnswer(
-            analysis=insight.analysis,
-            type=insight.type,
-            category=insight.category,
-            summary=insight.summary,
-            series=dict(insight.labels),
-            values=dict(insight.values),
-            started=insight.start,
-            ended=insight.end,
-            at=insight.at,
-            current=insight.ended_at is None,
-        )
-        for insight in selected[: parameters.limit]
-    ]
+    answers = [_insight_answer(insight) for insight in selected[: parameters.limit]]
     return InsightsAnswer(insights=answers, meta=list_meta(selected, parameters.limit, is_incomplete=is_incomplete))
+
+
+async def forecast_capacities(
+    alerting: Alerting, context: RequestContext, parameters: ForecastParameters
+) -> InsightsAnswer:
+    tenant, insights = context.reader.tenant, []
+    for capacity in alerting.config(tenant).settings.capacities:
+        forecast = capacity.model_copy(update={"horizon": parameters.horizon or capacity.horizon})
+        try:
+            insights += await forecast_capacity(alerting.queries(tenant), forecast, alerting.clock())
+        except (ValueError, *QUERY_ERRORS) as error:
+            finding = Finding(type="analysis", category="failure", summary=describe_error(error))
+            insights.append(Insight.from_finding(finding, capacity.id, alerting.clock()))
+    answers = [_insight_answer(insight) for insight in insights]
+    return InsightsAnswer(insights=answers, meta=ListMeta(total=len(answers), truncated=False))
+
+
+def _insight_answer(insight: Insight) -> InsightAnswer:
+    return InsightAnswer(
+        analysis=insight.analysis,
+        type=insight.type,
+        category=insight.category,
+        summary=insight.summary,
+        series=dict(insight.labels),
+        values=dict(insight.values),
+        started=insight.start,
+        ended=insight.end,
+        at=insight.at,
+        current=insight.ended_at is None,
+    )

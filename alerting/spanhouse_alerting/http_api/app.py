@@ -65,6 +65,7 @@ def _native_endpoints(alerting: Alerting) -> list[Endpoint]:
         declare("GET /notifications", notifications.list_notifications, "Notifications with their delivery attempts"),
         declare("POST /notifications/test", notifications.send_test, "Send a test message", Action.SEND_TEST),
         declare("GET /slos", analyses.list_slos, "Error budgets and burn rates"),
+        declare("GET /insights/capacity", analyses.forecast_capacities, "Forecast all capacities now"),
         declare("GET /insights", analyses.list_insights, "Results of analyses"),
     ]
 
@@ -122,6 +123,6 @@ def _declare(
         MethodType(handler, alerting),
         description,
         methods=(method,),
-        authorize=partial(authorize, alerting, action) if action else None,
+        authorize=partial(authorize, action) if action else None,
         **options,
     )

@@ -40,7 +40,7 @@ async def alerts_summary(alerting: Alerting, context: RequestContext, parameters
         is_leader=status.is_leader,
         files_differ=status.files_differ,
         groups_behind=alerting.groups_behind(tenant),
-        can_write=context.request is not None and may_write(alerting, context.request),
+        can_write=context.request is not None and may_write(context.request),
         changed=_latest_change(state),
     )
 

@@ -38,15 +38,18 @@ from spanhouse_query.store_access.tiers import points_retention_start, spans_ret
 class RequestContext:
     """What a handler needs to answer a request.
 
-    cache: query results, which all requests share. accept: media types that the client accepts.
-    request: the HTTP request, if there is one.
+    cache: query results, which all requests share. request: the HTTP request, if there is one.
     """
 
     reader: Reader
     settings: QueryConfig
     cache: QueryCache
-    accept: str = "*/*"
     request: Request | None = None
+
+    @property
+    def accept(self) -> str:
+        """The media types that the client accepts."""
+        return self.request.headers.get("Accept", "*/*") if self.request is not None else "*/*"
 
     def spans_missing_before(self, start: int) -> int | None:
         """Return the time before which spans may be deleted, or None if `start` is later and no span is missing."""
@@ -71,7 +74,7 @@ class Endpoint:
     narrowing_hint: how clients can make a query cheaper that is too slow or too large. The default names parameters.
     error_model: model of errors, if they are not problem details.
     methods: one method, or GET and POST, which then takes the parameters as a form.
-    authorize: function that returns the tenant of a request, or raises Problem if the request is not allowed.
+    authorize: function that raises Problem if a request is not allowed.
     is_query: whether requests query the store for users. Such requests are traced and counted.
     """
 
@@ -86,7 +89,7 @@ class Endpoint:
     narrowing_hint: str = ""
     error_model: type[BaseModel] | None = None
     methods: tuple[str, ...] = ("GET",)
-    authorize: Callable[[Request], str] | None = None
+    authorize: Callable[[Request], None] | None = None
     is_query: bool = True
     parameters: type[Parameters] = field(init=False)
 
@@ -181,10 +184,12 @@ class EndpointAdapter:
 
     async def _respond(self, request: Request) -> Response:
         now = time.time_ns()
-        tenant = (self._endpoint.authorize or get_tenant)(request)
+        if self._endpoint.authorize:
+            self._endpoint.authorize(request)
         parameters = await self._parse_parameters(request, now)
+        tenant = get_tenant(request)
         reader = Reader(self._store, tenant, now, points_start=points_retention_start(self._settings.retention, now))
-        context = RequestContext(reader, self._settings, self._cache, request.headers.get("Accept", "*/*"), request)
+        context = RequestContext(reader, self._settings, self._cache, request)
         with limit_computation(tenant, self._store.queries.limits.seconds):
             response = await self._endpoint.handler(context, parameters)
         if isinstance(response, Response):

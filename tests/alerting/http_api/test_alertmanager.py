@@ -219,38 +219,10 @@ def test_every_writing_endpoint_refuses_other_machines_and_forms(api):
         ("172.17.0.1", {"Authorization": "Bearer any"}, "from another machine"),
     ],
 )
-def test_only_local_requests_write_without_keys(api, address, headers, reason):
+def test_only_local_requests_write(api, address, headers, reason):
     response = send_from(api, address, headers)
 
     assert response.status_code == (403 if reason else 200)
     if reason:
         assert reason in response.json()
-        assert "set the option keys_file" in response.json()
-
-
-@pytest.mark.parametrize(
-    ("address", "headers", "reason"),
-    [
-        ("192.0.2.1", {"Authorization": "Bearer k1", "X-Scope-OrgID": "shop", "X-Forwarded-For": "192.0.2.2"}, None),
-        ("192.0.2.1", {"Authorization": "Basic YW55Omsx"}, None),  # any:k1
-        ("127.0.0.1", {}, None),
-        ("192.0.2.1", {"Authorization": "Bearer k1", "X-Scope-OrgID": "bank"}, "does not belong to the tenant"),
-        ("127.0.0.1", {"Authorization": "Bearer k2"}, "unknown or was revoked"),
-        ("192.0.2.1", {"Authorization": "Basic ?"}, "or send a key of the tenant"),
-    ],
-)
-def test_key_of_the_tenant_allows_writing(api, monkeypatch, address, headers, reason):
-    monkeypatch.setattr(api.alerting, "find_tenant_of_key", {"k1": "shop"}.get)
-
-    response = send_from(api, address, headers)
-
-    assert response.status_code == (403 if reason else 200)
-    assert (reason or "") in response.text
-
-
-def test_key_selects_its_tenant(api, monkeypatch):
-    monkeypatch.setattr(api.alerting, "find_tenant_of_key", {"k1": api.tenant}.get)
-
-    api.client.post(ALERTS, json=[{"labels": {"alertname": "Down"}}], headers={"Authorization": "Bearer k1"})
-
-    assert names(api.get(ALERTS)) == ["Down"]
+        assert "directly to localhost" in response.json()
