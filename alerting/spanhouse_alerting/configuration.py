@@ -13,7 +13,7 @@ import xxhash
 from spanhouse_alerting.alert import SEVERITY_ALIASES
 from spanhouse_alerting.delivery.sending import Destinations
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions
-from spanhouse_alerting.files.alerting_file import AlertingFile, TenantSection
+from spanhouse_alerting.files.alerting_file import OWN_TENANT, AlertingFile, TenantSection
 from spanhouse_alerting.files.alertmanager_file import (
     AlertmanagerFile,
     default_alertmanager_file,
@@ -87,13 +87,13 @@ class Configuration:
         self._versions = {}
         file = read_document(self._watch(self._path), AlertingFile) if self._path else AlertingFile()
         url = file.external_url or self._url
-        tenants = {tenant: self._load_tenant(section, url) for tenant, section in file.sections.items()}
+        tenants = {tenant: self._load_tenant(section, url, tenant) for tenant, section in file.sections.items()}
         others = TenantSection(builtin_rules=file.builtin_rules, disabled_rules=file.disabled_rules)
         self._tenants, self._other_tenants = tenants, self._load_tenant(others, url)
         self._sections = {"default": file, **file.tenants}
         self.digest = _digest(path for versions in self._versions.values() for path, *_ in versions)
 
-    def _load_tenant(self, section: TenantSection, url: str) -> TenantConfig:
+    def _load_tenant(self, section: TenantSection, url: str, tenant: str = "") -> TenantConfig:
         file = default_alertmanager_file()
         if section.config_file:
             file = read_alertmanager_file(self._watch(section.config_file))
@@ -113,10 +113,12 @@ class Configuration:
             external_url=url,
             external_labels=section.external_labels,
         )
-        return TenantConfig(section, self._load_groups(section), evaluation, file, router, destinations)
+        return TenantConfig(section, self._load_groups(section, tenant), evaluation, file, router, destinations)
 
-    def _load_groups(self, section: TenantSection) -> dict[str, RuleGroup]:
+    def _load_groups(self, section: TenantSection, tenant: str) -> dict[str, RuleGroup]:
         groups = _enabled_builtin_groups(section, self._path)
+        if tenant == OWN_TENANT:  # the other rules are for applications, and would keep an idle process busy
+            groups = {key: group for key, group in groups.items() if group.name.startswith("spanhouse")}
         for pattern in section.rule_files:
             # A pattern may match nothing, as in Prometheus. A plain name without a file is a mistake.
             paths = _expand(self._watch(pattern))

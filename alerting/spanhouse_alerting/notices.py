@@ -63,7 +63,7 @@ class StoreOutage:
         now = self._options.clock()
         if not self.error:
             self._since = now
-            logger.error("alerting does not work until the store recovers: %s", error)
+            logger.error("alerting cannot use the store, trying again (--no-alerting switches it off): %s", error)
         self.error = str(error)
         if self._alert is None and now - self._since >= _OUTAGE_DELAY:
             summary = f"Spanhouse evaluates no rules, because its store fails: {error}"

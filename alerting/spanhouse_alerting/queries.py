@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
+from opentelemetry import trace
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.compute_budget import limit_computation
@@ -13,6 +14,9 @@ from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import points_retention_start
 from spanhouse_storage import Store
+
+# As a parent, it keeps the queries of rules out of Spanhouse's own traces, in which they would bury those of users.
+_UNSAMPLED = trace.NonRecordingSpan(trace.SpanContext(trace_id=1, span_id=1, is_remote=False))
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +33,6 @@ class TenantQueries:
         """Provide what the functions of the query service need for one request."""
         now_ns = now * 1_000_000
         points_start = points_retention_start(self.config.retention, now_ns)
-        with limit_computation(self.tenant, self.store.queries.limits.seconds):
+        with trace.use_span(_UNSAMPLED), limit_computation(self.tenant, self.store.queries.limits.seconds):
             reader = Reader(self.store, self.tenant, now_ns, points_start=points_start)
             yield RequestContext(reader, self.config, self.cache)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
@@ -37,12 +38,20 @@ class AlertingOptions:
 
 @dataclass(frozen=True, slots=True)
 class Runtime:
+    """The store and the shared limits.
+
+    query_slots: how many tenants evaluate at a time, so that users' queries do not wait behind all of them.
+    delivery_slots: how many notifications are sent at a time.
+    """
+
     store: Store
     journal: Journal
     options: AlertingOptions
     metrics: AlertingMetrics
     is_store_failing: Callable[[], bool]
     cache: QueryCache = field(default_factory=QueryCache)
+    query_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(2))
+    delivery_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(16))
 
     def queries(self, tenant: str) -> TenantQueries:
         return TenantQueries(self.store, tenant, self.options.query, self.cache)

@@ -48,6 +48,7 @@ RECORD_TYPES = tuple(
     )
 )
 _FOLLOW_SECONDS = 2.0
+_RETRY_SECONDS = 4.0
 _RENEW_BELOW = HOLD_SECONDS - 3.0
 # The note of the lease has the time in such steps, so that an embedded store rarely needs a commit only for it.
 _NOTE_RESOLUTION = 600_000
@@ -85,6 +86,7 @@ class Alerting:
         self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry), lambda: bool(outage.error))
         self._term: Term | None = None
         self._task: asyncio.Task[None] | None = None
+        self._stopping: asyncio.Task[None] | None = None
         self._awake = asyncio.Event()
 
     async def start(self) -> None:
@@ -94,14 +96,10 @@ class Alerting:
         self._task = asyncio.create_task(self._run(), name="alerting")
 
     async def stop(self, seconds: float = 1.0) -> None:
-        """Stop the work, and let another process become the leader at once."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.gather(self._task, return_exceptions=True)
-        if self._term is not None:
-            await self._term.end(seconds / 2)
-            with suppress(StoreError, LeaseLost, TimeoutError):
-                await asyncio.wait_for(self.journal.step_down(), seconds / 2)
+        """Stop the work, and let another process become the leader at once. Wait for this at most some seconds."""
+        # A cancelled statement waits for the store, which may hang. The collector needs the rest of the time.
+        self._stopping = asyncio.create_task(self._stop(seconds / 2), name="alerting-stop")
+        await asyncio.wait([self._stopping], timeout=seconds)
 
     async def step(self) -> None:
         """Do everything that is due, once. This replaces `start` for callers with their own clock."""
@@ -166,6 +164,15 @@ class Alerting:
         await self.journal.write(tenant, [result])
         return result
 
+    async def _stop(self, delivery_seconds: float) -> None:
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.gather(self._task, return_exceptions=True)
+        if self._term is not None:
+            await self._term.end(delivery_seconds)
+            with suppress(StoreError):
+                await self.journal.step_down()
+
     async def _run(self) -> None:
         while True:
             self._awake.clear()
@@ -176,7 +183,7 @@ class Alerting:
             if self._term is not None:
                 self._term.start_tasks()
             with suppress(TimeoutError):
-                async with asyncio.timeout(_FOLLOW_SECONDS):
+                async with asyncio.timeout(_RETRY_SECONDS if self._outage.error else _FOLLOW_SECONDS):
                     await self._awake.wait()
 
     async def _follow(self) -> None:

@@ -18,7 +18,7 @@ from spanhouse_storage import native
 from spanhouse_storage.config import EmbeddedConfig, QueryLimits, StoreConfig
 from spanhouse_storage.embedded import EmbeddedEngine
 from spanhouse_storage.engine import LOAD_SETTINGS, METRICS, TRACES, Engine, Settings, Signal
-from spanhouse_storage.errors import insert_error, query_error
+from spanhouse_storage.errors import StoreUnavailable, insert_error, query_error
 from spanhouse_storage.frame import encode_frame
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.server import ServerEngine, receive_timeout
@@ -40,6 +40,7 @@ class Store:
         self._engine = engine
         self._loaders: dict[tuple[Signal, str], Client] = {}
         self._recorder_lock = threading.Lock()
+        self._is_closed = False
         self.inserter = uuid.uuid4().hex
         self._control = engine.client()
         self.queries = QueryPool(engine.client, config.query_clients, config.limits)
@@ -111,6 +112,8 @@ class Store:
         """Stop all database queries, and close the connection to the database."""
         for pool in self._pools:
             pool.close()
+        with self._recorder_lock:  # the thread of a cancelled task may still insert
+            self._is_closed = True
         for client in (*self._loaders.values(), self._control):
             with suppress(ClickHouseError):
                 client.close()
@@ -119,6 +122,8 @@ class Store:
     @contextmanager
     def _loader(self, signal: Signal, inserter: str) -> Iterator[Client]:
         """Provide the client with which an inserter stores a signal, and convert its errors."""
+        if self._is_closed:
+            raise StoreUnavailable("the store is closed")
         try:
             if (signal, inserter) not in self._loaders:
                 self._loaders[signal, inserter] = self._engine.client({**LOAD_SETTINGS, "log_comment": inserter})

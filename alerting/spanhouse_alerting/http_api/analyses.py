@@ -9,7 +9,14 @@ from spanhouse_query.http_api.parameters import Duration, NoParameters, Paramete
 from spanhouse_alerting.analysis import Finding, Insight, forecast_capacity, read_budget
 from spanhouse_alerting.analysis.capacity import MAX_HORIZON, MIN_HORIZON
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
-from spanhouse_alerting.http_api.answers import MILLISECOND, InsightAnswer, InsightsAnswer, ListMeta, SloAnswer, SlosAnswer
+from spanhouse_alerting.http_api.answers import (
+    MILLISECOND,
+    InsightAnswer,
+    InsightsAnswer,
+    ListMeta,
+    SloAnswer,
+    SlosAnswer,
+)
 from spanhouse_alerting.http_api.listing import ListParameters, list_meta, read_records
 from spanhouse_alerting.service import Alerting
 

@@ -34,7 +34,7 @@ async def alerts_summary(alerting: Alerting, context: RequestContext, parameters
             FailingReceiver(receiver=name, since=attempt.at, response=attempt.response)
             for name, attempt in sorted(failures.items())
         ],
-        configuration_error=status.configuration_error,
+        configuration_error=status.configuration_error and _visible_error(status.configuration_error, tenant),
         store_error=status.store_error,
         leader=status.leader,
         is_leader=status.is_leader,
@@ -43,6 +43,11 @@ async def alerts_summary(alerting: Alerting, context: RequestContext, parameters
         can_write=context.request is not None and may_write(context.request),
         changed=_latest_change(state),
     )
+
+
+def _visible_error(error: str, tenant: str) -> str:
+    """Return the error of the files for the operator's tenant. It can quote the files of any other."""
+    return error if tenant == "default" else "a file of alerting is invalid; the log of Spanhouse has the reason"
 
 
 def _first_failures(notifications: Iterable[Notification]) -> dict[str, Attempt]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 
 from spanhouse_storage import StoreError
@@ -19,40 +19,51 @@ logger = logging.getLogger("spanhouse")
 # A recipient has five seconds to respond. Another leader must not begin to send the same notification meanwhile.
 _MIN_LEASE_SECONDS = 6.0
 _RETRY_SECONDS = 1.0
+_MAX_PAUSE_SECONDS = 5.0
 
 
 class Outbox:
     """Sends the notifications that are due, in one task per receiver, and commits their outcomes.
 
-    slots: limits the concurrent deliveries of all tenants. on_finished: called after each delivery.
     lock: held by whoever derives new versions of notifications from the state, until they are committed.
     """
 
-    def __init__(
-        self, runtime: Runtime, tenant: str, slots: asyncio.Semaphore, on_finished: Callable[[], None]
-    ) -> None:
+    def __init__(self, runtime: Runtime, tenant: str) -> None:
         self._runtime = runtime
         self._tenant = tenant
-        self._slots = slots
-        self._on_finished = on_finished
+        self._awake = asyncio.Event()
         self.tasks: dict[str, asyncio.Task[None]] = {}
         self.lock = asyncio.Lock()
 
-    def start_due(self, now: int) -> None:
-        for notification in due_notifications(self._runtime.journal.states[self._tenant], now):
+    def wake(self) -> None:
+        """Look for due notifications now, because new ones are committed."""
+        self._awake.set()
+
+    async def run(self) -> None:
+        """Start deliveries until the task is cancelled. Slow rules do not delay them."""
+        while True:
+            self._awake.clear()
+            self.start_due()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(self._seconds_until_retry()):
+                    await self._awake.wait()
+
+    def start_due(self) -> None:
+        state = self._runtime.journal.states[self._tenant]
+        for notification in due_notifications(state, self._runtime.options.clock()):
             if notification.receiver not in self.tasks:
                 self.tasks[notification.receiver] = asyncio.create_task(self._send(notification), name="notification")
 
-    def next_due(self, now: int) -> int | None:
-        """Return the time of the next retry."""
+    def _seconds_until_retry(self) -> float:
+        now = self._runtime.options.clock()
         notifications = self._runtime.journal.states[self._tenant][Notification].values()
         times = (next_attempt_at(notification) for notification in notifications if notification.outcome == "due")
-        return min((at for at in times if at > now), default=None)
+        return min([_MAX_PAUSE_SECONDS, *((at - now) / 1000 for at in times if at > now)])
 
     async def _send(self, notification: Notification) -> None:
         options = self._runtime.options
         try:
-            async with self._slots:
+            async with self._runtime.delivery_slots:
                 if self._runtime.journal.lease_seconds_left < _MIN_LEASE_SECONDS:
                     await asyncio.sleep(_RETRY_SECONDS)
                     return
@@ -66,7 +77,7 @@ class Outbox:
             await asyncio.sleep(_RETRY_SECONDS)
         finally:
             del self.tasks[notification.receiver]
-            self._on_finished()
+            self.wake()
 
     async def _commit(self, result: Notification, reports: list[Notification]) -> None:
         """Store an outcome. Retry as long as this process leads, because otherwise the notification is repeated."""

@@ -14,11 +14,11 @@ from spanhouse_alerting.files.stored_group import StoredGroup
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.leader.worker import TenantWorker
 from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.routing.records import Announcement
 from spanhouse_alerting.runtime import Runtime
 
 logger = logging.getLogger("spanhouse")
 
-_MAX_DELIVERIES = 16
 _DISCOVERY_SECONDS = 15.0
 _CLEAN_UP_SECONDS = 3600.0
 _MAX_FIRST_DELAY_SECONDS = 300.0
@@ -32,7 +32,6 @@ class Term:
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
-        self._delivery_slots = asyncio.Semaphore(_MAX_DELIVERIES)
         self._tenants_with_data: set[str] = set()
         self._chores: list[asyncio.Task[None]] = []
         self._tasks: dict[str, asyncio.Task[None]] = {}
@@ -41,13 +40,13 @@ class Term:
     def update_workers(self) -> None:
         """Create workers for new tenants, and stop those that have nothing to do."""
         configs, states = self._runtime.options.configuration.tenants, self._runtime.journal.states
-        record_types = (Alert, ExternalAlert, Incident, Notification, StoredGroup)
+        record_types = (Alert, Announcement, ExternalAlert, Incident, Notification, StoredGroup)
         tenants = self._tenants_with_data.union(
             (tenant for tenant, config in configs.items() if config.settings.has_own_work),
             (tenant for tenant, state in states.items() if any(state[type_] for type_ in record_types)),
         )
         for tenant in tenants - self.workers.keys():
-            self.workers[tenant] = TenantWorker(self._runtime, tenant, self._delivery_slots)
+            self.workers[tenant] = TenantWorker(self._runtime, tenant)
         for tenant in self.workers.keys() - tenants:
             del self.workers[tenant]
             if task := self._tasks.pop(tenant, None):
@@ -56,10 +55,8 @@ class Term:
     def start_tasks(self) -> None:
         if not self._chores:
             self._chores = [
-                asyncio.create_task(_repeat(self._discover_tenants, _DISCOVERY_SECONDS), name="alerting-tenants"),
-                asyncio.create_task(
-                    _repeat(self._runtime.journal.clean_up, _CLEAN_UP_SECONDS), name="alerting-clean-up"
-                ),
+                asyncio.create_task(_repeat("find tenants for rules", self._discover_tenants, _DISCOVERY_SECONDS)),
+                asyncio.create_task(_repeat("clean up alerts", self._runtime.journal.clean_up, _CLEAN_UP_SECONDS)),
             ]
         for tenant, worker in self.workers.items():
             if tenant not in self._tasks or self._tasks[tenant].done():
@@ -90,11 +87,15 @@ class Term:
         self._tenants_with_data = {row["tenant"] for row in result.rows}
 
 
-async def _repeat(work: Callable[[], Awaitable[None]], seconds: float) -> None:
+async def _repeat(name: str, work: Callable[[], Awaitable[None]], seconds: float) -> None:
     await asyncio.sleep(min(seconds, _MAX_FIRST_DELAY_SECONDS))
+    has_failed = False
     while True:
         try:
             await work()
-        except StoreError as error:
-            logger.warning("a regular task of alerting failed; trying again in %.0f s: %s", seconds, error)
+            has_failed = False
+        except Exception as error:  # of any kind: alerting must go on
+            if not has_failed:
+                logger.warning("cannot %s, trying again: %s", name, error, exc_info=not isinstance(error, StoreError))
+            has_failed = True
         await asyncio.sleep(seconds)

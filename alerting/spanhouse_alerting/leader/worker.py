@@ -13,6 +13,7 @@ from spanhouse_alerting.analysis.runner import run_analyses
 from spanhouse_alerting.commits.journal import LeaseLost
 from spanhouse_alerting.configuration import TenantConfig
 from spanhouse_alerting.evaluation.evaluator import RuleEvaluator
+from spanhouse_alerting.evaluation.promql import describe_error
 from spanhouse_alerting.external_alerts import merge_external_alerts
 from spanhouse_alerting.incidents.correlation import correlate, next_correlation
 from spanhouse_alerting.incidents.incident import Incident
@@ -33,7 +34,7 @@ _MIN_PAUSE = 100
 class TenantWorker:
     """Does all work for one tenant. Tenants have separate tasks, so slow rules of one do not delay another."""
 
-    def __init__(self, runtime: Runtime, tenant: str, delivery_slots: asyncio.Semaphore) -> None:
+    def __init__(self, runtime: Runtime, tenant: str) -> None:
         self._runtime = runtime
         self._tenant = tenant
         self._clock = runtime.options.clock
@@ -42,7 +43,7 @@ class TenantWorker:
         self._awake = asyncio.Event()
         self._failing_tasks: set[str] = set()
         self.evaluator = RuleEvaluator(self._queries)
-        self.outbox = Outbox(runtime, tenant, delivery_slots, self.wake)
+        self.outbox = Outbox(runtime, tenant)
         self.outside = OutsideRequests(runtime.metrics)
 
     @property
@@ -60,6 +61,7 @@ class TenantWorker:
     async def run(self) -> None:
         """Work until the task is cancelled."""
         async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self.outbox.run())
             tasks.create_task(self._repeat("analyse", self._analyse))
             tasks.create_task(self._repeat("send requests", self._send_requests))
             while True:
@@ -73,21 +75,22 @@ class TenantWorker:
         """Do everything that is due, once."""
         await self._analyse()
         await self._advance()
+        self.outbox.start_due()
         await asyncio.gather(*self.outbox.tasks.values())
         await self._send_requests()
 
     async def _advance(self) -> None:
         """Evaluate the rules that are due, and commit the alerts together with their incidents and notifications."""
         config, groups = self._config, self._runtime.rule_groups(self._tenant)
-        self.outbox.start_due(self._clock())
         due_at = self.evaluator.next_due(groups, self._state, self._clock())
         if (catch_up := self._runtime.options.catch_up) and due_at is not None and due_at <= self._clock():
             await catch_up()
-        now = self._clock()
         try:
-            changes = await self.evaluator.evaluate(groups, self._state, now, config.evaluation)
-            changes += merge_external_alerts(self._state.updated(changes), now, config.evaluation.severities)
-            changes += await correlate(self._queries, self._state.updated(changes), now)
+            async with self._runtime.query_slots:
+                now = self._clock()
+                changes = await self.evaluator.evaluate(groups, self._state, now, config.evaluation)
+                changes += merge_external_alerts(self._state.updated(changes), now, config.evaluation.severities)
+                changes += await correlate(self._queries, self._state.updated(changes), now)
             async with self.outbox.lock:
                 if not config.settings.alertmanagers:
                     changes += dispatch(config.router, self._state.updated(changes), now)
@@ -95,7 +98,7 @@ class TenantWorker:
         except Exception:
             self._runtime.metrics.failed_rounds.inc()
             raise
-        self.outbox.start_due(self._clock())
+        self.outbox.wake()
 
     async def _analyse(self) -> None:
         settings = self._config.settings
@@ -112,7 +115,8 @@ class TenantWorker:
             )
             await self._commit(changes)
         if settings.builtin_rules:
-            await self._new_exceptions.update(self._clock())
+            async with self._runtime.query_slots:
+                await self._new_exceptions.update(self._clock())
 
     async def _send_requests(self) -> None:
         await self.outside.forward_alerts(self._config, self._state, self._clock())
@@ -146,7 +150,6 @@ class TenantWorker:
             self.evaluator.next_due(self._runtime.rule_groups(self._tenant), state, now),
             next_correlation(state, now),
             None if config.settings.alertmanagers else next_dispatch(config.router, state, now),
-            self.outbox.next_due(now),
         )
         return max(_MIN_PAUSE, min([_MAX_PAUSE, *(at - now for at in times if at is not None)]))
 
@@ -163,9 +166,9 @@ class TenantWorker:
             return False
         except Exception as error:  # of any kind: alerting must go on
             if name not in self._failing_tasks:
-                is_unexpected = not isinstance(error, StoreError)
-                fields = {"tenant": self._tenant}
-                logger.error("cannot %s, trying again: %s", name, error, exc_info=is_unexpected, extra=fields)
+                is_unexpected = not isinstance(error, StoreError | TimeoutError)
+                reason, fields = describe_error(error), {"tenant": self._tenant}
+                logger.error("cannot %s, trying again: %s", name, reason, exc_info=is_unexpected, extra=fields)
             self._failing_tasks.add(name)
             return False
         self._failing_tasks.discard(name)

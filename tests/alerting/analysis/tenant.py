@@ -1,11 +1,9 @@
 """A tenant on a real store, whose analyses and rules run at the times that a test chooses."""
 
-import time
-
 from pydantic import TypeAdapter
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis import RECORD_TYPES, Insight, run_analyses
-from spanhouse_alerting.analysis.base import DELAY, HOUR, STEP
+from spanhouse_alerting.analysis.base import DELAY, STEP
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvaluator
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.recording import store_series
@@ -13,10 +11,11 @@ from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState
 from spanhouse_query.metrics.series import Steps
 
+from tests.alerting.clock import NOON
 from tests.query.service import Service, fresh_tenant
 from tests.support.spans import request
 
-END = time.time_ns() // 1_000_000 // STEP * STEP - 2 * HOUR
+END = NOON
 """The end of a step. The store accepts only times near the present."""
 NOW = END + DELAY
 _ADAPTERS = {record_type: TypeAdapter(record_type) for record_type in RECORD_TYPES}

@@ -1,7 +1,5 @@
 """Rules on samples that a test stores. Times are minutes after START."""
 
-import time
-
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvaluator
 from spanhouse_alerting.evaluation.recording import store_series
@@ -9,9 +7,11 @@ from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState
 
+from tests.alerting.clock import NOON
+
 MINUTE = 60_000
 HOUR = 60 * MINUTE
-START = (time.time_ns() // 1_000_000 // HOUR - 5) * HOUR
+START = NOON
 
 
 def at(minute):

@@ -1,5 +1,4 @@
 import asyncio
-import time
 
 import pytest
 from spanhouse_alerting.evaluation.promql import evaluate_expression
@@ -8,10 +7,11 @@ from spanhouse_alerting.queries import TenantQueries
 from spanhouse_query.metrics.series import Steps
 from spanhouse_storage import METRICS
 
+from tests.alerting.clock import NOON
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
 
 HOUR = 3_600_000
-START = (time.time_ns() // 1_000_000 // HOUR - 3) * HOUR
+START = NOON
 
 pytestmark = pytest.mark.anyio
 

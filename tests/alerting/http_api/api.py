@@ -14,6 +14,7 @@ from spanhouse_query import create_app
 from spanhouse_storage.leases import unix_milliseconds
 from starlette.testclient import TestClient
 
+from tests.alerting.clock import NOON
 from tests.query.http_api.test_openapi import strict
 
 MINUTE = 60_000
@@ -132,7 +133,7 @@ def create_alerting(store, folder, *, settings="", hook_port=1, clock=unix_milli
 @contextlib.contextmanager
 def running_api(store, folder, **options):
     # The store deletes by the real time, so the clock cannot begin at a fixed one.
-    clock = Clock(unix_milliseconds() // HOUR * HOUR - 24 * HOUR)
+    clock = Clock(NOON - 24 * HOUR)
     alerting, app = create_alerting(store, folder, clock=clock, **options)
     with TestClient(app, "http://localhost:8080", client=("127.0.0.1", 50000)) as client:
         yield Api(alerting, client, strict(client.get("/openapi.json").json()))

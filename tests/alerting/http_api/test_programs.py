@@ -94,7 +94,9 @@ def test_amtool_reads_the_routes(amtool):
 def test_alert_of_prometheus_fires_and_resolves(url, folder):
     def find_alert(state):
         assert prometheus.poll() is None, log.read_text()
-        response = httpx2.get(f"{url}/api/v1/alerts", params={"state": state, "filter": "alertname=Always"})
+        response = httpx2.get(
+            f"{url}/api/v1/alerts", params={"state": state, "filter": "alertname=Always"}, timeout=None
+        )
         return response.json()["alerts"]
 
     rules, config, log = folder / "rules.yaml", folder / "prometheus.yaml", folder / "prometheus.log"

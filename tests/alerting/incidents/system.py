@@ -1,7 +1,6 @@
 """Simulated services with faults, and the correlation of their alerts."""
 
 import random
-import time
 from dataclasses import dataclass, field, replace
 
 import anyio
@@ -10,11 +9,12 @@ from spanhouse_alerting.incidents.correlation import correlate
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.state import TenantState
 
+from tests.alerting.clock import NOON
 from tests.support.polling import MAX_SECONDS
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, group_by_service, key_values, request, span
 
 SECOND, MINUTE, HOUR = 1000, 60_000, 3_600_000
-NOW = time.time_ns() // MILLISECOND // HOUR * HOUR - HOUR + 30 * SECOND
+NOW = NOON + 30 * SECOND
 DATABASE = "postgresql:books"
 SHOP = {
     "gateway": ["web", "mobile"],

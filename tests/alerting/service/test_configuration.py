@@ -17,6 +17,7 @@ def rule_names(config):
 def test_all_tenants_have_builtin_rules_without_a_file():
     configuration = Configuration(None)
     assert all("ServiceFailing" in rule_names(configuration.of(tenant)) for tenant in ("default", "shop"))
+    assert all(name.startswith("Spanhouse") for name in rule_names(configuration.of("_spanhouse")))
     assert not configuration.has_changed()
 
 

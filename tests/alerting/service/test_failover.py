@@ -1,7 +1,6 @@
 """Three processes share a store, and the leader is killed at random steps of its work."""
 
 import random
-import time
 from collections import defaultdict
 
 import pytest
@@ -15,6 +14,7 @@ from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_storage import leases
 
+from tests.alerting.clock import NOON
 from tests.alerting.service.files import write_files
 from tests.support.effort import IS_FUZZING
 
@@ -33,7 +33,7 @@ class Cluster:
 
     def __init__(self, store, path, monkeypatch):
         self.store, self.path = store, path
-        self.now = time.time_ns() // 10**6
+        self.now = NOON
         self.steps_until_kill = None
         self.kills = 0
         monkeypatch.setattr(leases, "MAX_CLOCK_OFFSET", 10**9)  # ClickHouse has the real time

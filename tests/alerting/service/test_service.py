@@ -1,6 +1,5 @@
 """From rules to webhooks, on a real store and with a clock that the tests advance."""
 
-import time
 from collections import Counter
 
 import pytest
@@ -12,12 +11,13 @@ from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 
+from tests.alerting.clock import NOON
 from tests.alerting.service.files import write_files
 
 pytestmark = pytest.mark.anyio
 
 MINUTE = 60_000
-START = time.time_ns() // 10**6 // (10 * MINUTE) * (10 * MINUTE)
+START = NOON
 ALWAYS = {"alert": "Always", "expr": "vector(1)"}
 
 
