@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from pydantic import ConfigDict
+from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS
 from spanhouse_query.metrics.promql import parse
 from spanhouse_query.metrics.promql.parser import selectors_in
 from spanhouse_query.metrics.series.labels import METRIC_NAME
@@ -49,14 +50,14 @@ class FileContents:
 
     def find_problems(self, metrics: Collection[str] | None) -> Iterator[str]:
         """Yield probable mistakes. metrics: names of the existing metrics, or None if they are unknown."""
-        recorded = {"ALERTS", *(rule.record for group in self.groups.values() for rule in group.rules)}
+        computed = {"ALERTS", *SPAN_METRICS, *(rule.record for group in self.groups.values() for rule in group.rules)}
         for key, group in self.groups.items():
             for rule in group.rules:
                 position = f"{key.removesuffix(f';{group.name}')}: {rule.name}"
                 for name in _labels_with_value({**group.labels, **rule.labels}) if rule.alert else ():
                     yield f"{position}: the label {name} contains $value, so each value is a new alert; use annotations"
                 for name in _metric_names(rule) if metrics is not None else ():
-                    if name not in recorded and name not in (metrics or ()):
+                    if name not in computed and name not in (metrics or ()):
                         yield f"{position}: there is no metric {name}"
         for path, file in self.routing.items():
             yield from (f"{path}: {problem}" for problem in unreachable_routes(file))

@@ -23,7 +23,7 @@ class Attempt:
     """An attempt to deliver a notification.
 
     integration: entry of the receiver, such as `webhook[0]`. response: the recipient's answer or the error, without
-    secrets. is_permanent: whether a retry would fail too.
+    secrets. is_permanent: whether a retry would fail too. retry_after: how long the recipient has asked to wait.
     """
 
     integration: str
@@ -31,6 +31,7 @@ class Attempt:
     is_delivered: bool
     response: str
     is_permanent: bool = False
+    retry_after: int = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -22,11 +22,12 @@ _MAX_RESPONSE_LENGTH = 300
 
 
 class DeliveryError(Exception):
-    """Raised if a recipient did not accept a message. is_permanent: whether a retry would fail too."""
+    """Raised if a recipient did not accept a message. The keyword arguments are those of `Attempt`."""
 
-    def __init__(self, response: str, *, is_permanent: bool = False) -> None:
+    def __init__(self, response: str, *, is_permanent: bool = False, retry_after: int = 0) -> None:
         super().__init__(response)
         self.is_permanent = is_permanent
+        self.retry_after = retry_after
 
 
 class Exchange:
@@ -85,6 +86,7 @@ async def run_exchange(integration: str, send: Callable[[Exchange], str], clock:
     """Run `send` in a worker thread, and describe its response or error as an attempt."""
     exchange = Exchange()
     is_delivered = is_permanent = False
+    retry_after = 0
     try:
         with anyio.fail_after(TIMEOUT_SECONDS):
             # With a limiter of its own, the thread does not wait for those of queries.
@@ -92,7 +94,7 @@ async def run_exchange(integration: str, send: Callable[[Exchange], str], clock:
             response = await anyio.to_thread.run_sync(send, exchange, abandon_on_cancel=True, limiter=limiter)
         is_delivered = True
     except DeliveryError as error:
-        response, is_permanent = str(error), error.is_permanent
+        response, is_permanent, retry_after = str(error), error.is_permanent, error.retry_after
     except Exception as error:  # Custom receivers can raise anything, and must not stop the others.
         is_timeout = isinstance(error, TimeoutError) or exchange.is_expired
         response = f"no response within {TIMEOUT_SECONDS:g} s" if is_timeout else f"{type(error).__name__}: {error}"
@@ -100,7 +102,12 @@ async def run_exchange(integration: str, send: Callable[[Exchange], str], clock:
         exchange.close()
     response = truncate(single_line(exchange.mask(str(response))), _MAX_RESPONSE_LENGTH)
     return Attempt(
-        integration=integration, at=clock(), is_delivered=is_delivered, response=response, is_permanent=is_permanent
+        integration=integration,
+        at=clock(),
+        is_delivered=is_delivered,
+        response=response,
+        is_permanent=is_permanent,
+        retry_after=retry_after,
     )
 
 

@@ -21,6 +21,8 @@ from spanhouse_alerting.delivery.exchange import DeliveryError, Exchange, create
 from spanhouse_alerting.files.connections import HttpConfig, check_url
 from spanhouse_alerting.notification import Attempt
 
+# These say nothing about the message. A proxy answers 404 during a deployment, and somebody can correct a key.
+_RETRYABLE = (401, 403, 404, 408, 429)
 _MAX_BODY_BYTES = 65_536
 _MIN_TOKEN_LENGTH = 16
 
@@ -81,11 +83,21 @@ def request_with_body(
         with connection.getresponse() as response:
             status = f"{response.status} {response.reason}"
             if not 200 <= response.status < 300:
-                is_permanent = response.status < 500 and response.status not in (408, 429)
+                is_permanent = response.status < 500 and response.status not in _RETRYABLE
                 detail = "redirects are not followed" if 300 <= response.status < 400 else _read(response)
-                raise DeliveryError(f"{status}: {detail}" if detail else status, is_permanent=is_permanent)
+                raise DeliveryError(
+                    f"{status}: {detail}" if detail else status,
+                    is_permanent=is_permanent,
+                    retry_after=_retry_after(response),
+                )
             # Waiting for a body that does not matter could turn a delivery into a timeout, and so repeat it.
             return status, _read(response) if reads_json and "json" in response.headers.get("Content-Type", "") else ""
+
+
+def _retry_after(response: BaseHTTPResponse) -> int:
+    """Return how long a recipient asks to wait, up to five minutes. Dates in the header are ignored."""
+    seconds = response.headers.get("Retry-After", "").strip()
+    return min(int(seconds[:9]), 300) * 1000 if seconds.isdecimal() else 0
 
 
 def _read(response: BaseHTTPResponse) -> str:

@@ -19,7 +19,8 @@ def next_attempt_at(notification: Notification) -> int:
     if not failures:
         return notification.created_at
     rounds = min(Counter(attempt.integration for attempt in failures).values())
-    return failures[-1].at + (RETRY_DELAYS[rounds - 1] if rounds <= len(RETRY_DELAYS) else notification.retry_interval)
+    delay = RETRY_DELAYS[rounds - 1] if rounds <= len(RETRY_DELAYS) else notification.retry_interval
+    return max(failures[-1].at + delay, *(attempt.at + attempt.retry_after for attempt in failures))
 
 
 def due_notifications(state: TenantState, now: int) -> list[Notification]:

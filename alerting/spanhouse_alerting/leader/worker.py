@@ -41,6 +41,7 @@ class TenantWorker:
         self._queries = runtime.queries(tenant)
         self._new_exceptions = NewExceptionCounter(self._queries)
         self._awake = asyncio.Event()
+        self._has_advanced = False  # whether a round has succeeded since the last chance for a heartbeat
         self._failing_tasks: set[str] = set()
         self.evaluator = RuleEvaluator(self._queries)
         self.outbox = Outbox(runtime, tenant)
@@ -98,6 +99,7 @@ class TenantWorker:
         except Exception:
             self._runtime.metrics.failed_rounds.inc()
             raise
+        self._has_advanced = True
         self.outbox.wake()
 
     async def _analyse(self) -> None:
@@ -120,13 +122,9 @@ class TenantWorker:
 
     async def _send_requests(self) -> None:
         await self.outside.forward_alerts(self._config, self._state, self._clock())
-        if self.is_working():
+        if self._has_advanced and self._runtime.journal.is_leader and not self._runtime.is_store_failing():
+            self._has_advanced = False
             await self.outside.send_heartbeat(self._config, self._clock())
-
-    def is_working(self) -> bool:
-        """Return whether rules are evaluated in time and their results are stored."""
-        can_commit = self._runtime.journal.is_leader and not self._runtime.is_store_failing()
-        return can_commit and "evaluate rules" not in self._failing_tasks and not self.find_groups_behind()
 
     def find_groups_behind(self) -> list[str]:
         """Return the keys of the groups whose evaluation is late by more than an interval."""

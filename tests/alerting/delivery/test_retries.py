@@ -33,7 +33,7 @@ def test_failure_is_retried_reported_once_and_logged_once(server, caplog):
 
 
 def test_permanent_failure_is_reported_at_once_but_not_that_of_a_report(server):
-    server.respond = lambda request: (401, "")
+    server.respond = lambda request: (400, "")
     targets = destinations(fallback="team", webhook_configs=[{"url": server.url}])
     message, report = attempt_delivery(notification(), targets)
     assert (message.outcome, message.finished_at) == ("failed", NOW)
@@ -41,14 +41,23 @@ def test_permanent_failure_is_reported_at_once_but_not_that_of_a_report(server):
     assert [item.outcome for item in attempt_delivery(report, targets)] == ["failed"]
 
 
+@pytest.mark.parametrize(
+    ("header", "delay"), [("30", 30_000), ("0", 1000), ("9" * 5000, 300_000), ("soon", 1000)], ids=range(4)
+)
+def test_retry_waits_as_long_as_the_recipient_asks(server, header, delay):
+    server.respond = lambda request: (429, "", ("Retry-After", header))
+    [result] = attempt_delivery(notification(), destinations(webhook_configs=[{"url": server.url}]))
+    assert next_attempt_at(result) == NOW + delay
+
+
 def test_other_integrations_are_retried_after_a_permanent_failure(server):
     server.respond = lambda request: (int(request.path[1:]), "")
-    targets = destinations(fallback="lead", webhook_configs=[{"url": f"{server.url}/{code}"} for code in (404, 500)])
+    targets = destinations(fallback="lead", webhook_configs=[{"url": f"{server.url}/{code}"} for code in (410, 500)])
     message, _ = attempt_delivery(notification(), targets)
     for _ in range(4):
         [message] = attempt_delivery(message, targets)
     assert message.outcome == "due"
-    assert sorted(request.path for request in server.requests) == ["/404", *["/500"] * 5]
+    assert sorted(request.path for request in server.requests) == ["/410", *["/500"] * 5]
 
 
 def test_notification_fails_if_its_receiver_no_longer_exists():

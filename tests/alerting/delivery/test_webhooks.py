@@ -62,7 +62,8 @@ def test_payload_is_version_4_of_alertmanager(server):
 
 
 @pytest.mark.parametrize(
-    ("status", "is_permanent"), [(400, True), (401, True), (404, True), (408, False), (429, False), (503, False)]
+    ("status", "is_permanent"),
+    [(400, True), (410, True), (401, False), (404, False), (408, False), (429, False), (503, False)],
 )
 def test_status_decides_whether_a_failure_is_permanent(server, status, is_permanent):
     server.respond = lambda request: (status, "the\nreason " + "x" * 1000)
