@@ -32,20 +32,20 @@ from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing import dispatch
-from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.runtime import AlertingOptions, Runtime
 from spanhouse_alerting.state import TenantState
 
 logger = logging.getLogger("spanhouse")
 
-RECORD_TYPES = tuple(
-    dict.fromkeys(
-        (
-            *(Acknowledgement, Alert, ExternalAlert, GroupStatus, Incident, Notification, Silence, StoredGroup),
-            *dispatch.RECORD_TYPES,
-            *runner.RECORD_TYPES,
-        )
-    )
+RECORD_TYPES: tuple[type[Record], ...] = (
+    Acknowledgement,
+    Alert,
+    ExternalAlert,
+    GroupStatus,
+    Incident,
+    StoredGroup,
+    *dispatch.RECORD_TYPES,
+    *runner.RECORD_TYPES,
 )
 _FOLLOW_SECONDS = 2.0
 _RETRY_SECONDS = 4.0

@@ -117,7 +117,7 @@ class AlertingFile(TenantSection):
     @property
     def sections(self) -> dict[str, TenantSection]:
         """The settings by tenant. Alerts about Spanhouse itself go to the receivers of `default`, unless it has own."""
-        shared = ("config_file", "alertmanagers", "fallback", "maintenance", "escalations", "external_labels")
-        shared += ("builtin_rules", "disabled_rules")
+        routing = ("config_file", "alertmanagers", "fallback", "maintenance", "escalations", "external_labels")
+        shared = (*routing, "builtin_rules", "disabled_rules")
         own = TenantSection.model_construct(**{key: getattr(self, key) for key in shared})
         return {"default": self, OWN_TENANT: own, **self.tenants}

@@ -7,7 +7,7 @@ import re
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
-from typing import Any, get_args, get_origin
+from typing import Any, cast, get_args, get_origin
 from urllib.parse import unquote
 
 import orjson
@@ -120,7 +120,7 @@ class Endpoint:
     @property
     def body_model(self) -> type[BaseModel] | None:
         body = self.parameters.model_fields.get(BODY)
-        return body.annotation if body else None
+        return cast(type[BaseModel], body.annotation) if body else None
 
     @property
     def list_parameters(self) -> set[str]:
