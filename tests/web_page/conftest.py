@@ -33,10 +33,14 @@ def _skip_or_fail(reason: str) -> None:
 
 
 @pytest.fixture(scope="package")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
-    """Start a server with ten traces in which web calls cart. One call fails with an exception."""
+def built_page() -> None:
     if not (BUILD_DIRECTORY / "index.html").exists():
         _skip_or_fail("the page is not built: see `make install`")
+
+
+@pytest.fixture(scope="package")
+def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterator[RunningServer]:
+    """Start a server with ten traces in which web calls cart. One call fails with an exception."""
     with running_server("up", tmp_path_factory.mktemp("page") / "data") as server:
         for number in range(10):
             root = span("GET /", kind=SERVER, duration=50 * MILLISECOND)

@@ -55,6 +55,7 @@ def violations(page: Page) -> list[str]:
         f"{TRACE}?view=compare",
         "/errors",
         "/errors?chosen=ERROR",
+        "/alerts",
         "/metric",
         "/status",
     ],

@@ -28,6 +28,7 @@ PATHS = [
     "/map?as=regions",
     "/traces",
     "/errors",
+    "/alerts",
     "/metric",
     "/status",
 ]

@@ -139,5 +139,5 @@ class AlertTracker:
             value=value,
             severity=severity_of(alert.labels, self._options.severities),
             annotations={name: observation.expand(text, series, value, step) for name, text in annotations},
-            generator_url=url and f"{url.rstrip('/')}/prometheus/api/v1/query?query={quote(rule.definition.expr)}",
+            generator_url=url and f"{url.rstrip('/')}/alerts?view=rules&search={quote(alert.name, errors='replace')}",
         )

@@ -11,7 +11,17 @@ from starlette.staticfiles import StaticFiles
 
 BUILD_DIRECTORY = Path(__file__).parents[1] / "static"
 # Paths that the page handles itself (query/ui/src/app.tsx). All return the same document.
-PAGE_PATHS = ("/", "/services/{service:path}", "/map", "/traces", "/traces/{trace_id}", "/errors", "/metric", "/status")
+PAGE_PATHS = (
+    "/",
+    "/services/{service:path}",
+    "/map",
+    "/traces",
+    "/traces/{trace_id}",
+    "/errors",
+    "/alerts",
+    "/metric",
+    "/status",
+)
 _HEADERS = {
     "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; "
     "img-src 'self' data: blob:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",

@@ -6,7 +6,7 @@ import { RangePicker } from "./components/range-picker";
 import { ShortcutHelp } from "./shell/shortcut-help";
 import { helpIsOpen, paletteIsOpen } from "./shell/open-dialogs";
 import { Palette } from "./shell/command-palette";
-import { PAGES } from "./shell/pages";
+import { availablePages } from "./shell/pages";
 import { Sidebar } from "./shell/sidebar";
 import "./shell/shell.css";
 import { handleLinkClick, link, pathSegments } from "./state/location";
@@ -19,7 +19,7 @@ const ServicePage = lazy(async () => (await import("./pages/service/page")).Serv
 export function App() {
   const [name = "", ...rest] = pathSegments.value;
   const service = name === "services" ? rest.join("/") : "";
-  const page = PAGES.find((candidate) => candidate.name === (service ? "" : name));
+  const page = availablePages.value.find((candidate) => candidate.name === (service ? "" : name));
   const title = service ? displayName(service) : page?.title;
   document.title = title ? `${title} · Spanhouse` : "Spanhouse";
   return (

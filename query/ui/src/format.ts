@@ -25,6 +25,11 @@ export function formatCount(value: number): string {
   return `${digits(value / 1000 ** power)} ${["", "k", "M", "G"][power]}`;
 }
 
+/** Format a number with a noun: 1 alert, 2 alerts. */
+export function formatPlural(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
 /** Format a size in decimal units (kB, MB, GB). */
 export function formatBytes(value: number): string {
   return `${formatCount(value)}B`.replace(/(\d)B$/, "$1 B");

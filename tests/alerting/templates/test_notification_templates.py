@@ -192,7 +192,7 @@ def test_default_email_escapes_values():
     assert "&lt;b&gt;5 % &amp; &#39;more&#39;" in html
     assert "<i>" not in html
     assert 'href="javascript' not in html
-    assert f'href="{URL}/alerts"' in html
+    assert f'href="{URL}/alerts?incident=8f3c1a"' in html
 
 
 def test_default_email_has_room_for_the_most_alerts():

@@ -30,11 +30,12 @@ export function withError<T>(last: StoredResult<T>, key: string, error: ApiError
  * Load a path of the API when its parameters change, and again after an error. An empty path loads nothing.
  *
  * `refetchOnUpdate`: whether newly stored data can change the response, so that it has to be loaded again.
+ * `revision`: when it changes, the path is loaded again while the last response stays current.
  */
 export function useQuery<T>(
   path: string,
   parameters: QueryParameters,
-  { refetchOnUpdate = isLive.value } = {},
+  { refetchOnUpdate = isLive.value, revision = "" } = {},
 ): QueryResult<T> {
   const key = path && JSON.stringify([path, parameters]);
   const [result, setResult] = useState<StoredResult<T>>({ key: "" });
@@ -61,7 +62,7 @@ export function useQuery<T>(
       scheduler.stop();
       controller.abort();
     };
-  }, [key, refetchOnUpdate]);
+  }, [key, refetchOnUpdate, revision]);
   const isCurrent = result.key === key;
   return { data: result.data, error: isCurrent ? result.error : undefined, isLoading: !isCurrent };
 }

@@ -7,7 +7,7 @@ import { type Option, OptionList, useOptionList } from "../components/option-lis
 import { link, navigate } from "../state/location";
 import { Dialog } from "./dialog";
 import { paletteIsOpen } from "./open-dialogs";
-import { PAGES } from "./pages";
+import { availablePages } from "./pages";
 
 interface Target extends Option {
   to: string;
@@ -69,7 +69,11 @@ export function Palette() {
 
 /** Return the destinations for a text: matching names first, then a trace id, and last a search for traces. */
 export function findTargets(text: string, services: readonly string[]): readonly Target[] {
-  const pages = PAGES.map(({ name, title }) => ({ text: title, description: "Page", to: link(`/${name}`) }));
+  const pages = availablePages.value.map(({ name, title }) => ({
+    text: title,
+    description: "Page",
+    to: link(`/${name}`),
+  }));
   const servicePages = services.map((name) => ({
     text: name,
     description: "Service",

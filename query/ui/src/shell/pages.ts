@@ -1,6 +1,8 @@
 /** The pages in the sidebar. */
+import { computed } from "@preact/signals";
 import type { ComponentType } from "preact";
 
+import { isAlertingOff } from "../api/alert-summary";
 import type { IconName } from "../components/icon";
 import { lazy } from "../components/lazy";
 import { ServicesPage } from "../pages/services/page";
@@ -16,7 +18,7 @@ export interface Page {
   component: ComponentType;
 }
 
-export const PAGES: readonly Page[] = [
+const PAGES: readonly Page[] = [
   { name: "", title: "Services", icon: "services", shortcut: "s", component: ServicesPage },
   {
     name: "map",
@@ -40,6 +42,13 @@ export const PAGES: readonly Page[] = [
     component: lazy(async () => (await import("../pages/errors/page")).ErrorsPage),
   },
   {
+    name: "alerts",
+    title: "Alerts",
+    icon: "alerts",
+    shortcut: "a",
+    component: lazy(async () => (await import("../pages/alerts/page")).AlertsPage),
+  },
+  {
     name: "metric",
     title: "Metrics",
     icon: "metrics",
@@ -54,3 +63,5 @@ export const PAGES: readonly Page[] = [
     component: lazy(async () => (await import("../pages/status/page")).StatusPage),
   },
 ];
+
+export const availablePages = computed(() => PAGES.filter(({ name }) => name !== "alerts" || !isAlertingOff.value));

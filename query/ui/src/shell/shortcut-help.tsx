@@ -2,7 +2,7 @@ import { Icon } from "../components/icon";
 import { Dialog } from "./dialog";
 import { areShortcutsEnabled, setShortcutsEnabled } from "./shortcuts";
 import { helpIsOpen } from "./open-dialogs";
-import { PAGES } from "./pages";
+import { availablePages } from "./pages";
 
 const GLOBAL_KEYS = [
   [["/"], "Focus the filter"],
@@ -30,6 +30,7 @@ const MAP_KEYS = [
 
 /** A dialog that lists all keyboard shortcuts. */
 export function ShortcutHelp() {
+  const pageKeys = availablePages.value.map(({ shortcut, title }) => [["g", shortcut], title] as const);
   return (
     <Dialog title="Keyboard shortcuts" class="help" close={() => (helpIsOpen.value = false)}>
       <header>
@@ -40,7 +41,7 @@ export function ShortcutHelp() {
       </header>
       <div class="columns">
         <KeyList title="All pages" keys={GLOBAL_KEYS} />
-        <KeyList title="Go to" keys={PAGES.map(({ shortcut, title }) => [["g", shortcut], title] as const)} />
+        <KeyList title="Go to" keys={pageKeys} />
         <KeyList title="In a trace" keys={TRACE_KEYS} />
         <div>
           <KeyList title="In a table" keys={TABLE_KEYS} />

@@ -3,10 +3,11 @@ import { signal } from "@preact/signals";
 
 import { link, navigate } from "../state/location";
 import { helpIsOpen, paletteIsOpen } from "./open-dialogs";
-import { PAGES } from "./pages";
+import { availablePages } from "./pages";
 
 const STORAGE_KEY = "keys";
 const SEQUENCE_MS = 1500;
+const ROWS = "main tbody tr, main [data-row]";
 
 /** Whether single-letter shortcuts work. They get in the way of speech input, so users can disable them. */
 export const areShortcutsEnabled = signal(localStorage.getItem(STORAGE_KEY) !== "off");
@@ -45,7 +46,7 @@ export function enableShortcuts(): void {
 
 /** Run the action of a key. Returns whether there is one. */
 function runShortcut(key: string, isPageKey: boolean): boolean {
-  const page = isPageKey && PAGES.find((candidate) => candidate.shortcut === key);
+  const page = isPageKey && availablePages.value.find((candidate) => candidate.shortcut === key);
   if (page) navigate(link(`/${page.name}`));
   else if (key === "?") helpIsOpen.value = true;
   else if (key === "/") return focusFilter();
@@ -63,12 +64,12 @@ function focusFilter(): boolean {
   return true;
 }
 
-/** Move the focus to the main link or button of the next or previous table row. Skips rows in collapsed sections. */
+/** Move the focus to the main link or button of the next or previous row. Skips rows in collapsed sections. */
 function focusRow(step: 1 | -1): boolean {
-  const links = [...document.querySelectorAll<HTMLElement>("main tbody tr")]
-    .flatMap((row) => row.querySelector<HTMLElement>("a, button") ?? [])
+  const links = [...document.querySelectorAll<HTMLElement>(ROWS)]
+    .flatMap((row) => row.querySelector<HTMLElement>("summary, a, button:enabled") ?? [])
     .filter((link) => link.checkVisibility());
-  const index = links.findIndex((link) => link.closest("tr") === document.activeElement?.closest("tr"));
+  const index = links.findIndex((link) => link.closest(ROWS) === document.activeElement?.closest(ROWS));
   const next = links[index < 0 ? (step > 0 ? 0 : links.length - 1) : index + step];
   next?.focus();
   return next !== undefined;

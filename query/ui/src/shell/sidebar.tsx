@@ -1,8 +1,9 @@
 import { liveUpdates } from "../api/live-updates";
 import { Icon } from "../components/icon";
 import { link } from "../state/location";
+import { AlertCounts } from "./alert-counts";
 import { helpIsOpen, paletteIsOpen } from "./open-dialogs";
-import { type Page, PAGES } from "./pages";
+import { type Page, availablePages } from "./pages";
 
 /** Links to all pages, the command palette and the state of the connection. Small windows show only the icons. */
 export function Sidebar({ currentPage }: { currentPage: Page | undefined }) {
@@ -16,7 +17,7 @@ export function Sidebar({ currentPage }: { currentPage: Page | undefined }) {
         <Icon name="search" />
         <span class="words">Go to…</span> <kbd>Ctrl K</kbd>
       </button>
-      {PAGES.map((page) => (
+      {availablePages.value.map((page) => (
         <a
           key={page.name}
           href={link(`/${page.name}`)}
@@ -25,6 +26,7 @@ export function Sidebar({ currentPage }: { currentPage: Page | undefined }) {
         >
           <Icon name={page.icon} />
           <span class="words">{page.title}</span>
+          {page.name === "alerts" && <AlertCounts />}
         </a>
       ))}
       <div class="foot">

@@ -2,6 +2,7 @@ import type { MapEdge, MapNode } from "../../api/types";
 import { formatCount, formatDuration, formatPercent } from "../../format";
 import { Name } from "../../components/name";
 import { Rate } from "../../components/rate";
+import { NodeAlertLink } from "../../components/severity";
 import { type Column, Table } from "../../components/table";
 import { setParameters } from "../../state/location";
 import { type Graph, edgeId, nodeId } from "./graph";
@@ -59,7 +60,12 @@ const EDGE_COLUMNS: readonly Column<MapEdge>[] = [
 const NODE_COLUMNS: readonly Column<MapNode>[] = [
   {
     title: "Name",
-    cell: (node) => <SelectButton id={nodeId(node)} name={node.name} />,
+    cell: (node) => (
+      <span class="with-badge">
+        <SelectButton id={nodeId(node)} name={node.name} />
+        <NodeAlertLink name={node.name} />
+      </span>
+    ),
     sortValue: (node) => node.name,
     width: "auto",
   },

@@ -2,6 +2,7 @@ import type { MapEdge, MapNode } from "../../api/types";
 import { formatCount, formatPercent } from "../../format";
 import { Name } from "../../components/name";
 import { Rate } from "../../components/rate";
+import { NodeAlertLink } from "../../components/severity";
 import { link, parameter, setParameters } from "../../state/location";
 import { LatencyTable } from "./latency-table";
 import { SelectButton } from "./map-tables";
@@ -19,6 +20,7 @@ export function NodePanel({ node, edges }: { node: MapNode; edges: readonly MapE
       </h2>
       <p class="links">
         {parameter("group_by") && node.type === "service" ? "group of services" : NODE_TYPE_NAMES[node.type]}
+        <NodeAlertLink name={node.name} />
         <button type="button" onClick={() => setParameters({ service: node.name, depth: "", all: "" })}>
           Show only its neighbours
         </button>

@@ -1,9 +1,10 @@
+import { nodeSeverity } from "../../api/alert-summary";
 import type { MapNode, NodeType } from "../../api/types";
 import { displayName } from "../../format";
 import { NODE, type Point } from "./layout";
 import { nodeId } from "./graph";
 import type { DetailLevel } from "./viewport";
-import { NODE_TYPE_NAMES, describe, nodeFacts, nodeSummary, truncateMiddle } from "./descriptions";
+import { type Facts, NODE_TYPE_NAMES, describe, nodeFacts, nodeSummary, truncateMiddle } from "./descriptions";
 
 interface Props {
   node: MapNode;
@@ -16,6 +17,8 @@ interface Props {
 /** A node of the map. Its shape shows the type. */
 export function NodeShape({ node, position, isSelected, isDimmed, detail }: Props) {
   const isFailing = node.errors / Math.max(1, node.requests) >= 0.01;
+  const severity = nodeSeverity(node.name);
+  const facts: Facts = severity ? [...nodeFacts(node), ["Alerts", severity]] : nodeFacts(node);
   return (
     <g
       class={`node ${node.type}${isDimmed ? " dimmed" : ""}${isFailing ? " failing" : ""}`}
@@ -24,7 +27,7 @@ export function NodeShape({ node, position, isSelected, isDimmed, detail }: Prop
       role="button"
       tabindex={-1}
       aria-pressed={isSelected}
-      aria-label={describe(`${NODE_TYPE_NAMES[node.type]} ${displayName(node.name)}`, nodeFacts(node))}
+      aria-label={describe(`${NODE_TYPE_NAMES[node.type]} ${displayName(node.name)}`, facts)}
     >
       <Outline type={node.type} />
       {detail === "names" && (
@@ -39,6 +42,12 @@ export function NodeShape({ node, position, isSelected, isDimmed, detail }: Prop
             {nodeSummary(node)}
           </text>
         </>
+      )}
+      {severity && (
+        <g class={`node-alert severity-${severity}`} transform={`translate(${X - 36},${-Y - 4})`}>
+          <rect x={-30} y={-9} width={60} height={18} rx={9} />
+          <text y={4}>{severity}</text>
+        </g>
       )}
     </g>
   );

@@ -11,13 +11,19 @@ import { Sparkline } from "../../components/sparkline";
 import { type Column, Table } from "../../components/table";
 import { SearchField, searchText } from "../../components/search-field";
 import { ServiceLink } from "../../components/service-link";
+import { NodeAlertLink } from "../../components/severity";
 import { link } from "../../state/location";
 import { NoServices } from "./no-services";
 
 const COLUMNS: readonly Column<Service>[] = [
   {
     title: "Service",
-    cell: (service) => <ServiceLink name={service.service} />,
+    cell: (service) => (
+      <span class="with-badge">
+        <ServiceLink name={service.service} />
+        <NodeAlertLink name={service.service} />
+      </span>
+    ),
     sortValue: (service) => service.service,
     width: "auto",
   },

@@ -1,0 +1,66 @@
+/** The state of alerting, which every page shows. The service answers from memory, so polling costs no query. */
+import { computed, signal } from "@preact/signals";
+
+import { type ApiError, fetchJson } from "./client";
+
+const INTERVAL_MS = 5000;
+
+/** The most severe first. */
+export const SEVERITIES = ["critical", "error", "warning", "info"] as const;
+export type Severity = (typeof SEVERITIES)[number];
+
+export interface AlertSummary {
+  incidents: Record<Severity, number>;
+  firing: number;
+  nodes: Record<string, Severity>;
+  failing_receivers: { receiver: string; since: string; response: string }[];
+  configuration_error: string | null;
+  store_error: string | null;
+  leader: string | null;
+  files_differ: boolean;
+  groups_behind: string[];
+  can_write: boolean;
+  changed: string | null;
+}
+
+/** Undefined until it is loaded. */
+export const alertSummary = signal<AlertSummary>();
+/** Why the last request has failed. */
+export const alertSummaryError = signal<ApiError>();
+/** When the summary was last loaded, in milliseconds since 1970. */
+export const polledAt = signal(0);
+/** Without the option `alerting`, the service has no such endpoint. */
+export const isAlertingOff = computed(() => alertSummaryError.value?.status === 404);
+
+/** Return the highest severity of the firing alerts of a service or other node of the map. */
+export function nodeSeverity(name: string): Severity | undefined {
+  const nodes = alertSummary.value?.nodes;
+  return nodes && Object.hasOwn(nodes, name) ? nodes[name] : undefined;
+}
+
+export async function loadAlertSummary(): Promise<void> {
+  try {
+    const summary = await fetchJson<AlertSummary>("/api/v1/alerts/summary", {}, undefined, true);
+    // An equal summary must not draw a large map again.
+    if (JSON.stringify(summary) !== JSON.stringify(alertSummary.peek())) alertSummary.value = summary;
+    alertSummaryError.value = undefined;
+    polledAt.value = Date.now();
+  } catch (error) {
+    alertSummaryError.value = error as ApiError;
+    if (isAlertingOff.peek()) alertSummary.value = undefined;
+  }
+}
+
+/** Load the summary now, and every five seconds while the page is visible. */
+export function startAlertPolling(): void {
+  let isLoading = false;
+  const load = async () => {
+    isLoading = true;
+    await loadAlertSummary();
+    isLoading = false;
+  };
+  const poll = () => isLoading || document.hidden || isAlertingOff.peek() || void load();
+  setInterval(poll, INTERVAL_MS);
+  document.addEventListener("visibilitychange", poll);
+  void load();
+}

@@ -1,0 +1,116 @@
+import { Name } from "../../components/name";
+import { QueryContent } from "../../components/query-content";
+import { formatPercent, formatTime } from "../../format";
+import { link } from "../../state/location";
+import { AlertList } from "./alert-list";
+import { AcknowledgeForm, ActionError, SilenceForm, WriteButton, useForm } from "./forms";
+import { labelMatchers } from "./matchers";
+import { MessageList } from "./messages";
+import { useAction, useAlertQuery } from "./requests";
+import { LinkedText } from "./text";
+import type { Incident, IncidentDetails } from "./types";
+
+const MAP_MARGIN_NS = 600_000_000_000n;
+
+const incidentPath = (id: string) => `/api/v1/incidents/${encodeURIComponent(id)}`;
+export const useIncidentDetails = (id: string) => useAlertQuery<IncidentDetails>(incidentPath(id));
+
+/** What users can do about an incident, the evidence for its cause, and what has happened. */
+export function IncidentPanel({ incident }: { incident: Incident }) {
+  const query = useIncidentDetails(incident.id);
+  return (
+    <div class="incident-panel">
+      {incident.merged_into && (
+        <p>
+          It has become a part of <a href={link("/alerts", { incident: incident.merged_into })}>another incident</a>.
+        </p>
+      )}
+      {!incident.ended && <Actions incident={incident} />}
+      <Evidence incident={incident} />
+      <QueryContent query={query}>
+        {({ alerts, history, notifications, truncated }) => (
+          <div class="incident-columns">
+            <div>
+              <h3>Alerts</h3>
+              <AlertList alerts={alerts} />
+              <h3>Notifications</h3>
+              {notifications.length ? <MessageList messages={notifications} /> : <p class="quiet">None so far.</p>}
+            </div>
+            <div>
+              <h3>Timeline</h3>
+              <ol class="incident-events" tabIndex={0} aria-label="Timeline">
+                {history.map(({ at, text }) => (
+                  <li>
+                    <span class="quiet">{formatTime(at)}</span> <bdi>{text}</bdi>
+                  </li>
+                ))}
+              </ol>
+              {truncated && <p class="notice">The incident is too large to show all of its history.</p>}
+            </div>
+          </div>
+        )}
+      </QueryContent>
+    </div>
+  );
+}
+
+function Actions({ incident: { id, acknowledged } }: { incident: Incident }) {
+  const [form, open, close] = useForm<"acknowledge" | "silence">();
+  const [withdrawal, withdraw] = useAction("POST", `${incidentPath(id)}/acknowledge`);
+  return (
+    <>
+      <p class="tools">
+        <WriteButton onClick={acknowledged ? () => void withdraw({ until: "now" }) : open("acknowledge")}>
+          {acknowledged ? "Withdraw acknowledgement" : "Acknowledge"}
+        </WriteButton>
+        <WriteButton onClick={open("silence")}>Silence</WriteButton>
+        <span role="status">
+          {acknowledged && (
+            <>
+              Acknowledged {acknowledged.by && <bdi>by {acknowledged.by}</bdi>} until {formatTime(acknowledged.until)}
+              {acknowledged.comment && ": "}
+              <LinkedText value={acknowledged.comment} />
+            </>
+          )}
+        </span>
+        <ActionError error={withdrawal.error} />
+      </p>
+      {form === "acknowledge" && <AcknowledgeForm incident={id} close={close} />}
+      {form === "silence" && <SilenceForm matchers={labelMatchers({ incident: id })} close={close} />}
+    </>
+  );
+}
+
+function Evidence({ incident: { cause, services, started, ended } }: { incident: Incident }) {
+  const period = ended ? { range: "", from: String(BigInt(started) - MAP_MARGIN_NS), to: ended } : {};
+  const onMap = (node: string) => (
+    <a href={link("/map", { service: node, ...period })}>
+      <Name value={node} />
+    </a>
+  );
+  const facts = {
+    "On the map": [...new Set([...(cause ? [cause.node] : []), ...services])].map(onMap),
+    Candidates: cause?.candidates.map(({ node, share }) => [<Name value={node} />, ` ${formatPercent(share)}`]),
+    "Example traces": cause?.traces.map((id) => <a href={link(`/traces/${id}`)}>{id.slice(0, 8)}</a>),
+    "New versions": cause?.changes.map(({ service, version, since }) => [
+      <Name value={`${service} ${version}`} />,
+      ` since ${formatTime(since)}`,
+    ]),
+    "New calls": cause?.new_edges.map(({ client, server }) => [<Name value={client} />, " → ", onMap(server)]),
+  };
+  const known = Object.entries(facts).filter(([, items]) => items?.length);
+  return known.length ? (
+    <dl>
+      {known.map(([name, items]) => (
+        <>
+          <dt>{name}</dt>
+          <dd class="tools">
+            {items?.map((item) => (
+              <span>{item}</span>
+            ))}
+          </dd>
+        </>
+      ))}
+    </dl>
+  ) : null;
+}

@@ -1,0 +1,222 @@
+"""The page Alerts, and what other pages show of alerts."""
+
+from __future__ import annotations
+
+import json
+import re
+from urllib.parse import quote
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.alerting.delivery.recipients import http_recipient
+from tests.alerting.service.files import write_files
+from tests.support.command import running_server
+from tests.support.polling import eventually
+from tests.support.spans import CLIENT, SERVER, request, span
+from tests.web_page.browsing import BrowserSession, wait_until_loaded
+from tests.web_page.test_accessibility import violations
+from tests.web_page.test_narrow_screens import fits
+
+pytestmark = pytest.mark.slow
+
+SUMMARY = "**/api/v1/alerts/summary*"
+ANNOTATIONS = {"summary": "<b>down</b> " + "x" * 200, "runbook": "https://example.org/cart, not javascript:alert(1)"}
+RULES = [
+    {
+        "alert": "CartDown",
+        "expr": "vector(3) > 2",
+        "labels": {"service": "cart", "severity": "critical"},
+        "annotations": ANNOTATIONS,
+    },
+    {"alert": "Patient", "expr": "vector(1)", "for": "1w"},
+    {"alert": "Near", "expr": "vector(8) > 10"},
+]
+SETTINGS = {"slos": [{"name": "checkout", "service": "checkout", "objective": 99.9}]}
+
+
+@pytest.fixture(scope="module")
+def webhook():
+    with http_recipient() as recipient:
+        recipient.respond = lambda request: (404, "no such hook") if request.path == "/team" else (200, "ok")
+        yield recipient
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory, webhook, built_page):
+    """Start a server with an incident of cart, whose notification the receiver `team` refuses."""
+    directory = tmp_path_factory.mktemp("alerts")
+    path = write_files(directory, webhook.url, rules=RULES, **SETTINGS)
+    with running_server("up", directory / "data", f"--alerting-file={path}") as server:
+        root = span("GET /", kind=SERVER, error=True)
+        call = span("GET", kind=CLIENT, parent=root, error=True)
+        server.export(request({"web": [root, call], "cart": [span("GET", kind=SERVER, parent=call, error=True)]}))
+        eventually(lambda: b'"cart"' in server.get("/api/v1/service-map")[1])
+        eventually(lambda: server.get_json("/api/v1/alerts/summary")["failing_receivers"])
+        yield server
+
+
+def cart_incident(page):
+    return page.get_by_role("article").filter(has_text="<b>down</b>")
+
+
+def test_services_and_map_lead_to_the_incident(session):
+    page = session.open()
+    rail = page.get_by_role("navigation")
+    expect(rail.get_by_role("img", name="highest severity critical")).to_be_visible()
+    expect(rail.get_by_role("img", name="delivery to 1 receiver fails")).to_be_visible()
+
+    page.get_by_role("row").filter(has_text="cart").get_by_role("link", name="critical").click()
+    cart_incident(page).get_by_role("link", name="cart", exact=True).first.click()
+    node = page.locator('[data-id="service:cart"]')
+    expect(node).to_contain_text("critical")
+    node.click()
+    page.get_by_role("main").get_by_role("link", name="critical").click()
+
+    expect(cart_incident(page).get_by_role("list", name="Timeline")).to_contain_text("CartDown of cart fired")
+
+
+def test_links_in_notifications_open_their_views_and_text_stays_text(session, webhook):
+    alert = webhook.requests[0].json["alerts"][0]
+    page = session.open(f"/alerts?incident={alert['labels']['incident']}")
+    expect(page.get_by_text("<b>down</b>").last).to_be_visible()
+    expect(page.locator("main a[target]")).to_have_text(["https://example.org/cart"])
+    expect(page.get_by_role("region", name="Pending alerts")).to_contain_text("Patient")
+
+    page.goto(alert["generatorURL"])
+    expect(page.get_by_role("main").get_by_role("listitem")).to_have_text([re.compile("CartDown.*1 firing")])
+
+    session.open("/#/silences/new?filter=" + quote('{service="cart"}'))
+    expect(page.get_by_label("Labels")).to_have_value('{service="cart"}')
+
+
+def test_incident_is_acknowledged_with_the_keyboard(session, server):
+    page = session.open("/status")
+    wait_until_loaded(page)
+    page.keyboard.type("ga")
+    expect(cart_incident(page)).to_be_visible()
+    page.keyboard.press("j")
+    page.keyboard.press("Enter")
+    page.get_by_role("button", name="Acknowledge", exact=True).press("Enter")
+    expect(page.get_by_label("Your name")).to_be_focused()
+    page.keyboard.type("Ada")
+    page.keyboard.press("Tab")
+    page.keyboard.type("rolling back\n")
+
+    expect(cart_incident(page)).to_contain_text(re.compile("by Ada until .*: rolling back"))
+    assert server.get_json("/api/v1/incidents")["incidents"][0]["status"] == "acknowledged"
+    expect(page.get_by_role("button", name="Withdraw acknowledgement")).to_be_focused()
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("button", name="Acknowledge", exact=True)).to_be_visible()
+
+
+def test_incident_is_silenced_until_the_silence_is_expired(session, server):
+    page = session.open("/alerts?node=cart")
+    page.get_by_role("button", name="Silence", exact=True).click()
+    labels = page.get_by_label("Labels")
+    matchers = labels.input_value()
+    for text, reason in (("cart", "Write conditions on labels"), ('service=""', "must not match the empty string")):
+        labels.fill(text)
+        labels.press("Enter")
+        expect(page.get_by_role("form").get_by_role("alert")).to_contain_text(reason)
+    labels.fill(matchers)
+    labels.press("Enter")
+    expect(cart_incident(page)).to_contain_text("silenced")
+
+    page.get_by_role("button", name="Silences").click()
+    page.get_by_role("button", name=f"Expire {matchers}").click()
+
+    expect(page.get_by_role("listitem")).to_contain_text("expired")
+    assert server.get_json("/alertmanager/api/v2/silences")[0]["status"]["state"] == "expired"
+
+
+def test_rules_show_nearness_and_when_they_would_have_fired(session):
+    page = session.open("/alerts?view=rules&search=shop")
+    expect(page.get_by_role("listitem").filter(has_text="vector(8)")).to_contain_text("nearness 80 %")
+    expect(page.get_by_role("table", name="Objectives")).to_contain_text("99.9 % in 30 d")
+
+    page.get_by_role("button", name="When would it have fired?").click()
+
+    expect(page.get_by_role("status").filter(has_text=": 1 alert and 1 notification.")).to_be_visible()
+    expect(page.locator(".replay-bars i")).to_be_visible()
+
+
+def test_messages_show_failures_and_receivers_can_be_tested(session):
+    page = session.open("/alerts?view=messages")
+    expect(page.get_by_role("alert")).to_contain_text("Delivery to team has been failing")
+
+    for receiver, outcome in (("backup", "The test was delivered"), ("team", "The test failed")):
+        page.get_by_role("button", name=f"Send a test to {receiver}").click()
+        expect(page.get_by_role("status").filter(has_text=outcome)).to_be_visible()
+
+    expect(page.locator("li summary").first).to_contain_text("failed")
+    expect(page.locator("summary").filter(has_text="to backup")).to_contain_text("delivered")
+
+
+def test_lists_are_loaded_again_only_after_a_change(session, server):
+    summary = server.get_json("/api/v1/alerts/summary")
+    urls = []
+    session.page.on("request", lambda request: urls.append(request.url))
+    session.page.route(SUMMARY, lambda route: route.fulfill(json=summary))
+    page = session.open("/alerts")
+    wait_until_loaded(page)
+
+    summary["configuration_error"] = "rules.yaml: line 3"
+    expect(page.get_by_role("alert")).to_contain_text("rules.yaml: line 3")
+    assert sum("/api/v1/incidents?" in url for url in urls) == 1
+
+    alerts = [{"labels": {"alertname": "DiskFull", "instance": "db-1"}}]
+    headers = {"Content-Type": "application/json"}
+    assert server.post("/alertmanager/api/v2/alerts", json.dumps(alerts).encode(), headers, "http")[0] == 200
+    page.unroute(SUMMARY)
+    expect(page.get_by_role("article").filter(has_text="DiskFull")).to_be_visible()
+
+
+def test_client_behind_a_proxy_can_only_read(session):
+    session.page.set_extra_http_headers({"X-Forwarded-For": "192.0.2.1"})
+    button = session.open("/alerts?node=cart").get_by_role("button", name="Acknowledge", exact=True)
+
+    expect(button).to_be_disabled()
+    expect(button).to_have_accessible_description(re.compile("You can only read"))
+
+
+@pytest.mark.parametrize(
+    ("query", "button"),
+    [
+        ("node=cart", "Silence"),
+        ("view=rules&search=shop", "When would it have fired?"),
+        ("view=silences", "New silence"),
+        ("view=messages", "Messages"),
+    ],
+)
+def test_view_is_accessible_and_fits_a_phone(server, browser, query, button):
+    with browser.new_context(reduced_motion="reduce", bypass_csp=True) as context:
+        page = BrowserSession(context.new_page(), f"http://{server.addresses['http']}").open(f"/alerts?{query}")
+        page.get_by_role("button", name=button, exact=True).click()
+        expect(page.get_by_text("Evaluating…")).to_be_hidden()
+        wait_until_loaded(page)
+
+        assert violations(page) == []
+        page.set_viewport_size({"width": 390, "height": 844})
+        assert fits(page, 390)
+
+
+def test_without_alerting_the_page_is_hidden_and_nothing_is_polled(browser, tmp_path, built_page):
+    with (
+        running_server("up", tmp_path / "data", SPANHOUSE_ALERTING="false") as server,
+        browser.new_context() as context,
+    ):
+        session = BrowserSession(context.new_page(), f"http://{server.addresses['http']}")
+        urls = []
+        session.page.on("request", lambda request: urls.append(request.url))
+        session.page.clock.install()
+        page = session.open("/alerts")
+        expect(page.get_by_text("This page does not exist")).to_be_visible()
+
+        page.clock.run_for(20_000)
+        page.get_by_role("link", name="Status").click()
+        expect(page.get_by_text("ready", exact=True)).to_be_visible()
+
+        expect(page.get_by_role("link", name="Alerts")).to_have_count(0)
+        expect(page.get_by_role("alert")).to_have_count(0)
+        assert (sum("/alerts/summary" in url for url in urls), session.problems) == (1, [])
