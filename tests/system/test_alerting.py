@@ -4,8 +4,8 @@ import json
 import signal
 
 import pytest
-from tests.alerting.delivery.recipients import http_recipient
 
+from tests.alerting.delivery.recipients import http_recipient
 from tests.alerting.service.files import write_files
 from tests.support.command import invoke_command, run_command, running_server
 from tests.support.polling import eventually

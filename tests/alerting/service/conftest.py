@@ -1,7 +1,7 @@
 import pytest
 from spanhouse_alerting.delivery import exchange
-from tests.alerting.delivery.recipients import http_recipient
 
+from tests.alerting.delivery.recipients import http_recipient
 from tests.support.polling import MAX_SECONDS
 
 
