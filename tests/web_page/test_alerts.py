@@ -38,7 +38,7 @@ SETTINGS = {"slos": [{"name": "checkout", "service": "checkout", "objective": 99
 @pytest.fixture(scope="module")
 def webhook():
     with http_recipient() as recipient:
-        recipient.respond = lambda request: (404, "no such hook") if request.path == "/team" else (200, "ok")
+        recipient.respond = lambda request: (410, "no such hook") if request.path == "/team" else (200, "ok")
         yield recipient
 
 

@@ -46,7 +46,7 @@ export function AlertsPage() {
       {!summary.can_write && (
         <p id="read-only" class="notice">
           You can only read. To acknowledge, silence or send tests, open this page as localhost on the machine of
-          Spanhouse, or through a proxy that adds an API key of the tenant.
+          Spanhouse.
         </p>
       )}
       <view.component />
