@@ -48,9 +48,9 @@ def server(tmp_path_factory, webhook, built_page):
     directory = tmp_path_factory.mktemp("alerts")
     path = write_files(directory, webhook.url, rules=RULES, **SETTINGS)
     with running_server("up", directory / "data", f"--alerting-file={path}") as server:
-        root = span("GET /", kind=SERVER, error=True)
-        call = span("GET", kind=CLIENT, parent=root, error=True)
-        server.export(request({"web": [root, call], "cart": [span("GET", kind=SERVER, parent=call, error=True)]}))
+        root = span("GET /", kind=SERVER)
+        call = span("GET", kind=CLIENT, parent=root)
+        server.export(request({"web": [root, call], "cart": [span("GET", kind=SERVER, parent=call)]}))
         eventually(lambda: b'"cart"' in server.get("/api/v1/service-map")[1])
         eventually(lambda: server.get_json("/api/v1/alerts/summary")["failing_receivers"])
         yield server
