@@ -133,7 +133,7 @@ class Alerting:
     def failing_requests(self, tenant: str) -> Mapping[str, Attempt]:
         """Return the first failed attempt of the heartbeat and of each of `alertmanagers`, while they fail."""
         worker = self._term.workers.get(tenant) if self._term else None
-        return worker.outside.failures if worker else {}
+        return worker.periodic_requests.failures if worker else {}
 
     def status(self) -> AlertingStatus:
         digest = self.journal.note.partition(" ")[2]
@@ -233,8 +233,8 @@ class Alerting:
 
     def _report_gap(self, now: int) -> dict[str, list[Record]]:
         """Return notifications for the `fallback` receivers if there was no leader for more than an hour."""
-        noted = self.journal.note.partition(" ")[0]
-        since = int(noted) + _NOTE_RESOLUTION if noted.isdigit() else now
+        last_commit = self.journal.note.partition(" ")[0]
+        since = int(last_commit) + _NOTE_RESOLUTION if last_commit.isdigit() else now
         if now - since <= MAX_CATCH_UP:
             return {}
         duration = format_duration((now - since) // 60_000 * 60_000)

@@ -111,7 +111,7 @@ class Lease:
         self._is_only_process = is_only_process
         self._clock = clock
         self._monotonic = monotonic
-        self._seen_at = -math.inf
+        self._epoch_read_at = -math.inf
         self._held_until: float | None = None
         self._claims: dict[int, float] = {}  # start times of the claims for the next epoch
 
@@ -132,7 +132,7 @@ class Lease:
         """The holder that leads as far as this process knows, or empty if the lease is available."""
         if self.seconds_left > 0:
             return self.holder
-        has_ended = self.latest.is_released or self._monotonic() - self._seen_at >= TAKEOVER_SECONDS
+        has_ended = self.latest.is_released or self._monotonic() - self._epoch_read_at >= TAKEOVER_SECONDS
         return "" if has_ended or self._is_only_process or self.latest.holder == self.holder else self.latest.holder
 
     async def read(self, after: int | None = None) -> list[Epoch]:
@@ -150,7 +150,7 @@ class Lease:
             for number, holder, claim, announced, note, is_released, at in sorted(row["epochs"])
         ]
         if epochs and epochs[-1].number > self.latest.number:
-            self.latest, self._seen_at = epochs[-1], self._monotonic()
+            self.latest, self._epoch_read_at = epochs[-1], self._monotonic()
             claimed_at = self._claims.get(self.latest.claim)
             self._held_until = None if claimed_at is None else claimed_at + HOLD_SECONDS
             self._claims.clear()

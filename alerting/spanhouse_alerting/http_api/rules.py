@@ -89,8 +89,8 @@ async def list_rules(alerting: Alerting, context: RequestContext, parameters: Ru
         is_named = search in state.group.name.casefold()
         rules = [rule for rule in state.rules if is_named or search in rule.rule.name.casefold()]
         if (rules or is_named) and total < parameters.limit:
-            shown = state._replace(rules=rules[: parameters.limit - total])
-            answers.append(_group_answer(shown, is_paused=state.key in paused, is_behind=state.key in behind))
+            visible_group = state._replace(rules=rules[: parameters.limit - total])
+            answers.append(_group_answer(visible_group, is_paused=state.key in paused, is_behind=state.key in behind))
         total += len(rules)
     return RulesAnswer(groups=answers, meta=ListMeta(total=total, truncated=total > parameters.limit))
 

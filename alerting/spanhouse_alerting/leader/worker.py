@@ -18,7 +18,7 @@ from spanhouse_alerting.external_alerts import merge_external_alerts
 from spanhouse_alerting.incidents.correlation import correlate, next_correlation
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.leader.outbox import Outbox
-from spanhouse_alerting.leader.outside import OutsideRequests
+from spanhouse_alerting.leader.periodic_requests import PeriodicRequests
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing.dispatch import dispatch, next_dispatch
 from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
@@ -32,7 +32,7 @@ _MIN_PAUSE = 100
 
 
 class TenantWorker:
-    """Does all work for one tenant. Tenants have separate tasks, so slow rules of one do not delay another."""
+    """Does all work for one tenant. Tenants have separate tasks, which share `Runtime.query_slots`."""
 
     def __init__(self, runtime: Runtime, tenant: str) -> None:
         self._runtime = runtime
@@ -45,7 +45,7 @@ class TenantWorker:
         self._failing_tasks: set[str] = set()
         self.evaluator = RuleEvaluator(self._queries)
         self.outbox = Outbox(runtime, tenant)
-        self.outside = OutsideRequests(runtime.metrics)
+        self.periodic_requests = PeriodicRequests(runtime.metrics)
 
     @property
     def _config(self) -> TenantConfig:
@@ -121,10 +121,10 @@ class TenantWorker:
                 await self._new_exceptions.update(self._clock())
 
     async def _send_requests(self) -> None:
-        await self.outside.forward_alerts(self._config, self._state, self._clock())
+        await self.periodic_requests.forward_alerts(self._config, self._state, self._clock())
         if self._has_advanced and self._runtime.journal.is_leader and not self._runtime.is_store_failing():
             self._has_advanced = False
-            await self.outside.send_heartbeat(self._config, self._clock())
+            await self.periodic_requests.send_heartbeat(self._config, self._clock())
 
     def find_groups_behind(self) -> list[str]:
         """Return the keys of the groups whose evaluation is late by more than an interval."""

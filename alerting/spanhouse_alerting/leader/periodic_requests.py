@@ -22,8 +22,8 @@ _RESEND_RESOLVED = 900_000
 
 
 @dataclass(slots=True)
-class OutsideRequests:
-    """Sends these requests for one tenant. failures: the first failed attempt of each target that still fails."""
+class PeriodicRequests:
+    """Forwards the alerts of a tenant, and sends its heartbeat. failures: first failure of each failing target."""
 
     metrics: AlertingMetrics
     failures: dict[str, Attempt] = field(default_factory=dict)
