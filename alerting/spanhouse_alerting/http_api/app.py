@@ -2,24 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
 from functools import partial
-from types import MethodType
-from typing import Any
 
-from pydantic import BaseModel
 from spanhouse_query.compat.prometheus.app import PrometheusAdapter, PrometheusError
-from spanhouse_query.http_api.endpoint import Endpoint, EndpointAdapter, RequestContext
-from starlette.responses import Response
+from spanhouse_query.http_api.endpoint import Endpoint, EndpointAdapter
 
 from spanhouse_alerting.http_api import alerts, analyses, incidents, notifications, prometheus, replay, rules, summary
-from spanhouse_alerting.http_api.access import Action, authorize
+from spanhouse_alerting.http_api.access import Action
 from spanhouse_alerting.http_api.alertmanager import alerts as firing_alerts
 from spanhouse_alerting.http_api.alertmanager import silences, status
 from spanhouse_alerting.http_api.alertmanager.adapter import AlertmanagerAdapter, AlertmanagerError
+from spanhouse_alerting.http_api.declaration import declare_endpoint
 from spanhouse_alerting.service import Alerting
 
-_Handler = Callable[[Alerting, RequestContext, Any], Awaitable[BaseModel | Response]]
 _TEXT = {"text/plain": {"type": "string"}}
 _JSON = {"application/json": {"type": "object"}}
 
@@ -34,7 +29,7 @@ def alerting_endpoints(alerting: Alerting) -> dict[type[EndpointAdapter], list[E
 
 
 def _native_endpoints(alerting: Alerting) -> list[Endpoint]:
-    declare = partial(_declare, alerting, "/api/v1")
+    declare = partial(declare_endpoint, alerting, "/api/v1")
     return [
         declare("GET /incidents", incidents.list_incidents, "Incidents with their causes"),
         declare("GET /incidents/{id}", incidents.get_incident, "An incident with its alerts and history"),
@@ -71,8 +66,8 @@ def _native_endpoints(alerting: Alerting) -> list[Endpoint]:
 
 
 def _alertmanager_endpoints(alerting: Alerting) -> list[Endpoint]:
-    read = partial(_declare, alerting, "/alertmanager", error_model=AlertmanagerError, is_query=False)
-    write = partial(_declare, alerting, "/alertmanager", error_model=AlertmanagerError)
+    read = partial(declare_endpoint, alerting, "/alertmanager", error_model=AlertmanagerError, is_query=False)
+    write = partial(declare_endpoint, alerting, "/alertmanager", error_model=AlertmanagerError)
     return [
         read("GET /api/v2/alerts", firing_alerts.list_firing_alerts, "Firing alerts"),
         write("POST /api/v2/alerts", firing_alerts.post_alerts, "Receive alerts", Action.POST_ALERTS),
@@ -96,33 +91,9 @@ def _alertmanager_endpoints(alerting: Alerting) -> list[Endpoint]:
 
 def _prometheus_endpoints(alerting: Alerting) -> list[Endpoint]:
     declare = partial(
-        _declare, alerting, "/prometheus/api/v1", error_model=PrometheusError, media_types=_JSON, is_query=False
+        declare_endpoint, alerting, "/prometheus/api/v1", error_model=PrometheusError, media_types=_JSON, is_query=False
     )
     return [
         declare("GET /rules", prometheus.prometheus_rules, "Recording and alerting rules"),
         declare("GET /alerts", prometheus.prometheus_alerts, "Pending and firing alerts of rules"),
     ]
-
-
-def _declare(
-    alerting: Alerting,
-    prefix: str,
-    route: str,
-    handler: _Handler,
-    description: str,
-    action: Action | None = None,
-    **options: Any,
-) -> Endpoint:
-    """Declare an endpoint. route: method and path. Every method but GET needs an action, so none goes unchecked."""
-    method, path = route.split()
-    if method != "GET" and action is None:
-        raise ValueError(f"{route} needs an action")
-    options.setdefault("error_statuses", (403, 404, 409, 413, 415) if action else (404,) if "{" in path else ())
-    return Endpoint(
-        prefix + path,
-        MethodType(handler, alerting),
-        description,
-        methods=(method,),
-        authorize=partial(authorize, action) if action else None,
-        **options,
-    )
