@@ -17,6 +17,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
+from spanhouse_query.alerts_source import AlertsSource
 from spanhouse_query.compat import jaeger, prometheus, tempo
 from spanhouse_query.compat.jaeger import JaegerAdapter
 from spanhouse_query.compat.prometheus import PrometheusAdapter
@@ -86,6 +87,7 @@ def create_app(
     stops_within: StopsWithin = runs_on,
     count_inserts: CountInserts | None = None,
     more_endpoints: Mapping[type[EndpointAdapter], Sequence[Endpoint]] | None = None,
+    alerts: AlertsSource | None = None,
 ) -> Starlette:
     """Create the Starlette application of the query service. The caller closes the store.
 
@@ -96,12 +98,13 @@ def create_app(
         end then.
     count_inserts: function that counts inserts, if only this process inserts. Streams then query only after these.
     more_endpoints: endpoints of other packages, by their adapter. They replace those with the same path and method.
+    alerts: the state of alerting, for /api/v1/status and /api/v1/stream.
     """
     web_page = web_page_routes()
     endpoints = [endpoint for module in _ENDPOINT_MODULES for endpoint in module.ENDPOINTS]
     endpoints += [
-        status_endpoint(ingest, settings),
-        stream_endpoint(store, stops_within, count_inserts),
+        status_endpoint(ingest, settings, alerts),
+        stream_endpoint(store, stops_within, count_inserts, alerts),
         *probe_endpoints(ingest),
         metrics_endpoint(registry),
         plain_page_endpoint(settings, "/plain"),

@@ -15,6 +15,7 @@ from prometheus_client import CollectorRegistry
 from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.files.documents import InvalidFile
 from spanhouse_alerting.http_api.app import alerting_endpoints
+from spanhouse_alerting.http_api.summary import AlertingSource
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
@@ -273,6 +274,7 @@ class Server:
                 stops_within=self._shutdown.wait_for,
                 count_inserts=self._collector.count_inserts if self._collector and self._settings.embedded else None,
                 more_endpoints=alerting_endpoints(self._alerting) if self._alerting else None,
+                alerts=AlertingSource(self._alerting) if self._alerting else None,
             )
             if self._collector is not None:
                 app = TestTraceMiddleware(app, self._collector.http_app)

@@ -43,9 +43,13 @@ def webhook():
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory, webhook, built_page):
+def directory(tmp_path_factory):
+    return tmp_path_factory.mktemp("alerts")
+
+
+@pytest.fixture(scope="module")
+def server(directory, webhook, built_page):
     """Start a server with an incident of cart, whose notification the receiver `team` refuses."""
-    directory = tmp_path_factory.mktemp("alerts")
     path = write_files(directory, webhook.url, rules=RULES, **SETTINGS)
     with running_server("up", directory / "data", f"--alerting-file={path}") as server:
         root = span("GET /", kind=SERVER)
@@ -150,10 +154,10 @@ def test_messages_show_failures_and_receivers_can_be_tested(session):
         expect(page.get_by_role("status").filter(has_text=outcome)).to_be_visible()
 
     expect(page.locator("li summary").first).to_contain_text("failed")
-    expect(page.locator("summary").filter(has_text="to backup")).to_contain_text("delivered")
+    expect(page.locator("summary").filter(has_text="to backup").first).to_contain_text("delivered")
 
 
-def test_lists_are_loaded_again_only_after_a_change(session, server):
+def test_lists_are_loaded_again_only_after_a_change(session, server, directory):
     summary = server.get_json("/api/v1/alerts/summary")
     urls = []
     session.page.on("request", lambda request: urls.append(request.url))
@@ -162,14 +166,35 @@ def test_lists_are_loaded_again_only_after_a_change(session, server):
     wait_until_loaded(page)
 
     summary["configuration_error"] = "rules.yaml: line 3"
+    rules = (directory / "rules.yaml").read_text()
+    (directory / "rules.yaml").write_text("groups: 3")
     expect(page.get_by_role("alert")).to_contain_text("rules.yaml: line 3")
+    (directory / "rules.yaml").write_text(rules)
     assert sum("/api/v1/incidents?" in url for url in urls) == 1
 
+    page.unroute(SUMMARY)
     alerts = [{"labels": {"alertname": "DiskFull", "instance": "db-1"}}]
     headers = {"Content-Type": "application/json"}
     assert server.post("/alertmanager/api/v2/alerts", json.dumps(alerts).encode(), headers, "http")[0] == 200
-    page.unroute(SUMMARY)
     expect(page.get_by_role("article").filter(has_text="DiskFull")).to_be_visible()
+    expect(page.get_by_role("alert")).not_to_contain_text("rules.yaml")
+
+
+def test_failing_webhook_appears_on_an_open_page(session, server, webhook, monkeypatch):
+    def send_test():
+        headers = {"Content-Type": "application/json"}
+        assert server.post("/api/v1/notifications/test", b'{"receiver": "backup"}', headers, "http")[0] == 200
+
+    rail = session.open("/errors").get_by_role("navigation")
+    expect(rail.get_by_role("img", name="delivery to 1 receiver fails")).to_be_visible()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(webhook, "respond", lambda request: (410, "no such hook"))
+        send_test()
+    expect(rail.get_by_role("img", name="delivery to 2 receivers fails")).to_be_visible()
+
+    send_test()
+    expect(rail.get_by_role("img", name="delivery to 1 receiver fails")).to_be_visible()
 
 
 def test_client_behind_a_proxy_can_only_read(session):

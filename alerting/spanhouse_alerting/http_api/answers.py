@@ -298,12 +298,9 @@ class FailingReceiver(Answer):
     response: str
 
 
-class SummaryAnswer(Answer):
-    """The state of alerting."""
+class HealthAnswer(Answer):
+    """Whether alerting works."""
 
-    incidents: dict[Severity, int] = Field(description="Number of open incidents by severity.")
-    firing: int = Field(description="Number of firing alerts.")
-    nodes: dict[str, Severity] = Field(description="Highest severity of the firing alerts of each node of the map.")
     failing_receivers: list[FailingReceiver]
     configuration_error: str | None = Field(description="Why the files are not in use; the previous ones still are.")
     store_error: str | None = Field(description="Why the store is unavailable. No rules are evaluated then.")
@@ -311,5 +308,13 @@ class SummaryAnswer(Answer):
     is_leader: bool = Field(description="Whether that is the process that answers.")
     files_differ: bool = Field(description="Whether the leader has other files than the process that answers.")
     groups_behind: list[str] = Field(description="Keys of the rule groups whose evaluations are overdue.")
+
+
+class SummaryAnswer(HealthAnswer):
+    """The state of alerting."""
+
+    incidents: dict[Severity, int] = Field(description="Number of open incidents by severity.")
+    firing: int = Field(description="Number of firing alerts.")
+    nodes: dict[str, Severity] = Field(description="Highest severity of the firing alerts of each node of the map.")
     can_write: bool = Field(description="Whether this client may acknowledge, silence and change rules.")
     changed: Time | None = Field(description="Latest event of an alert, incident, silence or notification.")

@@ -1,16 +1,19 @@
-"""The endpoint that every web page polls. It answers from memory."""
+"""The state of alerting that every web page shows, and its revision for the stream. Both come from memory."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any
 
+import xxhash
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import SEVERITIES, Alert
 from spanhouse_alerting.http_api.access import may_write
-from spanhouse_alerting.http_api.answers import FailingReceiver, SummaryAnswer
+from spanhouse_alerting.http_api.answers import FailingReceiver, HealthAnswer, SummaryAnswer
 from spanhouse_alerting.http_api.notifications import failed_attempts
 from spanhouse_alerting.incidents.incident import Incident, nodes_of
 from spanhouse_alerting.notification import Attempt, Notification
@@ -19,17 +22,49 @@ from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.state import TenantState
 
 
+@dataclass(frozen=True, slots=True)
+class AlertingSource:
+    """The value for `alerts` of the query service's `create_app`."""
+
+    alerting: Alerting
+
+    def revision(self, tenant: str) -> str:
+        # The summary itself would read every alert of the tenant each second.
+        alerting, state = self.alerting, self.alerting.state(tenant)
+        parts = (
+            state.revision,
+            [len(state[kind]) for kind in (Acknowledgement, Alert, Incident, Notification, Silence)],  # records expire
+            [status.evaluated_at for status in alerting.group_statuses(tenant).values()],
+            alerting.status(),
+            alerting.groups_behind(tenant),
+            sorted(alerting.failing_requests(tenant)),
+        )
+        return xxhash.xxh3_64_hexdigest(repr(parts).encode())
+
+    def status(self, tenant: str) -> dict[str, Any]:
+        return _health(self.alerting, tenant).model_dump(mode="json")
+
+
 async def alerts_summary(alerting: Alerting, context: RequestContext, parameters: NoParameters) -> SummaryAnswer:
-    tenant, status = context.reader.tenant, alerting.status()
+    tenant = context.reader.tenant
     state = alerting.state(tenant)
     severities = [incident.severity for incident in state[Incident].values() if incident.ended_at is None]
     firing = [alert for alert in state[Alert].values() if alert.state == "firing"]
     firing.sort(key=lambda alert: SEVERITIES.index(alert.severity))  # so that the highest one of a node counts
-    failures = {**_first_failures(state[Notification].values()), **alerting.failing_requests(tenant)}
     return SummaryAnswer(
+        **dict(_health(alerting, tenant)),
         incidents={severity: severities.count(severity) for severity in SEVERITIES},
         firing=len(firing),
         nodes={node: alert.severity for alert in firing for node in nodes_of(alert.labels)},
+        can_write=context.request is not None and may_write(context.request),
+        changed=_latest_change(state),
+    )
+
+
+def _health(alerting: Alerting, tenant: str) -> HealthAnswer:
+    state, status = alerting.state(tenant), alerting.status()
+    failures = {**_first_failures(state[Notification].values()), **alerting.failing_requests(tenant)}
+    return HealthAnswer(
         failing_receivers=[
             FailingReceiver(receiver=name, since=attempt.at, response=attempt.response)
             for name, attempt in sorted(failures.items())
@@ -40,8 +75,6 @@ async def alerts_summary(alerting: Alerting, context: RequestContext, parameters
         is_leader=status.is_leader,
         files_differ=status.files_differ,
         groups_behind=alerting.groups_behind(tenant),
-        can_write=context.request is not None and may_write(context.request),
-        changed=_latest_change(state),
     )
 
 

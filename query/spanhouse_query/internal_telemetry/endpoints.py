@@ -13,6 +13,7 @@ from pydantic import BaseModel, Field
 from spanhouse_storage import SchemaError, StoreError, check_schema
 from starlette.responses import Response
 
+from spanhouse_query.alerts_source import AlertsSource
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
@@ -93,7 +94,7 @@ class Receiving(BaseModel):
 
 
 class Status(BaseModel):
-    """Status of the collector and the store."""
+    """Status of the collector, the store and alerting."""
 
     receiving: Receiving
 
@@ -101,6 +102,9 @@ class Status(BaseModel):
         description="What the collector in this process accepted, rejected and stored; null if there is none."
     )
     store: StoreStatus
+    alerts: dict[str, Any] | None = Field(
+        description="Failing receivers, errors and the leader, as in /api/v1/alerts/summary; null without alerting."
+    )
 
 
 # Answered from the catalogue of parts, without reading a column. Through `all_spans`, it would read all spans.
@@ -115,7 +119,9 @@ SELECT
 """
 
 
-def status_endpoint(ingest: Callable[[], dict[str, Any]] | None, settings: QueryConfig) -> Endpoint:
+def status_endpoint(
+    ingest: Callable[[], dict[str, Any]] | None, settings: QueryConfig, alerts: AlertsSource | None = None
+) -> Endpoint:
     """Declare the endpoint /api/v1/status. ingest: returns the status of the collector in the same process."""
 
     async def status(context: RequestContext, parameters: NoParameters) -> Status:
@@ -125,6 +131,7 @@ def status_endpoint(ingest: Callable[[], dict[str, Any]] | None, settings: Query
             receiving=Receiving(otlp_http=settings.otlp_http, otlp_grpc=settings.otlp_grpc),
             ingest=ingest() if ingest else None,
             store=StoreStatus(**row, newest_span=str(newest) if row["spans"] else None),
+            alerts=alerts.status(context.reader.tenant) if alerts else None,
         )
 
-    return Endpoint("/api/v1/status", status, "Status of the collector and the store")
+    return Endpoint("/api/v1/status", status, "Status of the collector, the store and alerting")

@@ -1,4 +1,4 @@
-"""Endpoint that notifies open web pages of new data by server-sent events."""
+"""Endpoint that notifies open web pages of new data and of changes in alerting, by server-sent events."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from pydantic import Field
 from spanhouse_storage import Store, StoreError
 from starlette.responses import Response, StreamingResponse
 
+from spanhouse_query.alerts_source import AlertsSource
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Duration, Parameters
 
@@ -20,6 +21,7 @@ from spanhouse_query.http_api.parameters import Duration, Parameters
 StopsWithin = Callable[[float], Awaitable[bool]]
 # Returns a number that changes with each insert. It exists if only this process inserts.
 CountInserts = Callable[[], int]
+Freshness = dict[str, str | None]
 
 _INTERVAL = 1.0
 # Proxies close connections that are silent for a minute, or for less.
@@ -54,22 +56,22 @@ class FreshnessCache:
         self._store = store
         self._count_inserts = count_inserts
         self._lock = anyio.Lock()
-        self._entries: OrderedDict[str, tuple[float, int | None, bytes]] = OrderedDict()
+        self._entries: OrderedDict[str, tuple[float, int | None, Freshness]] = OrderedDict()
 
-    async def get(self, tenant: str) -> bytes:
+    async def get(self, tenant: str) -> Freshness:
         """Return when the newest spans and metrics of a tenant arrived, in nanoseconds since 1970.
 
-        The result is JSON such as `{"spans": "1767182400000000000", "metrics": null}`. `spans` also changes with new
+        The result is like `{"spans": "1767182400000000000", "metrics": None}`. `spans` also changes with new
         metrics, because both update the times of resources, and nothing else records the arrival of all spans. Raises
         StoreError.
         """
         async with self._lock:
-            read_at, known_inserts, content = self._entries.pop(tenant, (0.0, None, b""))
+            read_at, known_inserts, content = self._entries.pop(tenant, (0.0, None, {}))
             inserts = self._count_inserts() if self._count_inserts else None
             may_have_changed = inserts is None or inserts != known_inserts
             if not content or (may_have_changed and time.monotonic() - read_at >= _INTERVAL / 2):
                 (row,) = (await self._store.queries.rows(_NEWEST, {"tenant": tenant})).rows
-                content = orjson.dumps({name: str(ms * 1_000_000) if ms else None for name, ms in row.items()})
+                content = {name: str(ms * 1_000_000) if ms else None for name, ms in row.items()}
                 read_at, known_inserts = time.monotonic(), inserts
             self._entries[tenant] = (read_at, known_inserts, content)
             if len(self._entries) > _MAX_TENANTS:
@@ -78,34 +80,38 @@ class FreshnessCache:
 
 
 def stream_endpoint(
-    store: Store, stops_within: StopsWithin = runs_on, count_inserts: CountInserts | None = None
+    store: Store,
+    stops_within: StopsWithin = runs_on,
+    count_inserts: CountInserts | None = None,
+    alerts: AlertsSource | None = None,
 ) -> Endpoint:
     """Declare the endpoint that notifies web pages of new data. stops_within: tells if the service is stopping."""
     freshness = FreshnessCache(store, count_inserts)
 
     async def stream(context: RequestContext, parameters: StreamParameters) -> Response:
         seconds = min(parameters.lasting / 1e9, 86_400)
-        events = _events(freshness, context.reader.tenant, stops_within, time.monotonic() + seconds)
+        events = _events(freshness, alerts, context.reader.tenant, stops_within, time.monotonic() + seconds)
         return StreamingResponse(events, media_type="text/event-stream", headers=_HEADERS)
 
     return Endpoint(
         "/api/v1/stream",
         stream,
-        "Notifications of new data, as server-sent events",
+        "Notifications of new data and of changes in alerting, as server-sent events",
         media_types={"text/event-stream": {"type": "string"}},
         is_query=False,
     )
 
 
 async def _events(
-    freshness: FreshnessCache, tenant: str, stops_within: StopsWithin, end: float
+    freshness: FreshnessCache, alerts: AlertsSource | None, tenant: str, stops_within: StopsWithin, end: float
 ) -> AsyncIterator[bytes]:
-    """Generate an event at once and after each arrival of new data. Comments keep the connection alive."""
+    """Generate an event at once and after each change. Comments keep the connection alive."""
     last_content, last_sent = b"", time.monotonic()
+    arrivals: Freshness = {"spans": None, "metrics": None}
     while True:
-        content = last_content
-        with suppress(StoreError):  # a failure is not reported: the next query may succeed
-            content = await freshness.get(tenant)
+        with suppress(StoreError):  # the next query may succeed, and alerting reports a store that is unavailable
+            arrivals = await freshness.get(tenant)
+        content = orjson.dumps({**arrivals, "alerts": alerts.revision(tenant) if alerts else None})
         is_new = content != last_content
         if is_new or time.monotonic() - last_sent >= _KEEP_ALIVE:
             yield b"event: changed\ndata: " + content + b"\n\n" if is_new else b": nothing new\n\n"

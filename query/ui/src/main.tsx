@@ -1,7 +1,7 @@
 import "./prefetch-page"; // first, because loading the other modules takes a while
 import { render } from "preact";
 
-import { startAlertPolling } from "./api/alert-summary";
+import { followAlertSummary } from "./api/alert-summary";
 import { startLiveUpdates } from "./api/live-updates";
 import { App } from "./app";
 import { redirectAlertmanagerLink } from "./shell/alertmanager-links";
@@ -10,6 +10,6 @@ import "./style.css";
 
 redirectAlertmanagerLink();
 startLiveUpdates();
-startAlertPolling();
+followAlertSummary();
 enableShortcuts();
 render(<App />, document.body);

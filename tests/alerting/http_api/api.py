@@ -8,6 +8,7 @@ from prometheus_client import CollectorRegistry
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.http_api.app import alerting_endpoints
+from spanhouse_alerting.http_api.summary import AlertingSource
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_query import create_app
@@ -127,7 +128,8 @@ def create_alerting(store, folder, *, settings="", hook_port=1, clock=unix_milli
     options = AlertingOptions(configuration=SharedConfiguration(folder / "alerting.yaml"), clock=clock)
     registry = CollectorRegistry()
     alerting = Alerting(store, options, registry)
-    return alerting, create_app(store, registry=registry, more_endpoints=alerting_endpoints(alerting))
+    endpoints, source = alerting_endpoints(alerting), AlertingSource(alerting)
+    return alerting, create_app(store, registry=registry, more_endpoints=endpoints, alerts=source)
 
 
 @contextlib.contextmanager

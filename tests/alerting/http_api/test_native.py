@@ -5,8 +5,11 @@ from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis import Insight
 from spanhouse_alerting.incidents.incident import Candidate, Cause, Incident, NewEdge, NewVersion
 from spanhouse_alerting.notification import Attempt, Notification
+from spanhouse_query.web.stream import FreshnessCache
+from spanhouse_storage import StoreError
 
 from tests.alerting.http_api.api import HOUR, MINUTE, SECRET, nanoseconds
+from tests.query.web.test_stream import events
 
 SETTINGS = "slos: [{name: checkout, service: checkout, objective: 99.9}]"
 
@@ -189,6 +192,32 @@ def test_summary_needs_no_query(api, monkeypatch):
     assert (summary["firing"], summary["nodes"]) == (2, {"cart": "critical", "db": "warning"})
     assert summary["failing_receivers"] == [{"receiver": "hook", "since": nanoseconds(start), "response": "first 0"}]
     assert (summary["can_write"], summary["changed"]) == (True, nanoseconds(api.now))
+
+
+def test_stream_and_status_report_a_failing_receiver(api):
+    def read_revision():
+        (event,) = events(api.client.get("/api/v1/stream?lasting=1ms", headers={"X-Scope-OrgID": api.tenant}).text)
+        return event["alerts"]
+
+    before = read_revision()
+    replace(api, tenant=f"{api.tenant}-other").store(notification(api, "foreign", False))
+    assert (read_revision(), api.get("/api/v1/status")["alerts"]["failing_receivers"]) == (before, [])
+
+    api.store(notification(api, "first", False, receiver="hook"))
+
+    assert read_revision() != before
+    assert column(api.get("/api/v1/status")["alerts"], "failing_receivers", "receiver") == ["hook"]
+
+
+def test_stream_reports_alerting_while_the_store_fails(api, monkeypatch):
+    async def fail(*arguments):
+        raise StoreError("the store is unavailable")
+
+    monkeypatch.setattr(FreshnessCache, "get", fail)
+
+    (event,) = events(api.client.get("/api/v1/stream?lasting=1ms").text)
+
+    assert (event["spans"], bool(event["alerts"])) == (None, True)
 
 
 def test_insights_that_ended_are_in_the_history(api):

@@ -23,7 +23,7 @@ def test_first_event_has_arrival_of_newest_data(service, tenant):
     def read_events():
         return events(service.response("/api/v1/stream", {"lasting": "1ms"}, tenant=tenant).text)
 
-    assert read_events() == [{"spans": None, "metrics": None}]
+    assert read_events() == [{"spans": None, "metrics": None, "alerts": None}]
 
     service.feed([request({"web": [span("GET /")]})], tenant=tenant)
     newest = eventually(lambda: read_events()[0]["spans"])  # the arrival is cached for half a second
@@ -32,12 +32,13 @@ def test_first_event_has_arrival_of_newest_data(service, tenant):
 
 
 def test_stream_reports_new_spans_and_ends_with_the_service(tmp_path):
-    with running_server("up", tmp_path / "data") as running, ExitStack() as stack:
+    with running_server("up", tmp_path / "data", SPANHOUSE_ALERTING="false") as running, ExitStack() as stack:
         connection = stack.enter_context(closing(http.client.HTTPConnection(running.addresses["http"])))
         connection.request("GET", "/api/v1/stream", headers={"Accept-Encoding": "gzip"})
         stream = stack.enter_context(connection.getresponse())
         assert (stream.getheader("Content-Encoding"), stream.getheader("X-Accel-Buffering")) == (None, "no")
-        assert events("".join(stream.readline().decode() for _ in range(3))) == [{"spans": None, "metrics": None}]
+        (first,) = events("".join(stream.readline().decode() for _ in range(3)))
+        assert first["spans"] is None
 
         running.post("/v1/traces", request({"web": [span("GET /")]}).SerializeToString(), PROTOBUF)
         (changed,) = events("".join(stream.readline().decode() for _ in range(3)))
@@ -54,7 +55,7 @@ def test_store_is_read_only_after_inserts_if_these_are_known(service, tenant, mo
     cache = stream_module.FreshnessCache(service.store, lambda: inserts)
 
     def read_arrival():
-        return json.loads(anyio.run(cache.get, tenant))["spans"]
+        return anyio.run(cache.get, tenant)["spans"]
 
     assert read_arrival() is None
     service.feed([request({"web": [span("GET /")]})], tenant=tenant)

@@ -1,9 +1,9 @@
-/** The state of alerting, which every page shows. The service answers from memory, so polling costs no query. */
+/** The state of alerting, which every page shows. The service answers from memory. */
 import { computed, signal } from "@preact/signals";
 
 import { type ApiError, fetchJson } from "./client";
-
-const INTERVAL_MS = 5000;
+import { alertsRevision, liveUpdates } from "./live-updates";
+import { createRefreshScheduler } from "./refresh-scheduler";
 
 /** The most severe first. */
 export const SEVERITIES = ["critical", "error", "warning", "info"] as const;
@@ -28,7 +28,7 @@ export const alertSummary = signal<AlertSummary>();
 /** Why the last request has failed. */
 export const alertSummaryError = signal<ApiError>();
 /** When the summary was last loaded, in milliseconds since 1970. */
-export const polledAt = signal(0);
+export const summaryLoadedAt = signal(0);
 /** Without the option `alerting`, the service has no such endpoint. */
 export const isAlertingOff = computed(() => alertSummaryError.value?.status === 404);
 
@@ -44,23 +44,19 @@ export async function loadAlertSummary(): Promise<void> {
     // An equal summary must not draw a large map again.
     if (JSON.stringify(summary) !== JSON.stringify(alertSummary.peek())) alertSummary.value = summary;
     alertSummaryError.value = undefined;
-    polledAt.value = Date.now();
+    summaryLoadedAt.value = Date.now();
   } catch (error) {
     alertSummaryError.value = error as ApiError;
     if (isAlertingOff.peek()) alertSummary.value = undefined;
   }
 }
 
-/** Load the summary now, and every five seconds while the page is visible. */
-export function startAlertPolling(): void {
-  let isLoading = false;
-  const load = async () => {
-    isLoading = true;
+/** Load the summary now, and when the stream reports a change or loses its connection. */
+export function followAlertSummary(): void {
+  const { requestRefresh } = createRefreshScheduler(async () => {
+    if (isAlertingOff.peek() && alertsRevision.peek() === null) return false;
     await loadAlertSummary();
-    isLoading = false;
-  };
-  const poll = () => isLoading || document.hidden || isAlertingOff.peek() || void load();
-  setInterval(poll, INTERVAL_MS);
-  document.addEventListener("visibilitychange", poll);
-  void load();
+    return alertSummaryError.peek() !== undefined;
+  }, 0);
+  computed(() => `${liveUpdates.value.isConnected} ${alertsRevision.value}`).subscribe(requestRefresh);
 }

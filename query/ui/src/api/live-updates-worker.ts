@@ -1,14 +1,14 @@
 /** A connection to the service's event stream that all tabs share, because browsers allow only six to one server. */
-import type { LiveUpdates } from "./live-updates";
+import type { StreamState } from "./live-updates";
 
 const RECONNECT_MS = 5000;
 
 // TypeScript's types for workers conflict with those for pages, so the one property that is needed is declared here.
 const worker = globalThis as unknown as { onconnect: (event: MessageEvent) => void };
 const tabs = new Set<MessagePort>();
-let latest: LiveUpdates = { isConnected: false, revision: "" };
+let latest: StreamState = { isConnected: false, revision: "", alerts: null };
 
-function broadcast(change: Partial<LiveUpdates>): void {
+function broadcast(change: Partial<StreamState>): void {
   latest = { ...latest, ...change };
   for (const tab of tabs) tab.postMessage(latest);
 }
@@ -29,7 +29,10 @@ function connect(): void {
     broadcast({ isConnected: false });
     if (stream.readyState === EventSource.CLOSED) setTimeout(connect, RECONNECT_MS);
   });
-  stream.addEventListener("changed", (event) => broadcast({ revision: (event as MessageEvent<string>).data }));
+  stream.addEventListener("changed", (event) => {
+    const { alerts, ...arrivals } = JSON.parse((event as MessageEvent<string>).data) as Pick<StreamState, "alerts">;
+    broadcast({ revision: JSON.stringify(arrivals), alerts });
+  });
 }
 
 connect();

@@ -1,4 +1,4 @@
-/** Notifications from the service that new data was stored. */
+/** Notifications from the service that new data was stored, or that alerting has changed. */
 import { signal } from "@preact/signals";
 
 export interface LiveUpdates {
@@ -8,19 +8,34 @@ export interface LiveUpdates {
   revision: string;
 }
 
+/** What the worker sends to the tabs. */
+export interface StreamState extends LiveUpdates {
+  /** Changes with the state of alerting; null without alerting. */
+  alerts: string | null;
+}
+
 const FALLBACK_INTERVAL_MS = 5000;
 
 export const liveUpdates = signal<LiveUpdates>({ isConnected: true, revision: "" });
+/** Separate from `liveUpdates`, so that a change of alerting does not load the data of every chart again. */
+export const alertsRevision = signal<string | null>(null);
 
 /** Subscribe to the service. Browsers without shared workers get a new revision every few seconds instead. */
 export function startLiveUpdates(): void {
   if (!("SharedWorker" in window)) {
-    setInterval(() => (liveUpdates.value = { isConnected: true, revision: String(Date.now()) }), FALLBACK_INTERVAL_MS);
+    const revise = (revision: string) => update({ isConnected: true, revision, alerts: revision });
+    setInterval(() => revise(String(Date.now())), FALLBACK_INTERVAL_MS);
     return;
   }
   const worker = new SharedWorker(new URL("./live-updates-worker.ts", import.meta.url), {
     type: "module",
     name: "live-updates",
   });
-  worker.port.onmessage = ({ data }: MessageEvent<LiveUpdates>) => (liveUpdates.value = data);
+  worker.port.onmessage = ({ data }: MessageEvent<StreamState>) => update(data);
+}
+
+function update({ isConnected, revision, alerts }: StreamState): void {
+  const last = liveUpdates.peek();
+  if (isConnected !== last.isConnected || revision !== last.revision) liveUpdates.value = { isConnected, revision };
+  alertsRevision.value = alerts;
 }

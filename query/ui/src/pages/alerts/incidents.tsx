@@ -1,3 +1,4 @@
+import { summaryLoadedAt } from "../../api/alert-summary";
 import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
 import { SeverityBadge } from "../../components/severity";
@@ -5,7 +6,7 @@ import { formatPlural } from "../../format";
 import { link, parameter, setParameters } from "../../state/location";
 import { AlertList } from "./alert-list";
 import { IncidentPanel, useIncidentDetails } from "./incident-panel";
-import { currentMinute, listRange, useAlertQuery } from "./requests";
+import { listRange, useAlertQuery } from "./requests";
 import { Age, TruncationNotice } from "./text";
 import type { Alert, Incident, ListMeta } from "./types";
 
@@ -15,7 +16,7 @@ const NONE = "none";
 /** Open incidents, those of the time range, and the alerts that do not fire yet. */
 export function IncidentsView() {
   const query = useAlertQuery<{ incidents: Incident[]; meta: ListMeta }>("/api/v1/incidents", listRange.value);
-  const pending = useAlertQuery<{ alerts: Alert[] }>("/api/v1/alerts", { state: "pending" }, currentMinute.value);
+  const pending = useAlertQuery<{ alerts: Alert[] }>("/api/v1/alerts", { state: "pending" }, summaryLoadedAt.value);
   return (
     <>
       <QueryContent query={query}>

@@ -1,14 +1,16 @@
 /** Reading and writing in the alerting API. */
-import { computed } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import { useState } from "preact/hooks";
 
-import { alertSummary, loadAlertSummary, polledAt } from "../../api/alert-summary";
+import { alertSummary, loadAlertSummary } from "../../api/alert-summary";
 import type { QueryParameters } from "../../api/client";
 import { type QueryResult, useQuery } from "../../api/query";
 import { liveRange, range } from "../../state/range";
 
 export const canWrite = computed(() => alertSummary.value?.can_write ?? false);
-export const currentMinute = computed(() => Math.floor(polledAt.value / 60_000));
+/** For what changes with the time alone, such as the age of an incident. It stands still while the page is hidden. */
+export const currentMinute = signal(Math.floor(Date.now() / 60_000));
+setInterval(() => document.hidden || (currentMinute.value = Math.floor(Date.now() / 60_000)), 5000);
 
 /** The selected time range. For the last hour it is empty, so that the service answers from memory. */
 export const listRange = computed<QueryParameters>(() => (liveRange.value === "1h" ? {} : range.value));

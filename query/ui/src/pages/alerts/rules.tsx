@@ -1,4 +1,4 @@
-import { polledAt } from "../../api/alert-summary";
+import { summaryLoadedAt } from "../../api/alert-summary";
 import { useQuery } from "../../api/query";
 import { Name } from "../../components/name";
 import { ErrorNotice, QueryContent } from "../../components/query-content";
@@ -22,7 +22,7 @@ export function RulesView() {
   const query = useAlertQuery<{ groups: RuleGroup[]; meta: ListMeta }>(
     "/api/v1/alerts/rules",
     parameters,
-    polledAt.value,
+    summaryLoadedAt.value,
   );
   return (
     <>
