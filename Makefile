@@ -165,7 +165,7 @@ bench-metrics: $(TOOLS) ## Measure ingest of metrics, and PromQL over 10,000 ser
 	@$(BIN)/python -m benchmarks.bench_metrics $(ARGS)
 
 .PHONY: bench-alerting
-bench-alerting: $(TOOLS) ## Measure the evaluation of 10,000 rules, and the replay of a week
+bench-alerting: $(TOOLS) ## Measure rounds of 10,000 rules and a replay; ARGS="--minutes 60" runs them live
 	@$(BIN)/python -m benchmarks.bench_alerting $(ARGS)
 
 .PHONY: bench-page
