@@ -22,15 +22,19 @@ FINISHED_RETENTION = 3_600_000
 class Attempt:
     """An attempt to deliver a notification.
 
-    integration: entry of the receiver, such as `webhook[0]`. response: the recipient's answer or the error, without
-    secrets. is_permanent: whether a retry would fail too. retry_after: how long the recipient has asked to wait.
+    integration: position of an entry of the receiver, such as `webhook[0]`. integration_id: identity of that entry,
+    which stays when it moves. response: the recipient's answer or the error, without secrets. is_permanent: whether a
+    retry would fail too. needs_correction: whether it would until somebody corrects a key or an address. retry_after:
+    how long the recipient has asked to wait.
     """
 
     integration: str
     at: int
     is_delivered: bool
     response: str
+    integration_id: str = ""
     is_permanent: bool = False
+    needs_correction: bool = False
     retry_after: int = 0
 
 

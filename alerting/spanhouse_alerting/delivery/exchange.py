@@ -24,9 +24,12 @@ _MAX_RESPONSE_LENGTH = 300
 class DeliveryError(Exception):
     """Raised if a recipient did not accept a message. The keyword arguments are those of `Attempt`."""
 
-    def __init__(self, response: str, *, is_permanent: bool = False, retry_after: int = 0) -> None:
+    def __init__(
+        self, response: str, *, is_permanent: bool = False, needs_correction: bool = False, retry_after: int = 0
+    ) -> None:
         super().__init__(response)
         self.is_permanent = is_permanent
+        self.needs_correction = needs_correction
         self.retry_after = retry_after
 
 
@@ -85,29 +88,31 @@ class Exchange:
 async def run_exchange(integration: str, send: Callable[[Exchange], str], clock: Callable[[], int]) -> Attempt:
     """Run `send` in a worker thread, and describe its response or error as an attempt."""
     exchange = Exchange()
-    is_delivered = is_permanent = False
-    retry_after = 0
+    failure: DeliveryError | None = None
     try:
         with anyio.fail_after(TIMEOUT_SECONDS):
             # With a limiter of its own, the thread does not wait for those of queries.
             limiter = anyio.CapacityLimiter(1)
             response = await anyio.to_thread.run_sync(send, exchange, abandon_on_cancel=True, limiter=limiter)
-        is_delivered = True
     except DeliveryError as error:
-        response, is_permanent, retry_after = str(error), error.is_permanent, error.retry_after
+        failure = error
     except Exception as error:  # Custom receivers can raise anything, and must not stop the others.
         is_timeout = isinstance(error, TimeoutError) or exchange.is_expired
-        response = f"no response within {TIMEOUT_SECONDS:g} s" if is_timeout else f"{type(error).__name__}: {error}"
+        reason = f"no response within {TIMEOUT_SECONDS:g} s" if is_timeout else f"{type(error).__name__}: {error}"
+        failure = DeliveryError(reason)
     finally:
         exchange.close()
-    response = truncate(single_line(exchange.mask(str(response))), _MAX_RESPONSE_LENGTH)
+    response = truncate(single_line(exchange.mask(str(failure or response))), _MAX_RESPONSE_LENGTH)
+    if failure is None:
+        return Attempt(integration=integration, at=clock(), is_delivered=True, response=response)
     return Attempt(
         integration=integration,
         at=clock(),
-        is_delivered=is_delivered,
+        is_delivered=False,
         response=response,
-        is_permanent=is_permanent,
-        retry_after=retry_after,
+        is_permanent=failure.is_permanent,
+        needs_correction=failure.needs_correction,
+        retry_after=failure.retry_after,
     )
 
 

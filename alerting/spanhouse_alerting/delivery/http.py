@@ -22,7 +22,8 @@ from spanhouse_alerting.files.connections import HttpConfig, check_url
 from spanhouse_alerting.notification import Attempt
 
 # These say nothing about the message. A proxy answers 404 during a deployment, and somebody can correct a key.
-_RETRYABLE = (401, 403, 404, 408, 429)
+_CORRECTABLE = (401, 403, 404)
+_RETRYABLE = (*_CORRECTABLE, 408, 429)
 _MAX_BODY_BYTES = 65_536
 _MIN_TOKEN_LENGTH = 16
 
@@ -88,6 +89,7 @@ def request_with_body(
                 raise DeliveryError(
                     f"{status}: {detail}" if detail else status,
                     is_permanent=is_permanent,
+                    needs_correction=response.status in _CORRECTABLE,
                     retry_after=_retry_after(response),
                 )
             # Waiting for a body that does not matter could turn a delivery into a timeout, and so repeat it.

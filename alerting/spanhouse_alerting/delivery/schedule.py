@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
 from spanhouse_alerting.notification import Attempt, Notification
@@ -23,18 +23,22 @@ def next_attempt_at(notification: Notification) -> int:
     return max(failures[-1].at + delay, *(attempt.at + attempt.retry_after for attempt in failures))
 
 
-def due_notifications(state: TenantState, now: int) -> list[Notification]:
+def due_notifications(
+    state: TenantState, now: int, integration_ids: Mapping[str, Mapping[str, str]]
+) -> list[Notification]:
     """Return the notification that each receiver should get now, the oldest first.
 
     The order is kept for each integration, so a webhook that is down does not stop the emails of its receiver.
     `held_integrations` of the results names the integrations that must first deliver an earlier notification.
+    integration_ids: `Receiver.integration_ids` of each receiver.
     """
     waiting = [notification for notification in state[Notification].values() if notification.outcome == "due"]
     due: dict[str, Notification] = {}
     busy: defaultdict[str, set[str]] = defaultdict(set)
-    for notification in sorted(waiting, key=lambda notification: (notification.created_at, notification.id)):
-        if notification.receiver in due:
+    for stored in sorted(waiting, key=lambda notification: (notification.created_at, notification.id)):
+        if stored.receiver in due:
             continue
+        notification = follow_integrations(stored, integration_ids.get(stored.receiver, {}))
         blocked = busy[notification.receiver]
         held, failing = set(notification.held_integrations), failing_integrations(notification.attempts)
         is_new = not held and not notification.attempts
@@ -42,6 +46,27 @@ def due_notifications(state: TenantState, now: int) -> list[Notification]:
             due[notification.receiver] = replace(notification, held_integrations=tuple(sorted(blocked)))
         blocked |= held | failing
     return list(due.values())
+
+
+def follow_integrations(notification: Notification, ids: Mapping[str, str]) -> Notification:
+    """Give each attempt the current position of its integration, which a reload may have moved or removed.
+
+    A new address in the place of a failing one counts as its correction. ids: `Receiver.integration_ids`.
+    """
+    if all(ids.get(attempt.integration) == attempt.integration_id for attempt in notification.attempts):
+        return notification
+    names = {integration_id: name for name, integration_id in ids.items()}
+    attempted = {names.get(attempt.integration_id) for attempt in notification.attempts}
+    corrected = failing_integrations(notification.attempts) & (ids.keys() - attempted)
+
+    def follow(attempt: Attempt) -> Attempt:
+        if not attempt.integration_id:
+            return attempt
+        if attempt.integration_id not in names and attempt.integration in corrected:
+            return replace(attempt, integration_id=ids[attempt.integration])
+        return replace(attempt, integration=names.get(attempt.integration_id, f"removed {attempt.integration_id}"))
+
+    return replace(notification, attempts=tuple(map(follow, notification.attempts)))
 
 
 def last_attempts(attempts: Iterable[Attempt]) -> dict[str, Attempt]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
@@ -24,6 +24,7 @@ from spanhouse_alerting.delivery.schedule import (
     RETRY_DELAYS,
     due_notifications,
     failing_integrations,
+    follow_integrations,
     last_attempts,
     next_attempt_at,
 )
@@ -60,9 +61,11 @@ class Destinations:
     templates: NotificationTemplates
     external_url: str
     fallback: str = ""
+    integration_ids: dict[str, Mapping[str, str]] = field(init=False, default_factory=dict)
 
     def __post_init__(self) -> None:
         for receiver in self.receivers.values():
+            self.integration_ids[receiver.name] = receiver.integration_ids
             for name, integration in receiver.integrations.items():
                 try:
                     for text in integration.templates():
@@ -79,6 +82,8 @@ async def deliver(
     Return the new version of the notification, followed by a report to the fallback if one is due. Of the attempts
     of an integration, the first four and the last six are kept.
     """
+    ids = destinations.integration_ids.get(notification.receiver, {})
+    notification = follow_integrations(notification, ids)
     attempts = list(notification.attempts)
     senders = _find_senders(notification, destinations)
     failing = failing_integrations(attempts)
@@ -86,7 +91,7 @@ async def deliver(
     held = unfinished.intersection(notification.held_integrations)
 
     async def attempt(name: str) -> None:
-        latest = await run_exchange(name, senders[name], clock)
+        latest = replace(await run_exchange(name, senders[name], clock), integration_id=ids.get(name, ""))
         earlier = [index for index, attempt in enumerate(attempts) if attempt.integration == name]
         _log_attempt(notification, latest, is_first=not earlier)
         if len(earlier) >= _MAX_ATTEMPTS:
@@ -140,10 +145,13 @@ def _select_alerts(notification: Notification, integration: Integration) -> Noti
 
 
 def _is_reportable(notification: Notification) -> bool:
-    """Return whether an integration has failed permanently or in all quick retries. Once true, this stays true."""
+    """Return whether an integration needs somebody's help, or has failed in all quick retries. This stays true."""
     failures = [attempt for attempt in notification.attempts if not attempt.is_delivered]
     counts = Counter(attempt.integration for attempt in failures)
-    return any(attempt.is_permanent or counts[attempt.integration] >= _QUICK_ATTEMPTS for attempt in failures)
+    return any(
+        attempt.is_permanent or attempt.needs_correction or counts[attempt.integration] >= _QUICK_ATTEMPTS
+        for attempt in failures
+    )
 
 
 def _log_attempt(notification: Notification, attempt: Attempt, *, is_first: bool) -> None:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Annotated, Any, ClassVar, Self
 
 from pydantic import AfterValidator, Field, SecretStr, field_validator, model_validator
@@ -72,10 +74,12 @@ class Integration(SectionWithSecrets):
 
     global_prefix: a missing key `x` is inherited from the global key with this prefix, if there is one.
     required: keys that must have a value after that. `x_file` can replace `x`.
+    address_keys: keys that say who gets the message. By default, all that are not secret.
     """
 
     global_prefix: ClassVar[str] = ""
     required: ClassVar[tuple[str, ...]] = ()
+    address_keys: ClassVar[tuple[str, ...]] = ()
 
     send_resolved: bool = True
 
@@ -95,9 +99,22 @@ class Integration(SectionWithSecrets):
                 raise ValueError(f"{name} is missing" + (f", and so is global.{self.global_prefix}{name}" * has_global))
         return completed
 
+    def address_digest(self) -> str:
+        """Return four hexadecimal digits that depend on the address. They are too few to reveal a secret in it."""
+        values = [getattr(self, f"{key}_file", None) or getattr(self, key) for key in self.address_keys]
+        address = [_address_text(value) for value in values] or self
+        return hashlib.sha256(ascii(address).encode()).hexdigest()[:4]
+
     def templates(self) -> Iterator[str]:
         """Yield all texts that can contain templates."""
         return _texts(self.model_dump(exclude={"http_config", "tls_config"}))
+
+
+def _address_text(value: SecretStr | Path | str | None) -> str | None:
+    """Return a part of an address without a login, and without a directory, which can differ between machines."""
+    if isinstance(value, SecretStr):
+        return re.sub(r"//[^/?]*@", "//", value.get_secret_value(), count=1)
+    return value.name if isinstance(value, Path) else value
 
 
 def _texts(value: Any) -> Iterator[str]:
@@ -117,6 +134,7 @@ class EmailConfig(Integration):
 
     global_prefix = "smtp_"
     required = ("to", "from_", "smarthost")
+    address_keys = ("to",)
 
     send_resolved: bool = False
     to: str = ""
@@ -144,7 +162,7 @@ class EmailConfig(Integration):
 class WebhookConfig(HttpIntegration):
     """A webhook. max_alerts: 0 means all. `timeout` is accepted, but has no effect."""
 
-    required = ("url",)
+    required = address_keys = ("url",)
 
     url: SecretUrl | None = None
     url_file: File | None = None
@@ -180,6 +198,7 @@ class SlackConfig(HttpIntegration):
 
     global_prefix = "slack_"
     required = ("api_url",)
+    address_keys = ("api_url", "channel")
 
     send_resolved: bool = False
     api_url: SecretUrl | None = None
@@ -207,7 +226,7 @@ class SlackConfig(HttpIntegration):
 
 
 class DiscordConfig(HttpIntegration):
-    required = ("webhook_url",)
+    required = address_keys = ("webhook_url",)
 
     webhook_url: SecretUrl | None = None
     webhook_url_file: File | None = None
@@ -233,6 +252,7 @@ class PagerDutyConfig(HttpIntegration):
     """An event for PagerDuty. `routing_key` selects version 2 of the Events API, `service_key` version 1."""
 
     global_prefix = "pagerduty_"
+    address_keys = ("routing_key", "service_key")
 
     routing_key: SecretStr | None = None
     routing_key_file: File | None = None
@@ -268,7 +288,7 @@ class AlertmanagerConfig(HttpIntegration):
     valid_for: how long a forwarded alert fires there unless it is sent again. It must exceed `repeat_interval`.
     """
 
-    required = ("url",)
+    required = address_keys = ("url",)
 
     url: SecretUrl | None = None
     url_file: File | None = None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from importlib.metadata import entry_points
 from typing import Any, Self
 
@@ -68,6 +69,17 @@ class Receiver(Section):
             for key, entries in self._entries().items()
             for index, entry in enumerate(entries)
         }
+
+    @property
+    def integration_ids(self) -> dict[str, str]:
+        """An id for the name of each entry, such as `webhook-3fa2`. It does not depend on the order of the entries."""
+        ids: dict[str, str] = {}
+        seen: Counter[str] = Counter()
+        for name, entry in sorted(self.integrations.items(), key=lambda item: repr(item[1])):
+            stem = f"{name.partition('[')[0]}-{entry.address_digest()}"
+            ids[name] = f"{stem}-{seen[stem]}" if seen[stem] else stem
+            seen[stem] += 1
+        return ids
 
     def with_defaults(self, global_settings: GlobalSettings) -> Self:
         """Return a copy whose entries inherit the global settings. Raises ValueError if an entry is incomplete."""

@@ -10,7 +10,7 @@ from dataclasses import replace
 from spanhouse_storage import StoreError
 
 from spanhouse_alerting.commits.journal import LeaseLost
-from spanhouse_alerting.delivery.sending import deliver, due_notifications, next_attempt_at
+from spanhouse_alerting.delivery.sending import Destinations, deliver, due_notifications, next_attempt_at
 from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.runtime import Runtime
 
@@ -49,10 +49,12 @@ class Outbox:
                     await self._awake.wait()
 
     def start_due(self) -> None:
-        state = self._runtime.journal.states[self._tenant]
-        for notification in due_notifications(state, self._runtime.options.clock()):
+        state, options = self._runtime.journal.states[self._tenant], self._runtime.options
+        destinations = options.configuration.of(self._tenant).destinations
+        for notification in due_notifications(state, options.clock(), destinations.integration_ids):
             if notification.receiver not in self.tasks:
-                self.tasks[notification.receiver] = asyncio.create_task(self._send(notification), name="notification")
+                sending = self._send(notification, destinations)
+                self.tasks[notification.receiver] = asyncio.create_task(sending, name="notification")
 
     def _seconds_until_retry(self) -> float:
         now = self._runtime.options.clock()
@@ -60,15 +62,13 @@ class Outbox:
         times = (next_attempt_at(notification) for notification in notifications if notification.outcome == "due")
         return min([_MAX_PAUSE_SECONDS, *((at - now) / 1000 for at in times if at > now)])
 
-    async def _send(self, notification: Notification) -> None:
-        options = self._runtime.options
+    async def _send(self, notification: Notification, destinations: Destinations) -> None:
         try:
             async with self._runtime.delivery_slots:
                 if self._runtime.journal.lease_seconds_left < _MIN_LEASE_SECONDS:
                     await asyncio.sleep(_RETRY_SECONDS)
                     return
-                destinations = options.configuration.of(self._tenant).destinations
-                result, *reports = await deliver(notification, destinations, options.clock)
+                result, *reports = await deliver(notification, destinations, self._runtime.options.clock)
             for attempt in set(result.attempts) - set(notification.attempts):
                 self._runtime.metrics.count_attempt(result.receiver, attempt)
             await self._commit(result, reports)

@@ -1,4 +1,5 @@
 import logging
+from dataclasses import replace
 
 import pytest
 from spanhouse_alerting.delivery.sending import Destinations, due_notifications, next_attempt_at
@@ -101,15 +102,92 @@ def test_oldest_notification_of_each_receiver_is_due():
         [notification(id="a", created_at=NOW + 1), notification(id="z"), notification(id="b", outcome="failed")]
     )
     state.apply([notification(id="c", receiver="lead", created_at=NOW + 2)])
-    assert [item.id for item in due_notifications(state, NOW + 2)] == ["z", "c"]
+    assert [item.id for item in due_notifications(state, NOW + 2, {})] == ["z", "c"]
+
+
+def deliver_due(server, state, targets, now):
+    server.requests.clear()
+    while due := due_notifications(state, now, targets.integration_ids):
+        state.apply(attempt_delivery(due[0], targets, now))
+    return [(request.path, request.headers["Idempotency-Key"]) for request in server.requests]
+
+
+@pytest.fixture
+def webhooks(server, tmp_path):
+    """Return a function that creates destinations. Their URLs are in files, so ids do not depend on the port."""
+
+    def webhooks(*paths):
+        for path in paths:
+            (tmp_path / path[1:]).write_text(server.url + path)
+        return destinations(tmp_path, webhook_configs=[{"url_file": path[1:]} for path in paths])
+
+    return webhooks
+
+
+@pytest.mark.parametrize(
+    ("paths", "retried", "outcome"),
+    [
+        (["/down", "/up"], ["/down"], "delivered"),
+        (["/down"], ["/down"], "delivered"),
+        (["/new", "/up", "/down"], ["/down", "/new"], "delivered"),
+        (["/up", "/corrected"], ["/corrected"], "delivered"),
+        (["/corrected"], ["/corrected"], "failed"),
+        (["/up"], [], "failed"),
+    ],
+)
+def test_reload_during_retries_neither_repeats_nor_loses_a_notification(server, webhooks, paths, retried, outcome):
+    server.respond = lambda request: (503 if request.path == "/down" else 200, "")
+    [waiting] = attempt_delivery(notification(), webhooks("/up", "/down"))
+    server.respond, server.requests = lambda request: (200, ""), []
+    [message] = attempt_delivery(waiting, webhooks(*paths))
+    assert sorted(request.path for request in server.requests) == retried
+    assert message.outcome == outcome
+
+
+def test_moved_integration_keeps_the_order_of_its_notifications(server, webhooks):
+    state = TenantState()
+    state.apply([notification(id="1")])
+    server.respond = lambda request: (503 if request.path == "/down" else 200, "")
+    deliver_due(server, state, webhooks("/up", "/down"), NOW)
+    state.apply([notification(id="2", created_at=NOW + 1)])
+    server.respond, targets = lambda request: (200, ""), webhooks("/down", "/up")
+    assert deliver_due(server, state, targets, NOW + 1) == [("/up", "2")]
+    assert deliver_due(server, state, targets, NOW + 1000) == [("/down", "1"), ("/down", "2")]
+
+
+def test_attempts_of_an_earlier_version_count_by_their_position(server, webhooks):
+    server.respond = lambda request: (503 if request.path == "/down" else 200, "")
+    [waiting] = attempt_delivery(notification(), targets := webhooks("/up", "/down"))
+    attempts = tuple(replace(attempt, integration_id="") for attempt in waiting.attempts)
+    attempt_delivery(replace(waiting, attempts=attempts), targets)
+    assert sorted(request.path for request in server.requests) == ["/down", "/down", "/up"]
+
+
+def test_id_of_an_integration_depends_on_its_address_but_not_on_passwords_or_texts():
+    def ids(*entries):
+        return destinations(slack_configs=entries).integration_ids["team"]
+
+    first, second = ({"api_url": "http://me:one@127.0.0.1:1/a", "text": text} for text in "12")
+    edited = {"api_url": "http://me:two@127.0.0.1:1/a", "http_config": {"bearer_token": "new"}}
+    assert ids(first) == ids(edited) != ids(first | {"channel": "#other"})
+    assert ids(first, second)["slack[0]"] == ids(second, first)["slack[1]"] != ids(second, first)["slack[0]"]
+
+
+@pytest.mark.parametrize("status", [401, 403, 404])
+def test_wrong_key_or_address_is_reported_at_once_and_retried(server, status):
+    server.respond = lambda request: (status, "")
+    targets = destinations(fallback="lead", webhook_configs=[{"url": server.url}])
+    message, report = attempt_delivery(notification(), targets)
+    assert report.cause.startswith(f"webhook[0]: {status}")
+    for _ in range(4):
+        [message] = attempt_delivery(message, targets)
+    server.respond = lambda request: (200, "")
+    assert [item.outcome for item in attempt_delivery(message, targets)] == ["delivered"]
 
 
 def test_each_integration_keeps_the_order_without_holding_up_the_others(server):
     def deliver_all(now):
-        server.requests.clear()
-        while due := due_notifications(state, now):
-            state.apply(attempt_delivery(due[0], targets, now))
-        return [(request.path, request.headers["Idempotency-Key"]) for request in server.requests]
+        return deliver_due(server, state, targets, now)
 
     entries = [{"url": server.url + "/down"}, {"url": server.url + "/up", "send_resolved": False}]
     targets, state = destinations(webhook_configs=entries), TenantState()
