@@ -12,19 +12,11 @@ from pydantic import AfterValidator, Field, PrivateAttr, ValidationInfo, field_v
 
 from spanhouse_alerting.files.documents import Duration, Section, read_document
 from spanhouse_alerting.files.receivers import GlobalSettings, Receiver
+from spanhouse_alerting.regex import Regex
 from spanhouse_alerting.routing.matchers import Matcher, Matchers
-from spanhouse_alerting.routing.regex import compile_regex
 from spanhouse_alerting.routing.time_intervals import TimeInterval
 
 ALL_LABELS = "..."
-
-
-def _check_regex(expression: str) -> str:
-    compile_regex(expression)
-    return expression
-
-
-_Regex = Annotated[str, AfterValidator(_check_regex)]
 
 
 def _combine(
@@ -42,7 +34,7 @@ class Route(Section):
     receiver: str = ""
     matchers: Matchers = ()
     match: dict[str, str] = Field(default_factory=dict)
-    match_re: dict[str, _Regex] = Field(default_factory=dict)
+    match_re: dict[str, Regex] = Field(default_factory=dict)
     continue_: bool = Field(False, alias="continue")
     group_by: tuple[str, ...] | None = None
     group_wait: Duration | None = None
@@ -85,10 +77,10 @@ class InhibitRule(Section):
     name: str = ""
     source_matchers: Matchers = ()
     source_match: dict[str, str] = Field(default_factory=dict)
-    source_match_re: dict[str, _Regex] = Field(default_factory=dict)
+    source_match_re: dict[str, Regex] = Field(default_factory=dict)
     target_matchers: Matchers = ()
     target_match: dict[str, str] = Field(default_factory=dict)
-    target_match_re: dict[str, _Regex] = Field(default_factory=dict)
+    target_match_re: dict[str, Regex] = Field(default_factory=dict)
     equal: tuple[str, ...] = ()
 
     @property

@@ -10,7 +10,7 @@ from typing import Annotated, Literal, TypeAlias, cast
 from pydantic import BeforeValidator, PlainSerializer
 
 from spanhouse_alerting.alert import Labels
-from spanhouse_alerting.routing.regex import compile_regex
+from spanhouse_alerting.regex import compile_regex, matches_whole
 
 Operator: TypeAlias = Literal["=", "!=", "=~", "!~"]
 
@@ -45,7 +45,7 @@ class Matcher:
         return self.operator in ("=", "=~")
 
     def accepts(self, value: str) -> bool:
-        return (compile_regex(self.value)(value) if self.is_regex else value == self.value) == self.is_equal
+        return (matches_whole(self.value, value) if self.is_regex else value == self.value) == self.is_equal
 
     def __str__(self) -> str:
         return f"{self.name if _NAME.fullmatch(self.name) else quote(self.name)}{self.operator}{quote(self.value)}"

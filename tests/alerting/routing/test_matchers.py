@@ -32,7 +32,7 @@ def test_regular_expressions_do_not_backtrack(expression):
     assert matcher.accepts("a" * 10_000 + "b")
 
 
-@pytest.mark.parametrize("expression", ["a{1000}" * 11, "a" * 200_000, "(" * 5000 + ")" * 5000], ids=len)
+@pytest.mark.parametrize("expression", ["[ab]{1000}c" * 100, "a" * 200_000, "(a" * 30_000 + ")" * 30_000], ids=len)
 def test_huge_regular_expressions_are_rejected(expression):
     with pytest.raises(ValueError, match="invalid regular expression"):
         Matcher("name", "=~", expression)

@@ -72,6 +72,7 @@ a  {{- " b " -}}  c {{/* comment }} */}} d {{- /* trimmed */ -}} e {{-3}} {{ 3 -
 {{ reReplaceAll "a.*?b|c{2,3}|d{2}|e{1,}|f??" "<$0>" "a1b2b cccc ddd ee f" }} {{ reReplaceAll "^a|b$" "" "aabb" }}
 {{ reReplaceAll "[[:digit:]]+|[]&&[]|\\Q.*\\E|\\x41|\\x{42}" "_" "12]&[.*ABC" }} {{ reReplaceAll `\w` "." "aüb" }}
 {{ reReplaceAll "(a|ab)(c|bcd)?(?:x|(y))*" "[$1,$2,$3]" "abcdxyx" }} {{ reReplaceAll "(a*)*b" "<$1>" "aab" }}
+{{ reReplaceAll `\p{Lu}|\p{Greek}+` "<$0>" "aÜb ωφ" }} {{ match `^\pL+$` "Zürich" }} {{ reReplaceAll "(?U)a+" "_" "aa"}}
 {{ reReplaceAll "a(a*)+." "<$0,$1>" "aab" }} {{ reReplaceAll "a{2,}" "_" "a aa aaa" }}
 {{ reReplaceAll "(?s:a.)b.|(?m)^x$" "_" "a\nbc a\nb\nx\n" }} {{ reReplaceAll "{a}|a{,2}" "_" "{a} a{,2} aa" }}
 """.strip().splitlines()
@@ -212,9 +213,10 @@ def test_python_attributes_are_not_reachable(text):
         ("{{ $x := 1 }}{{ range 2000 }}{{ $x = args $x }}{{ end }}{{ $x }}", "nested too deeply"),
         ('{{ printf "%9999999999d" 1 }}', "too many steps"),
         ('{{ range 101 }}{{ $x := query "up" }}{{ end }}', "too many steps"),
-        ('{{ match "(a{999}){999}" "" }}', "not a valid number of repetitions"),
+        ('{{ match "(a{999}){999}" "" }}', "invalid repetition size"),
+        ('{{ reReplaceAll "a*b|a" "" "' + "a" * 8000 + '" }}', "too many steps"),
     ],
-    ids=range(11),
+    ids=range(12),
 )
 def test_work_and_output_are_limited(text, problem):
     with pytest.raises(TemplateError, match=problem):

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Annotated, Literal
 
-from pydantic import AfterValidator, BeforeValidator, Field, RootModel
+from pydantic import BeforeValidator, Field, RootModel
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import invalid_body
@@ -16,8 +16,8 @@ from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.external_alerts import ExternalAlert, merge_external_alerts
 from spanhouse_alerting.http_api.alertmanager.adapter import Message, PostedTime, Time
 from spanhouse_alerting.http_api.alerts import MatchersText
+from spanhouse_alerting.regex import Regex, matches_whole
 from spanhouse_alerting.routing.matchers import matches, parse_matchers
-from spanhouse_alerting.routing.regex import compile_regex
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.state import TenantState
@@ -28,11 +28,6 @@ MAX_ALERT_SIZE = 65_536
 """The most characters in the labels, annotations and URL of an alert."""
 _VALIDITY = 240_000
 """How far in the future the alert of a rule is said to end, as in Prometheus."""
-
-
-def _check_regex(expression: str) -> str:
-    compile_regex(expression)
-    return expression
 
 
 # Go writes an empty map as null.
@@ -104,14 +99,14 @@ class PostAlertsParameters(Parameters):
 
 class FiringAlertsParameters(Parameters):
     filter: list[MatchersText] = Field([], description="Matchers of labels.")
-    receiver: Annotated[str, AfterValidator(_check_regex)] = Field("", description="Regular expression for receivers.")
+    receiver: Regex = Field("", description="Regular expression for receivers.")
     active: bool = Field(True, description="Whether to include alerts that nothing suppresses.")
     silenced: bool = True
     inhibited: bool = True
     muted: bool = True
 
     def includes_receiver(self, name: str) -> bool:
-        return not self.receiver or compile_regex(self.receiver)(name)
+        return not self.receiver or matches_whole(self.receiver, name)
 
     def includes_status(self, status: AlertStatus) -> bool:
         return not (

@@ -1,0 +1,56 @@
+"""Regular expressions in the syntax of RE2, which are matched in linear time.
+
+Python's `re` backtracks, so one silence could stop the process. Texts are passed as bytes, because the library would
+encode a string again for each search, and rejects surrogates.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import lru_cache
+from typing import Annotated, Any
+
+import re2
+from pydantic import AfterValidator
+
+_MAX_LENGTH = 100_000
+_ESCAPE = re.compile(r"\\Q.*?(?:\\E|\Z)|\\.", re.DOTALL)
+
+_OPTIONS = re2.Options()
+_OPTIONS.log_errors = False
+# About 40,000 instructions. The time for each byte of a text is at most proportional to their number.
+_OPTIONS.max_mem = 512 << 10
+
+
+@lru_cache(maxsize=4096)
+def compile_regex(expression: str) -> Any:
+    """Return a pattern of `re2` for UTF-8 bytes. Raises ValueError."""
+    if len(expression) > _MAX_LENGTH:
+        reason = "it is too long"
+    elif r"\C" in _ESCAPE.findall(expression):  # it matches a part of a character, and Go rejects it too
+        reason = r"invalid escape sequence: \C"
+    else:
+        try:
+            return re2.compile(encode(expression), _OPTIONS)
+        except re2.error as error:
+            reason = error.args[0].decode(errors="replace")[:200]
+    raise ValueError(f"invalid regular expression {expression[:200]!r}: {reason}")
+
+
+# Many alerts have the same values, and each call of the library lets other threads take the GIL.
+@lru_cache(maxsize=16_384)
+def matches_whole(expression: str, text: str) -> bool:
+    """Return whether a whole text matches. Raises ValueError."""
+    return compile_regex(expression).fullmatch(encode(text)) is not None
+
+
+def encode(text: str) -> bytes:
+    return text.encode(errors="replace")
+
+
+def _check(expression: str) -> str:
+    compile_regex(expression)
+    return expression
+
+
+Regex = Annotated[str, AfterValidator(_check)]
