@@ -5,10 +5,11 @@ from __future__ import annotations
 import glob
 import logging
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import xxhash
+from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_alerting.alert import SEVERITY_ALIASES
 from spanhouse_alerting.delivery.sending import Destinations
@@ -65,7 +66,10 @@ class Configuration:
         return {tenant: section.fallback for tenant, section in self._sections.items() if section.fallback}
 
     def of(self, tenant: str) -> TenantConfig:
-        return self._tenants.get(tenant, self._other_tenants)
+        if config := self._tenants.get(tenant):
+            return config
+        # Their only receiver is the log, but their alerts have links.
+        return replace(self._other_tenants, evaluation=replace(self._other_tenants.evaluation, tenant=tenant))
 
     def has_changed(self) -> bool:
         """Return whether a file has changed since it was read."""
@@ -101,7 +105,7 @@ class Configuration:
                 self._watch(Path(pattern))
         if section.fallback not in ("", *(receiver.name for receiver in file.receivers)):
             raise InvalidFile(f"{self._path}: fallback: config_file has no receiver {section.fallback!r}")
-        destinations = create_destinations(section.config_file, file, url, section.fallback)
+        destinations = create_destinations(section.config_file, file, url, section.fallback, tenant)
         try:
             router = Router(file, section.maintenance, section.escalations)
         except ValueError as error:
@@ -112,6 +116,7 @@ class Configuration:
             severities={**SEVERITY_ALIASES, **{name.lower(): value for name, value in section.severities.items()}},
             external_url=url,
             external_labels=section.external_labels,
+            tenant=tenant,
         )
         return TenantConfig(section, self._load_groups(section, tenant), evaluation, file, router, destinations)
 
@@ -135,11 +140,13 @@ class Configuration:
         return pattern
 
 
-def create_destinations(path: Path | None, file: AlertmanagerFile, url: str = "", fallback: str = "") -> Destinations:
+def create_destinations(
+    path: Path | None, file: AlertmanagerFile, url: str = "", fallback: str = "", tenant: str = DEFAULT_TENANT
+) -> Destinations:
     """Return the receivers of a file with their templates. Raises InvalidFile if a template is invalid."""
     receivers = {receiver.name: receiver for receiver in file.receivers}
     try:
-        return Destinations(receivers, NotificationTemplates(file.template_texts), url, fallback)
+        return Destinations(receivers, NotificationTemplates(file.template_texts), url, fallback, tenant)
     except TemplateError as error:
         raise InvalidFile(f"{path}: {error}") from error
 

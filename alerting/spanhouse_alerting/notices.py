@@ -10,6 +10,7 @@ from spanhouse_alerting.alert import Alert, Severity, fingerprint
 from spanhouse_alerting.delivery.sending import deliver
 from spanhouse_alerting.notification import Notification, Reason
 from spanhouse_alerting.runtime import AlertingOptions
+from spanhouse_alerting.tenant_scope import tenant_field
 
 logger = logging.getLogger("spanhouse")
 
@@ -32,10 +33,10 @@ def resolve(alert: Alert, at: int) -> Alert:
     return replace(alert, state="resolved", resolved_at=at, resolution="recovered")
 
 
-def create_notice(receiver: str, reason: Reason, alert: Alert, now: int) -> Notification:
+def create_notice(tenant: str, receiver: str, reason: Reason, alert: Alert, now: int) -> Notification:
     identity = {**alert.labels, "receiver": receiver, "state": alert.state, "since": str(alert.active_at)}
     return Notification(
-        id=fingerprint(identity),
+        id=fingerprint(identity | tenant_field(tenant)),
         receiver=receiver,
         group_key=f"{alert.name}:{alert.active_at}",
         reason=reason,
@@ -86,7 +87,7 @@ class StoreOutage:
     def _announce(self, alert: Alert) -> None:
         self._attempted_at = 0
         for tenant, receiver in self._options.configuration.fallbacks.items():
-            self._unsent[tenant] = create_notice(receiver, "failure", alert, self._options.clock())
+            self._unsent[tenant] = create_notice(tenant, receiver, "failure", alert, self._options.clock())
 
     async def _send(self, tenant: str, notice: Notification) -> None:
         result, *_ = await deliver(notice, self._options.configuration.of(tenant).destinations, self._options.clock)

@@ -157,7 +157,7 @@ class Alerting:
         """Try once to send a test notification, and return it with the attempts."""
         now = self.clock()
         alert = create_alert("SpanhouseTest", "This is a test of the receiver. Nothing is wrong.", "info", now)
-        notice = create_notice(receiver, "test", alert, now)
+        notice = create_notice(tenant, receiver, "test", alert, now)
         result, *_ = await deliver(notice, self.config(tenant).destinations, self.clock)
         if result.outcome == "due":
             result = replace(result, outcome="failed", finished_at=self.clock())
@@ -241,7 +241,7 @@ class Alerting:
         summary = f"Spanhouse evaluated no rules for {duration}. Only the last hour of this time is evaluated now."
         alert = resolve(create_alert("SpanhouseAlertingGap", summary, "warning", since), now)
         fallbacks = self._configuration.fallbacks.items()
-        return {tenant: [create_notice(receiver, "failure", alert, now)] for tenant, receiver in fallbacks}
+        return {tenant: [create_notice(tenant, receiver, "failure", alert, now)] for tenant, receiver in fallbacks}
 
     def _update_metrics(self) -> None:
         metrics, workers = self._runtime.metrics, self._term.workers.values() if self._term else ()

@@ -17,6 +17,7 @@ from spanhouse_alerting.delivery.message import Message, format_time
 from spanhouse_alerting.files.connections import HttpConfig
 from spanhouse_alerting.files.integrations import AlertmanagerConfig
 from spanhouse_alerting.notification import Attempt
+from spanhouse_alerting.tenant_scope import alerts_page_url
 
 MAX_HOPS = 10
 # An Alertmanager resolves an alert that is not sent again. This outlasts a few failed requests and a change of leader.
@@ -24,12 +25,15 @@ _VALIDITY = 300_000
 _API_PATH = "/api/v2/alerts"
 
 
-async def post_alerts(url: str, alerts: Iterable[Alert], now: int, external_url: str) -> Attempt:
-    """Send firing and resolved alerts to the Alertmanager at `url`, as Prometheus does. Call this every minute."""
+async def post_alerts(url: str, alerts: Iterable[Alert], now: int, page_url: str) -> Attempt:
+    """Send firing and resolved alerts to the Alertmanager at `url`, as Prometheus does. Call this every minute.
+
+    page_url: the link for alerts that have none.
+    """
     fired_alerts = [alert for alert in alerts if alert.state == "firing" or alert.fired_at is not None]
 
     def send(exchange: Exchange) -> str:
-        payload = [_describe(alert, alert.routed_labels, now + _VALIDITY, external_url) for alert in fired_alerts]
+        payload = [_describe(alert, alert.routed_labels, now + _VALIDITY, page_url) for alert in fired_alerts]
         return request(exchange, _alerts_url(exchange.reveal(SecretStr(url))), HttpConfig(), payload)
 
     return await run_exchange("alertmanager", send, lambda: now)
@@ -43,6 +47,7 @@ def forward_alerts(config: AlertmanagerConfig, message: Message) -> str:
     """
     url = message.exchange.reveal(config.url, config.url_file)
     ends_at = time.time_ns() // 1_000_000 + config.valid_for
+    page_url = alerts_page_url(message.external_url, message.tenant)
     payload = []
     for alert in message.notification.alerts:
         # A rule may use this annotation for something else, such as a mount point. Its text is kept.
@@ -51,7 +56,7 @@ def forward_alerts(config: AlertmanagerConfig, message: Message) -> str:
         if len(hops) < MAX_HOPS and _instance(url) not in hops:
             annotations = {**alert.annotations, "path": f"{path} {message.external_url}".lstrip()}
             forwarded = replace(alert, annotations=annotations)
-            payload.append(_describe(forwarded, alert.labels, ends_at, message.external_url))
+            payload.append(_describe(forwarded, alert.labels, ends_at, page_url))
     if not payload:
         return f"not forwarded: the alerts came from there, or have made {MAX_HOPS} hops"
     return request(message.exchange, _alerts_url(url), config.http_config, payload)
@@ -72,14 +77,14 @@ def _instance(url: str) -> str:
     return host + parts.path.rstrip("/").removesuffix(_API_PATH).removesuffix("/alertmanager")
 
 
-def _describe(alert: Alert, labels: Labels, firing_until: int, external_url: str) -> dict[str, object]:
+def _describe(alert: Alert, labels: Labels, firing_until: int, page_url: str) -> dict[str, object]:
     starts_at = alert.active_at if alert.fired_at is None else alert.fired_at
     return {
         "labels": _with_classic_names(labels),
         "annotations": _with_classic_names(alert.annotations),
         "startsAt": format_time(starts_at),
         "endsAt": format_time(max(starts_at, firing_until if alert.resolved_at is None else alert.resolved_at)),
-        **({"generatorURL": url} if (url := alert.generator_url or external_url) else {}),
+        **({"generatorURL": url} if (url := alert.generator_url or page_url) else {}),
     }
 
 

@@ -22,6 +22,7 @@ class Message:
     """notification: without resolved alerts if the integration does not send them."""
 
     notification: Notification
+    tenant: str
     external_url: str
     templates: NotificationTemplates
     exchange: Exchange
@@ -73,7 +74,7 @@ class Message:
 
     @cached_property
     def _data(self) -> Struct:
-        return notification_data(self.notification, self.external_url)
+        return notification_data(self.notification, self.external_url, self.tenant)
 
 
 def subject_of(notification: Notification) -> str:

@@ -10,6 +10,7 @@ from spanhouse_alerting.delivery.exchange import truncate
 from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.delivery.message import Message, without_empty
 from spanhouse_alerting.files.integrations import PAGERDUTY_URL, PagerDutyConfig
+from spanhouse_alerting.tenant_scope import tenant_field
 
 _VERSION_1_URL = "https://events.pagerduty.com/generic/2010-04-15/create_event.json"
 # An event may have 512 KB. The remainder is for its other fields.
@@ -27,7 +28,8 @@ def send_pagerduty(config: PagerDutyConfig, message: Message) -> str:
     exchange, render = message.exchange, message.render
     url = exchange.reveal(config.url)
     action = "trigger" if message.notification.status == "firing" else "resolve"
-    dedup_key = hashlib.sha256(message.notification.group_key.encode(errors="replace")).hexdigest()
+    group = " ".join([*tenant_field(message.tenant).values(), message.notification.group_key])
+    dedup_key = hashlib.sha256(group.encode(errors="replace")).hexdigest()
     summary = truncate(render(config.description).strip() or message.subject, 1024)
     client = render(config.client)
     event = without_empty(client=client, client_url=render(config.client_url))

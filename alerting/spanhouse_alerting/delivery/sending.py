@@ -11,6 +11,7 @@ from typing import Any
 
 import anyio
 import xxhash
+from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.delivery.alertmanagers import forward_alerts
@@ -61,6 +62,7 @@ class Destinations:
     templates: NotificationTemplates
     external_url: str
     fallback: str = ""
+    tenant: str = DEFAULT_TENANT
     integration_ids: dict[str, Mapping[str, str]] = field(init=False, default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -117,7 +119,7 @@ def _find_senders(notification: Notification, destinations: Destinations) -> dic
     """Return a function for each integration that sends a notification. Those that a reload has removed fail."""
 
     def send(integration: Integration, selection: Notification, exchange: Exchange) -> str:
-        message = Message(selection, destinations.external_url, destinations.templates, exchange)
+        message = Message(selection, destinations.tenant, destinations.external_url, destinations.templates, exchange)
         sender = _SENDERS.get(type(integration)) or type(integration).send  # type: ignore[attr-defined]
         return sender(integration, message)
 

@@ -8,12 +8,13 @@ from spanhouse_alerting.alert import Alert, Labels
 from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.delivery.message import Message, format_time
 from spanhouse_alerting.files.integrations import WebhookConfig
+from spanhouse_alerting.tenant_scope import tenant_field
 
 _NO_END = "0001-01-01T00:00:00Z"
 
 
 def send_webhook(config: WebhookConfig, message: Message) -> str:
-    """Post Alertmanager's payload. `title` and `cause` of the incident are added if the notification has them."""
+    """Post Alertmanager's payload, with `title` and `cause` of the incident if there is one, and with `tenant`."""
     notification = message.notification
     alerts = notification.alerts[: config.max_alerts or None]
     payload = {
@@ -28,6 +29,7 @@ def send_webhook(config: WebhookConfig, message: Message) -> str:
         "externalURL": message.external_url,
         "truncatedAlerts": notification.omitted_alerts + len(notification.alerts) - len(alerts),
         **({"title": notification.title, "cause": notification.cause} if notification.title else {}),
+        **tenant_field(message.tenant),
     }
     url = message.exchange.reveal(config.url, config.url_file)
     return request(message.exchange, url, config.http_config, payload, {"Idempotency-Key": notification.id})

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
-from urllib.parse import quote
 
 import numpy as np
 
@@ -15,6 +14,7 @@ from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.options import EvaluationOptions
 from spanhouse_alerting.evaluation.results import FALSE, UNKNOWN, Expand, Inputs, Output, RuleResult
 from spanhouse_alerting.evaluation.rule_set import PreparedRule, RuleSet
+from spanhouse_alerting.tenant_scope import alerts_page_url
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,5 +139,5 @@ class AlertTracker:
             value=value,
             severity=severity_of(alert.labels, self._options.severities),
             annotations={name: observation.expand(text, series, value, step) for name, text in annotations},
-            generator_url=url and f"{url.rstrip('/')}/alerts?view=rules&search={quote(alert.name, errors='replace')}",
+            generator_url=alerts_page_url(url, self._options.tenant, view="rules", search=alert.name),
         )

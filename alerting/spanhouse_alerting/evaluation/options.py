@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from spanhouse_storage.tenant import DEFAULT_TENANT
+
 from spanhouse_alerting.alert import SEVERITY_ALIASES, Labels, Severity
 
 
@@ -14,7 +16,7 @@ class EvaluationOptions:
 
     missing_data: how long an alert continues to fire after its series have disappeared. query_offset: how much earlier
     the data is read, unless a group has its own. severities: all names of severities, in lower case. external_url,
-    external_labels: for templates and links.
+    external_labels, tenant: for templates and links.
     """
 
     missing_data: int = 300_000
@@ -22,3 +24,4 @@ class EvaluationOptions:
     severities: Mapping[str, Severity] = field(default_factory=lambda: SEVERITY_ALIASES)
     external_url: str = ""
     external_labels: Labels = field(default_factory=dict)
+    tenant: str = DEFAULT_TENANT

@@ -13,6 +13,7 @@ from spanhouse_alerting.delivery.http import request_url
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.notification import Attempt
 from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.tenant_scope import alerts_page_url
 
 logger = logging.getLogger("spanhouse")
 
@@ -38,11 +39,12 @@ class PeriodicRequests:
             return
         fired = (alert for alert in state[Alert].values() if alert.fired_at is not None)
         alerts = [alert for alert in fired if alert.resolved_at is None or now - alert.resolved_at < _RESEND_RESOLVED]
+        page_url = alerts_page_url(config.evaluation.external_url, config.evaluation.tenant)
 
         async def forward(target: str, url: str) -> None:
             sent_at, sent_alerts = self._sent.get(url, (0, []))
             if alerts and (alerts != sent_alerts or now - sent_at >= _RESEND_INTERVAL):
-                attempt = await post_alerts(url, alerts, now, config.evaluation.external_url)
+                attempt = await post_alerts(url, alerts, now, page_url)
                 self._record(target, attempt)
                 if attempt.is_delivered:
                     self._sent[url] = now, alerts

@@ -94,7 +94,7 @@ class TenantWorker:
                 changes += await correlate(self._queries, self._state.updated(changes), now)
             async with self.outbox.lock:
                 if not config.settings.alertmanagers:
-                    changes += dispatch(config.router, self._state.updated(changes), now)
+                    changes += dispatch(config.router, self._state.updated(changes), now, self._tenant)
                 await self._commit(changes)
         except Exception:
             self._runtime.metrics.failed_rounds.inc()

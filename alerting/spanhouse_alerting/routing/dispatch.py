@@ -14,6 +14,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from weakref import WeakKeyDictionary
 
+from spanhouse_storage.tenant import DEFAULT_TENANT
+
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert, fingerprint
 from spanhouse_alerting.incidents.incident import Incident
@@ -25,6 +27,7 @@ from spanhouse_alerting.routing.records import Announcement, NotificationGroup
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.state import TenantState
+from spanhouse_alerting.tenant_scope import tenant_field
 
 RECORD_TYPES: tuple[type[Record], ...] = (Announcement, NotificationGroup, Notification, Silence)
 """The records that dispatch writes, and silences."""
@@ -44,18 +47,18 @@ class _IdlePeriod:
 _idle_periods: WeakKeyDictionary[Router, _IdlePeriod] = WeakKeyDictionary()
 
 
-def dispatch(router: Router, state: TenantState, now: int) -> list[Record]:
+def dispatch(router: Router, state: TenantState, now: int, tenant: str = DEFAULT_TENANT) -> list[Record]:
     """Return the notifications that are due and the records that change with them. Commit them together."""
-    return _plan(router, state, now)[0]
+    return _plan(router, state, now, tenant)[0]
 
 
 def next_dispatch(router: Router, state: TenantState, now: int) -> int | None:
     """Return when `dispatch` may next return something, not before `now`, or None if the state must change first."""
-    records, deadline = _plan(router, state, now)
+    records, deadline = _plan(router, state, now, DEFAULT_TENANT)
     return now if records else deadline
 
 
-def _plan(router: Router, state: TenantState, now: int) -> tuple[list[Record], int | None]:
+def _plan(router: Router, state: TenantState, now: int, tenant: str) -> tuple[list[Record], int | None]:
     # Lists compare identical elements without looking at them.
     inputs = [list(state[record_type].values()) for record_type in _INPUTS]
     idle = _idle_periods.get(router)
@@ -73,7 +76,7 @@ def _plan(router: Router, state: TenantState, now: int) -> tuple[list[Record], i
         group = state[NotificationGroup].get(group_id)
         due_at = _due_at(members, group)
         if due_at is not None and due_at <= now:
-            notification = _notification(members, group, state, now)
+            notification = _notification(members, group, state, now, tenant)
             backlog.add(notification)
             groups.append(_record_announcement(notification, members, membership.announcements, state))
         elif due_at is not None:
@@ -108,7 +111,7 @@ def _due_at(members: Sequence[Member], group: NotificationGroup | None) -> int |
 
 
 def _notification(
-    members: Sequence[Member], group: NotificationGroup | None, state: TenantState, now: int
+    members: Sequence[Member], group: NotificationGroup | None, state: TenantState, now: int, tenant: str
 ) -> Notification:
     identity = members[0].group
     visible = [member for member in members if not member.is_suppressed]
@@ -117,8 +120,9 @@ def _notification(
     incident = _common_incident([member.alert for member in visible], state)
     # The previous id distinguishes repetitions. The clock has no part, so every leader derives the same id.
     facts = {member.key: f"{member.phase} {member.alert.fired_at}" for member in news or visible}
+    previous_id = group.notification_id if group else ""
     return Notification(
-        id=fingerprint({**facts, "group": identity.id, "previous": group.notification_id if group else ""}),
+        id=fingerprint({**facts, "group": identity.id, "previous": previous_id, **tenant_field(tenant)}),
         receiver=identity.receiver,
         group_key=identity.key,
         group_labels=identity.labels,

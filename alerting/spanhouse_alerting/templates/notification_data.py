@@ -1,13 +1,15 @@
 """The data that notification templates see: the fields of Alertmanager, and some more.
 
-Spanhouse adds `.Title` and `.Cause` of the incident, `.Reason` of the notification, `.TruncatedAlerts` and `.GroupKey`.
-To each alert it adds `.Severity`, `.Resolution` and `.IsFlapping`.
+Spanhouse adds `.Title` and `.Cause` of the incident, `.Reason` of the notification, `.TruncatedAlerts`, `.GroupKey`
+and `.Tenant`. To each alert it adds `.Severity`, `.Resolution` and `.IsFlapping`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from typing import ClassVar
+
+from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_alerting.alert import Alert, Labels
 from spanhouse_alerting.notification import Notification
@@ -47,10 +49,11 @@ class _Alerts(HasMethods, list[Struct]):
     }
 
 
-def notification_data(notification: Notification, external_url: str) -> Struct:
+def notification_data(notification: Notification, external_url: str, tenant: str = DEFAULT_TENANT) -> Struct:
     """Return the data for `NotificationTemplates.render`."""
     alerts = notification.alerts
     return Struct(
+        Tenant=tenant,
         Receiver=notification.receiver,
         Status=notification.status,
         Alerts=_Alerts(map(_alert_data, alerts)),

@@ -140,3 +140,13 @@ async def test_alerts_of_a_tenant_do_not_reach_the_receivers_of_another(store, t
     assert [item.receiver for item in process.alerting.state("shop")[Notification].values()] == ["log"]
     assert (webhook.requests, process.records(Alert)) == ([], [])
     assert "incident: " in caplog.text
+
+
+async def test_notifications_of_two_tenants_differ_in_id_and_link(store, tmp_path, webhook):
+    shop = {"rule_files": ["rules.yaml"], "config_file": "alertmanager.yml", "builtin_rules": False}
+    path = write_files(tmp_path, webhook.url, rules=[ALWAYS], external_url="http://127.0.0.1:1", tenants={"shop": shop})
+    await Process(store, path).step_at(0)
+    links = {request.json.get("tenant"): request.json["alerts"][0]["generatorURL"] for request in webhook.requests}
+    link = "http://127.0.0.1:1/alerts?view=rules&search=Always"
+    assert links == {None: link, "shop": f"{link}&tenant=shop"}
+    assert len({request.headers["Idempotency-Key"] for request in webhook.requests}) == 2
