@@ -1,45 +1,20 @@
 """From rules to webhooks, on a real store and with a clock that the tests advance."""
 
+import logging
 from collections import Counter
 
 import pytest
-from prometheus_client import CollectorRegistry
 from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.notification import Notification
-from spanhouse_alerting.runtime import AlertingOptions
-from spanhouse_alerting.service import Alerting
 
-from tests.alerting.clock import NOON
 from tests.alerting.service.files import write_files
+from tests.alerting.service.process import START, Process
 
 pytestmark = pytest.mark.anyio
 
 MINUTE = 60_000
-START = NOON
 ALWAYS = {"alert": "Always", "expr": "vector(1)"}
-
-
-class Process:
-    """Alerting in the only process of a store."""
-
-    def __init__(self, store, path):
-        self.store, self.path, self.now = store, path, START
-        self.restart()
-
-    def restart(self):
-        self.registry = CollectorRegistry()
-        options = AlertingOptions(configuration=Configuration(self.path), clock=lambda: self.now)
-        self.alerting = Alerting(self.store, options, self.registry)
-
-    async def step_at(self, *seconds):
-        for second in seconds:
-            self.now = START + second * 1000
-            await self.alerting.step()
-
-    def records(self, record_type):
-        return list(self.alerting.state("default")[record_type].values())
 
 
 def messages(webhook, path="/team"):
@@ -68,7 +43,8 @@ async def test_pending_alert_fires_at_the_same_instant_after_a_gap(store, tmp_pa
 
 
 @pytest.mark.slow
-async def test_restart_and_reload_repeat_no_notification(store, tmp_path, webhook):
+async def test_restart_and_reload_repeat_no_notification(store, tmp_path, webhook, caplog):
+    caplog.set_level(logging.INFO, "spanhouse")
     rules = [ALWAYS | {"labels": {"number": str(number)}} for number in range(500)]
     process = Process(store, write_files(tmp_path, webhook.url, rules=rules))
     await process.step_at(0)
@@ -76,6 +52,7 @@ async def test_restart_and_reload_repeat_no_notification(store, tmp_path, webhoo
     await process.step_at(60)
     write_files(tmp_path, webhook.url, rules=rules[::-1], route={"routes": [{"matchers": ["a=b"]}]})
     await process.step_at(120, 180)
+    assert "reloaded alerting_file" in caplog.messages
     assert Counter(alert.state for alert in process.records(Alert)) == {"firing": 500}
     assert messages(webhook) == [("firing", "Always")]
 
