@@ -117,6 +117,10 @@ fuzz: $(TOOLS) ## Send damaged requests of each kind for FUZZ_SECONDS (default 3
 soak-kill: $(TOOLS) ## Kill Spanhouse ROUNDS times (default 200) under load, and look for each acknowledged span
 	@$(BIN)/python -m tests.system.soak_kill --rounds $(or $(ROUNDS),200) $(ARGS)
 
+.PHONY: soak-alerts
+soak-alerts: $(TOOLS) ## Kill one of three evaluators ROUNDS times (default 200, 50 minutes), and check the notifications
+	@$(BIN)/python -m tests.system.soak_alerts --rounds $(or $(ROUNDS),200) $(ARGS)
+
 .PHONY: lint
 lint: $(TOOLS) ## Check style, formatting, import directions, YAML and Rust
 	$(BIN)/ruff check .
