@@ -29,10 +29,10 @@ class TenantQueries:
     cache: QueryCache = field(default_factory=QueryCache)
 
     @contextmanager
-    def context(self, now: int) -> Iterator[RequestContext]:
-        """Provide what the functions of the query service need for one request."""
+    def context(self, now: int, *, seconds: float | None = None) -> Iterator[RequestContext]:
+        """Provide what the functions of the query service need for one request. seconds: replaces `query_timeout`."""
         now_ns = now * 1_000_000
         points_start = points_retention_start(self.config.retention, now_ns)
-        with trace.use_span(_UNSAMPLED), limit_computation(self.tenant, self.store.queries.limits.seconds):
+        with trace.use_span(_UNSAMPLED), limit_computation(self.tenant, seconds or self.store.queries.limits.seconds):
             reader = Reader(self.store, self.tenant, now_ns, points_start=points_start)
             yield RequestContext(reader, self.config, self.cache)

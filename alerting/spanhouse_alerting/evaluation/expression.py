@@ -12,6 +12,7 @@ from spanhouse_query.metrics.promql import parse
 from spanhouse_query.metrics.promql.evaluator import Evaluator
 from spanhouse_query.metrics.promql.functions import FUNCTIONS
 from spanhouse_query.metrics.promql.operators import evaluate_binary
+from spanhouse_query.metrics.promql.operators.elementwise import COMPARISON
 from spanhouse_query.metrics.promql.parser import selector_of, strip_parentheses
 from spanhouse_query.metrics.promql.selectors import SelectorReader
 from spanhouse_query.metrics.promql.values import Scalar, Value
@@ -20,7 +21,6 @@ from spanhouse_query.store_access import compute_budget
 
 from spanhouse_alerting.evaluation.promql import as_matrix
 
-_COMPARISONS = (">", ">=", "<", "<=", "==", "!=")
 _SET_OPERATORS = ("and", "or", "unless")
 _FUNCTIONS_OF_NOTHING = ("absent", "absent_over_time", "scalar", "vector")
 _LABEL_FUNCTIONS = ("label_replace", "label_join")
@@ -40,7 +40,7 @@ class Expression:
 
     names: of the metrics that it reads, or None if it selects by a pattern. needs_data: whether the result is empty if
     none of them exists. has_comparison: whether it can be false for a series that exists. written_labels: those that
-    it sets itself.
+    it sets itself. has_fixed_times: whether `@` or a subquery reads at times that do not move with the instant.
     """
 
     tree: Any
@@ -48,6 +48,7 @@ class Expression:
     needs_data: bool
     has_comparison: bool
     written_labels: tuple[str, ...]
+    has_fixed_times: bool
 
     @classmethod
     def parse(cls, text: str) -> Expression:
@@ -65,6 +66,7 @@ class Expression:
             needs_data=bool(names) and not creates_series,
             has_comparison=any(map(_is_comparison, parts)),
             written_labels=tuple(target.val for target in targets),
+            has_fixed_times=any(map(_has_fixed_times, parts)),
         )
 
     def evaluate(self, selectors: SelectorReader, steps: Steps) -> tuple[Matrix, Reading | None]:
@@ -100,9 +102,13 @@ def _walk(tree: Any) -> Iterator[Any]:
                 stack.append(node.expr)
 
 
+def _has_fixed_times(node: Any) -> bool:
+    return isinstance(node, nodes.SubqueryExpr) or (isinstance(node, nodes.VectorSelector) and node.at is not None)
+
+
 def _is_comparison(node: Any) -> bool:
     is_binary = isinstance(node, nodes.BinaryExpr)
-    return is_binary and str(node.op) in _COMPARISONS and not (node.modifier and node.modifier.return_bool)
+    return is_binary and str(node.op) in COMPARISON and not (node.modifier and node.modifier.return_bool)
 
 
 def _evaluate(evaluator: Evaluator, node: Any, steps: Steps) -> tuple[Value, list[Reading]]:
@@ -116,12 +122,21 @@ def _evaluate(evaluator: Evaluator, node: Any, steps: Steps) -> tuple[Value, lis
     elif _is_comparison(node):
         left, right = evaluator.evaluate(node.lhs, steps), evaluator.evaluate(node.rhs, steps)
         readings = _read_threshold(operator, left, right)
+        if node.modifier is None and _is_never_true(operator, left, right):
+            return Matrix.empty(steps.count), readings
     else:
         return evaluator.evaluate(node, steps), []
     value = evaluate_binary(operator, left, right, node.modifier)
     if isinstance(value, Matrix):
         compute_budget.charge_cells(*value.shape)
     return value, readings
+
+
+def _is_never_true(operator: str, left: Value, right: Value) -> bool:
+    """Recognize the usual result of an alert rule, for a fraction of the cost of the general comparison."""
+    if not isinstance(left, Matrix) or not isinstance(right, Scalar) or left.histograms is not None:
+        return False
+    return not (COMPARISON[operator](left.values, right.values) & left.present).any()
 
 
 def _read_threshold(operator: str, left: Value, right: Value) -> list[Reading]:

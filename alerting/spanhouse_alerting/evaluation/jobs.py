@@ -63,10 +63,19 @@ class Job:
         return steps if steps.count > 1 else Steps.at(steps.start)
 
     def plan(self) -> list[Read]:
-        """Return what the rule will read, by evaluating it without data. Errors are left to `evaluate`."""
+        """Return what the rule will read, by evaluating it without data. Errors are left to `evaluate`.
+
+        That costs half as much as the evaluation, so the plan of a single instant is reused for later ones.
+        """
+        steps = self.steps
+        if steps.count == 1 and self.rule.plan:
+            planned_at, reads = self.rule.plan
+            return [read.later(steps.start - planned_at) for read in reads]
         selectors = _Selectors(lambda read: Matrix.empty(read.query.steps.count), lambda texts, _: [None] * len(texts))
         with suppress(Exception):
-            self._expression.evaluate(selectors, self.steps)
+            self._expression.evaluate(selectors, steps)
+            if steps.count == 1 and not self._expression.has_fixed_times:
+                self.rule.plan = steps.start, [read for read, _ in selectors.results]
         return [read for read, _ in selectors.results]
 
     def evaluate(
@@ -78,7 +87,7 @@ class Job:
         if matrix.histograms is not None and matrix.histograms.present.any():
             raise BadExpression("the result has native histograms; apply a function such as histogram_quantile")
         result = RuleResult.of(self.rule, matrix, expand)
-        values = matrix.values[:, -1][matrix.present[:, -1]].tolist()
+        values = matrix.values[:, -1][matrix.present[:, -1]].tolist() if matrix.labels else []
         has_data = values or not selectors.results or any(read.labels for _, read in selectors.results)
         self.finish("error" if result.error else "ok" if has_data else "no data", result.error, reading, values)
         return result, self._inputs(selectors.results)

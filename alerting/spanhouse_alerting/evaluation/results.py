@@ -56,7 +56,7 @@ class RuleResult:
             if duplicates.size and duplicates[-1] == is_failed.size - 1:
                 error = f"several series have the same labels after applying those of the rule: {labels}"
         ordered = [outputs[key] for key in sorted(outputs)]
-        if len(ordered) > rule.limit or is_failed.any():
+        if ordered and (len(ordered) > rule.limit or is_failed.any()):
             counts = np.zeros(is_failed.size, np.int64)
             for output in ordered:
                 is_true = output.rows != FALSE

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -14,6 +15,7 @@ from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, WorkerCancelled, run_in_worker
 from spanhouse_query.metrics.series import Matrix, Selector, Steps
 from spanhouse_query.store_access import compute_budget
+from spanhouse_query.store_access.reader import Reader
 from spanhouse_storage import QueryTimeout, StoreError, StoreUnavailable
 
 from spanhouse_alerting.alert import Labels
@@ -66,7 +68,10 @@ class Round:
                 )
                 if batch:
                     results = await reader.read_all(reads)
-                    recorded |= await run_in_worker(partial(self._evaluate_all, batch, reader, results))
+                    # Each job has its own time limit. This budget only tells the thread of a cancellation.
+                    with self.queries.context(self.now, seconds=math.inf) as context:
+                        evaluate = partial(self._evaluate_all, batch, reader, results, context.reader)
+                        recorded |= await run_in_worker(evaluate)
             if await self._record(recorded) and any(
                 job.rule.definition.record not in reader.catalogue for job in recorded
             ):
@@ -104,6 +109,7 @@ class Round:
         jobs: Sequence[Job],
         reader: SharedReader,
         results: Mapping[Read, Matrix | Exception],
+        store: Reader,
         call: EventLoopCaller,
     ) -> dict[Job, RuleResult]:
         """Evaluate jobs in a worker thread, and return the results of the recording rules."""
@@ -126,10 +132,10 @@ class Round:
 
         recorded = {}
         for job in jobs:
+            compute_budget.check_deadline()
             expand = partial(self._expand, call, job)
             try:
-                with self.queries.context(self.now) as context:
-                    store = context.reader
+                with compute_budget.limit_computation(self.queries.tenant, self._max_seconds):
                     result, inputs = job.evaluate(partial(fetch, job), match, expand)
                 if job.rule.definition.record:
                     recorded[job] = result

@@ -12,6 +12,7 @@ from spanhouse_query.metrics.promql import BadExpression
 from spanhouse_alerting.alert import Alert, Labels, fingerprint
 from spanhouse_alerting.evaluation.expression import Expression
 from spanhouse_alerting.evaluation.promql import describe_error
+from spanhouse_alerting.evaluation.shared_reads import Read
 from spanhouse_alerting.files.rule_file import Rule, RuleGroup
 
 ALERTS = "ALERTS"
@@ -25,7 +26,8 @@ class PreparedRule:
     """A rule of a group.
 
     id: `GROUP-DEFINITION`, two hashes. labels: with those of the group. expression: or why it is invalid. stage: the
-    rule is evaluated after all rules of lower stages, whose results it may read.
+    rule is evaluated after all rules of lower stages, whose results it may read. plan: a time of the data, and what
+    the rule reads for it.
     """
 
     id: str
@@ -35,6 +37,7 @@ class PreparedRule:
     limit: int
     expression: Expression | str
     stage: int = 0
+    plan: tuple[int, list[Read]] | None = None
 
     @property
     def names(self) -> tuple[str, ...] | None:

@@ -42,6 +42,11 @@ class Read(NamedTuple):
     query: WindowQuery
     grouping: Grouping | None
 
+    def later(self, milliseconds: int) -> Read:
+        query = self.query
+        moved = WindowQuery(query.function, query.steps.offset(-milliseconds), query.window, query.parameters)
+        return Read(self.selector, moved, self.grouping)
+
 
 class SharedReader:
     """Reads series for the rules of a tenant.

@@ -156,3 +156,21 @@ async def test_unavailable_store_is_not_a_failure_of_rules(scenario, evaluations
         await scenario.evaluate(0)
 
     assert not scenario.evaluator.statuses
+
+
+@pytest.mark.parametrize(
+    "expr",
+    [
+        "sum by (job) (rate(a[5m] offset 1h)) / on (job) b > 1",
+        "quantile_over_time(0.9, a[5m])",
+        "max_over_time(a[10m:7m])",
+        "a @ 100 + rate(b[1m] @ 200)",
+    ],
+)
+def test_plan_does_not_depend_on_earlier_plans(expr):
+    def prepare():
+        return RuleSet({"shop": group({"alert": "A", "expr": expr})}).groups["shop"].rules[0]
+
+    rule = prepare()
+    for steps in (STEPS, Steps.at(at(1)), Steps.at(at(2)), Steps.at(at(9)), STEPS):
+        assert Job(rule, steps, 10_000).plan() == Job(prepare(), steps, 10_000).plan() != []
