@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from dataclasses import dataclass
 from typing import ClassVar
 
 
@@ -27,3 +28,20 @@ class Record(ABC):
     def expires_at(self) -> int | None:
         """Time from which the record belongs only to the history, or None while no end is known."""
         return None
+
+
+@dataclass(frozen=True, slots=True)
+class PastVersion(Record):
+    """A version of a record that would have been committed at an earlier time. A commit stores it with that time.
+
+    The commit must also have the current version.
+    """
+
+    kind: ClassVar[str] = "past_version"
+
+    at: int
+    record: Record
+
+    @property
+    def key(self) -> str:
+        return f"{self.record.kind} {self.record.key} {self.at}"

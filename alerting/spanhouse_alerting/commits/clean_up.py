@@ -13,7 +13,7 @@ from spanhouse_storage.leases import MAX_REPLICA_LAG
 
 from spanhouse_alerting.commits.tables import ACTS, CHANGES, IS_UNRETIRED, IS_VALID, LEASE
 
-_ROW_ID = "cityHash64(batch, tenant, kind, key)"
+_ROW_ID = "cityHash64(batch, tenant, kind, key, version)"
 _EPOCHS = f"FROM leases WHERE name = '{LEASE}'"
 # A batch is invalid once another claim is known to have its epoch, or if it arrived after that epoch was deleted.
 _INVALID_BATCHES = f"""

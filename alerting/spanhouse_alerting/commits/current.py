@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.record import PastVersion, Record
 from spanhouse_alerting.state import TenantState
 
 NEVER = 2**63 - 1
@@ -17,7 +17,10 @@ _REMEMBER_EXPIRED = 86_400_000
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """A version of a record. It replaces those with a smaller `(number, batch)`. batch: id of its insert."""
+    """A version of a record. It replaces those with a smaller `(number, batch)`.
+
+    number: the time from which it is valid, unless that is not later than the previous number. batch: id of its insert.
+    """
 
     tenant: str
     record: Record
@@ -42,10 +45,18 @@ class CurrentRecords:
     def next_versions(self, changes: Mapping[str, Sequence[Record]], batch: int, now: int) -> list[Version]:
         """Return versions that replace the known ones, even if these came from a process whose clock is ahead."""
         records = {(tenant, record.kind, record.key): record for tenant in changes for record in changes[tenant]}
-        return [
-            Version(identity[0], record, max(now, self._orders.get(identity, (0,))[0] + 1), batch)
-            for identity, record in records.items()
+        timed = [
+            (change.at, tenant, change.record) if isinstance(change, PastVersion) else (NEVER, tenant, change)
+            for (tenant, _, _), change in records.items()
         ]
+        numbers: dict[tuple[str, str, str], int] = {}
+        versions = []
+        for at, tenant, record in sorted(timed, key=lambda change: change[0]):
+            identity = tenant, record.kind, record.key
+            previous = numbers.get(identity, self._orders.get(identity, (0,))[0])
+            numbers[identity] = max(min(at, now), previous + 1)
+            versions.append(Version(tenant, record, numbers[identity], batch))
+        return versions
 
     def apply(self, versions: Iterable[Version]) -> set[str]:
         """Apply the versions that are newer than the known ones, and return their tenants."""

@@ -25,8 +25,8 @@ SELECT key, version, batch, at, expires_at, body FROM {ACTS} WHERE {_MAY_BE_IN_R
 # Bodies are read only for the selected versions, because sorting all of them would take much memory.
 _HISTORY = f"""
 SELECT at, body FROM ({_CANDIDATES})
-WHERE (key, batch) IN (
-    SELECT key, batch FROM
+WHERE (key, version, batch) IN (
+    SELECT key, version, batch FROM
     (
         SELECT key, version, batch, at, expires_at, leadInFrame(at, 1, toInt64(9223372036854775807))
             OVER (PARTITION BY key ORDER BY version, batch ROWS BETWEEN CURRENT ROW AND 1 FOLLOWING) AS replaced_at
@@ -34,7 +34,7 @@ WHERE (key, batch) IN (
     )
     WHERE at >= {{since:Int64}} OR least(replaced_at, expires_at) > {{since:Int64}}
     ORDER BY at DESC, version DESC, key DESC LIMIT {{limit:UInt64}})
-ORDER BY at, version, key LIMIT 1 BY key, batch
+ORDER BY at, version, key LIMIT 1 BY key, version, batch
 """
 
 

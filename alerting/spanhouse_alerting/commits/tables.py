@@ -42,7 +42,7 @@ class Tables:
         self._decoder = decoder
 
     async def insert(self, versions: Sequence[Version], at: int, epoch: int = 0) -> None:
-        """Insert the changes of an epoch, or acts if there is no epoch. They become visible together."""
+        """Insert the changes of an epoch, or acts if there is no epoch. at: the present time."""
         columns = await to_thread.run_sync(_encode_columns, versions, at, epoch)
         await self._pool.insert(CHANGES if epoch else ACTS, list(columns), native(len(versions), columns))
 
@@ -64,15 +64,15 @@ class Tables:
 
     async def read_commits(self, previous: Epoch, epochs: Sequence[Epoch]) -> tuple[Epoch, list[Version]]:
         """Return the last epoch up to which no epoch and no announced row is missing, and the changes up to it."""
-        batches: defaultdict[int, dict[tuple[str, str, str], Mapping[str, Any]]] = defaultdict(dict)
+        batches: defaultdict[int, dict[tuple[str, str, str, int], Mapping[str, Any]]] = defaultdict(dict)
         if numbers := [epoch.number for epoch in epochs if epoch.announced]:
             for row in (await self._pool.rows(_COMMITS, {"first": numbers[0], "last": numbers[-1]})).rows:
-                batches[row["batch"]][row["tenant"], row["kind"], row["key"]] = row
+                batches[row["batch"]][row["tenant"], row["kind"], row["key"], row["version"]] = row
         rows: dict[tuple[str, str, str], Mapping[str, Any]] = {}
         for epoch in epochs:
             if epoch.number != previous.number + 1 or len(batches[epoch.claim]) < epoch.announced:
                 break
-            rows |= batches[epoch.claim]
+            rows |= {identity[:3]: row for identity, row in sorted(batches[epoch.claim].items())}
             previous = epoch
         return previous, await self._decode(rows.values())
 
@@ -96,7 +96,7 @@ def _encode_columns(versions: Sequence[Version], at: int, epoch: int) -> dict[st
         "kind": texts(version.record.kind for version in versions),
         "key": texts(encode_key(version.record.key) for version in versions),
         "body": texts(encode_record(version.record) for version in versions),
-        "at": numbers("Int64", [at] * len(versions)),
+        "at": numbers("Int64", [min(version.number, at) for version in versions]),
         "expires_at": numbers("Int64", [version.expires_at for version in versions]),
         "version": numbers("Int64", [version.number for version in versions]),
         "batch": numbers("UInt64", [version.batch for version in versions]),

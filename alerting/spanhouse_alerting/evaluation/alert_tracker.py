@@ -14,6 +14,7 @@ from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.options import EvaluationOptions
 from spanhouse_alerting.evaluation.results import FALSE, UNKNOWN, Expand, Inputs, Output, RuleResult
 from spanhouse_alerting.evaluation.rule_set import PreparedRule, RuleSet
+from spanhouse_alerting.record import PastVersion
 from spanhouse_alerting.tenant_scope import alerts_page_url
 
 
@@ -30,12 +31,15 @@ class Observation:
 class AlertTracker:
     """Applies the results of rules to alerts. versions: all new ones; those of each alert are in order.
 
+    past_versions: those of instants that were missed, for the history.
+
     An alert is identified by its labels, and belongs to one rule while it is active. Other rules and programs that
     produce the same labels do not change it. If its rule no longer exists, the first rule that produces it takes over.
     """
 
     def __init__(self, alerts: Mapping[str, Alert], rules: RuleSet, options: EvaluationOptions) -> None:
         self.versions: list[Alert] = []
+        self.past_versions: list[PastVersion] = []
         self._initial = alerts
         self._alerts = dict(alerts)
         self._rules = rules
@@ -125,6 +129,8 @@ class AlertTracker:
                 version = self._describe(version, observation, row, step)
                 if repr(version) != repr(alert):  # NaN is not equal to itself
                     self.add(key, alert := version)
+                    if at < job.instants.last:
+                        self.past_versions.append(PastVersion(at, version))
 
     def _describe(self, alert: Alert, observation: Observation, row: int, step: int) -> Alert:
         """Return an alert with its rule, and with the current value and annotations if its condition is true."""

@@ -98,7 +98,7 @@ class RuleEvaluator:
         self._committed_at = {key: status.evaluated_at for key, status in committed.items()}
         self._committed_at |= {status.key: status.evaluated_at for status in changes}
         self.statuses = previous | {status.key: status for status in statuses}
-        return [*tracker.versions, *changes, *deleted]
+        return [*tracker.past_versions, *tracker.versions, *changes, *deleted]
 
     def _status(self, key: str, state: TenantState) -> GroupStatus | None:
         """Return the status in memory, unless a commit has failed or another leader has continued."""

@@ -1,4 +1,5 @@
 import pytest
+from spanhouse_alerting.record import PastVersion
 from spanhouse_storage.leases import unix_milliseconds
 
 from tests.alerting.commits.processes import TENANT, Item
@@ -31,6 +32,23 @@ async def test_history_has_the_versions_that_were_current_in_the_range(cluster):
     assert await history(2, 3) == ["a1", "a3"]
     assert await history(4, 9) == await history(0, 9, keys=[]) == []
     assert await history(0, 9, keys=["a"], limit=2) == ["a1", "a3"]
+
+
+async def test_past_versions_are_in_the_history_and_never_current(cluster):
+    leader = await cluster.leader(now=START, is_only_process=True)
+    follower = cluster.process()
+    await leader.commit_values(a=0)
+    await follower.refresh()
+    leader.now = START + 3 * HOUR
+    await leader.commit({TENANT: [Item("a", 3), *(PastVersion(START + n * HOUR, Item("a", n)) for n in (2, 1))]})
+    assert leader.values == await follower.refreshed_values() == {"a": 3}
+
+    await leader.clean_up()
+    assert cluster.count("alert_changes WHERE retired > now()") == 1
+    assert await cluster.loaded_values() == {"a": 3}
+    versions = [(START + n * HOUR, Item("a", n)) for n in range(4)]
+    assert await leader.history(TENANT, Item, START, leader.now, limit=9) == versions
+    assert await leader.history(TENANT, Item, START + HOUR + 1, START + HOUR + 1, limit=9) == [versions[1]]
 
 
 @pytest.mark.slow

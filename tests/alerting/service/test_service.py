@@ -42,6 +42,23 @@ async def test_pending_alert_fires_at_the_same_instant_after_a_gap(store, tmp_pa
     assert messages(webhook) == [("firing", "Always")]
 
 
+async def test_history_has_all_episodes_of_a_gap(store, tmp_path, webhook):
+    rule = {"alert": "Periodic", "expr": f"vector((time() - {START // 1000}) % 180) > 60", "for": "1m"}
+    process = Process(store, write_files(tmp_path, webhook.url, rules=[rule], query_offset="1s"))
+    await process.step_at(60)
+    process.restart()
+    await process.step_at(480)
+
+    async def state_at(minute):
+        at = START + minute * MINUTE
+        return [alert.state for _, alert in await process.alerting.journal.history("default", Alert, at, at, limit=9)]
+
+    assert [await state_at(minute) for minute in (1, 2, 3, 6)] == [[], ["pending"], ["firing"], ["firing"]]
+    versions = await process.alerting.journal.history("default", Alert, START, process.now, limit=99)
+    states = ["pending", "firing", "resolved"] * 2 + ["pending"]
+    assert [((at - START) / MINUTE, alert.state) for at, alert in versions] == list(enumerate(states, 2))
+
+
 @pytest.mark.slow
 async def test_restart_and_reload_repeat_no_notification(store, tmp_path, webhook, caplog):
     caplog.set_level(logging.INFO, "spanhouse")
