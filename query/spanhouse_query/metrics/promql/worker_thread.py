@@ -75,6 +75,7 @@ async def run_in_worker(function: Callable[[EventLoopCaller], T]) -> T:
             async for call in receive:
                 await _await_call(call)
         except anyio.get_cancelled_exc_class():
+            tasks.cancel_scope.cancel()  # asyncio cancels only this task, so the computation would go on
             with anyio.CancelScope(shield=True):
                 await _cancel_calls(receive)
             raise
