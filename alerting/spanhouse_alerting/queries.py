@@ -13,7 +13,7 @@ from spanhouse_query.store_access.compute_budget import limit_computation
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import points_retention_start
-from spanhouse_storage import Store
+from spanhouse_storage import QueryPool, Store
 
 # As a parent, it keeps the queries of rules out of Spanhouse's own traces, in which they would bury those of users.
 _UNSAMPLED = trace.NonRecordingSpan(trace.SpanContext(trace_id=1, span_id=1, is_remote=False))
@@ -21,12 +21,13 @@ _UNSAMPLED = trace.NonRecordingSpan(trace.SpanContext(trace_id=1, span_id=1, is_
 
 @dataclass(frozen=True, slots=True)
 class TenantQueries:
-    """The data of one tenant, with the limits of API requests."""
+    """The data of one tenant, with the limits of API requests. pool: None shares the database clients of users."""
 
     store: Store
     tenant: str
     config: QueryConfig = field(default_factory=QueryConfig)
     cache: QueryCache = field(default_factory=QueryCache)
+    pool: QueryPool | None = None
 
     @contextmanager
     def context(self, now: int, *, seconds: float | None = None) -> Iterator[RequestContext]:
@@ -34,5 +35,5 @@ class TenantQueries:
         now_ns = now * 1_000_000
         points_start = points_retention_start(self.config.retention, now_ns)
         with trace.use_span(_UNSAMPLED), limit_computation(self.tenant, seconds or self.store.queries.limits.seconds):
-            reader = Reader(self.store, self.tenant, now_ns, points_start=points_start)
+            reader = Reader(self.store, self.tenant, now_ns, points_start=points_start, pool=self.pool)
             yield RequestContext(reader, self.config, self.cache)

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 from spanhouse_query import QueryConfig
 from spanhouse_query.store_access.query_cache import QueryCache
-from spanhouse_storage import Store
+from spanhouse_storage import QueryPool, Store
 from spanhouse_storage.leases import unix_milliseconds
 
 from spanhouse_alerting.commits.journal import Journal
@@ -18,6 +18,8 @@ from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.queries import TenantQueries
+
+_EVALUATING_TENANTS = 2
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,7 +38,7 @@ class AlertingOptions:
     monotonic: Callable[[], float] = time.monotonic
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Runtime:
     """The store and the shared limits.
 
@@ -50,11 +52,21 @@ class Runtime:
     metrics: AlertingMetrics
     is_store_failing: Callable[[], bool]
     cache: QueryCache = field(default_factory=QueryCache)
-    query_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(2))
+    query_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_EVALUATING_TENANTS))
     delivery_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(16))
+    _rule_pool: QueryPool | None = field(init=False, default=None)
+
+    def __post_init__(self) -> None:
+        # The memory of the embedded engine is small, so `query_clients` remains its limit.
+        if not self.options.is_only_process:
+            self._rule_pool = self.store.open_pool(_EVALUATING_TENANTS, self.store.queries.limits)
 
     def queries(self, tenant: str) -> TenantQueries:
         return TenantQueries(self.store, tenant, self.options.query, self.cache)
+
+    def rule_queries(self, tenant: str) -> TenantQueries:
+        """Return the queries for holders of `query_slots`. On a server, each holder has a database client."""
+        return TenantQueries(self.store, tenant, self.options.query, self.cache, self._rule_pool)
 
     def rule_groups(self, tenant: str) -> Mapping[str, RuleGroup]:
         """Return the groups of the files and of the API by `SOURCE;NAME`, without paused ones."""

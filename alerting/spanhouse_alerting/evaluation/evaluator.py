@@ -56,6 +56,8 @@ class RuleEvaluator:
         self._recorder = StoreRecorder(queries)
         self._failing_selectors: set[Selector] = set()
         self._paused_until: dict[str, int] = {}
+        self._slow_groups: set[str] = set()
+        self._has_deferred = False
         self._committed_at: dict[str, int] = {}
         self.statuses: Mapping[str, GroupStatus] = {}
 
@@ -70,8 +72,9 @@ class RuleEvaluator:
     ) -> list[Record]:
         """Evaluate all instants that are due, store recorded series, and return the records to commit together.
 
-        An alert can have several versions, in order. If the records are not committed, the next call repeats the
-        instants. Raises StoreError and TimeoutError if the store does not answer.
+        Slow groups may stay due for the next call. An alert can have several versions, in order. If the records are
+        not committed, the next call repeats the instants. Raises StoreError and TimeoutError if the store does not
+        answer.
         """
         due_at = self.next_due(groups, state, now)
         if due_at is None or due_at > now:
@@ -85,7 +88,7 @@ class RuleEvaluator:
             if not self._rules.has_definitions(groups):
                 self._load(groups)
             plans = (self._plan(group, previous.get(key), now, options) for key, group in self._rules.groups.items())
-            return AlertTracker(alerts, self._rules, options), [plan for plan in plans if plan]
+            return AlertTracker(alerts, self._rules, options), self._defer_slow([plan for plan in plans if plan])
 
         tracker, due_groups = await to_thread.run_sync(prepare)
         jobs = [job for due in due_groups for job in due.jobs]
@@ -110,6 +113,7 @@ class RuleEvaluator:
     def _load(self, groups: Mapping[str, RuleGroup]) -> None:
         self._rules = rules = RuleSet(groups, self._rules)
         self._failing_selectors.clear()
+        self._slow_groups &= groups.keys()
         for by_rule in (self._paused_until, self._recorder.last_series):
             for rule_id in by_rule.keys() - rules.ids:
                 del by_rule[rule_id]
@@ -130,6 +134,19 @@ class RuleEvaluator:
             group, previous, instants, refreshes, [Job(rule, instants, offset, refreshes) for rule in rules]
         )
 
+    def _defer_slow(self, groups: list[_DueGroup]) -> list[_DueGroup]:
+        """Leave the groups with a rule that timed out to the next call, so that the others are committed first.
+
+        That call defers nothing, or they could wait forever. Groups with recording rules stay: others may need them.
+        """
+        fast = [
+            due
+            for due in groups
+            if due.group.key not in self._slow_groups or any(job.rule.definition.record for job in due.jobs)
+        ]
+        self._has_deferred = not self._has_deferred and 0 < len(fast) < len(groups)
+        return fast if self._has_deferred else groups
+
     def _conclude(
         self, groups: Sequence[_DueGroup], tracker: AlertTracker, duration: int, now: int
     ) -> list[GroupStatus]:
@@ -149,6 +166,10 @@ class RuleEvaluator:
         """Return the status of each rule, and pause those that have timed out repeatedly."""
         previous = {status.id: status for status in due.previous.rules} if due.previous else {}
         statuses = dict(previous)
+        if any(job.has_timed_out for job in due.jobs):
+            self._slow_groups.add(due.group.key)
+        elif len(due.jobs) == len(due.group.rules):
+            self._slow_groups.discard(due.group.key)
         for job in due.jobs:
             status, before = job.status, previous.get(job.rule.id)
             if status.failures and before:

@@ -60,7 +60,8 @@ class SharedReader:
         self._now = now
         self._failing = failing
         self._max_seconds = queries.store.queries.limits.seconds
-        self._slots = anyio.Semaphore(_CONCURRENT_QUERIES)
+        # The pool of rules has one client for each tenant, and the wait for it would count towards the time limit.
+        self._slots = anyio.Semaphore(1 if queries.pool else _CONCURRENT_QUERIES)
 
     async def read_all(self, reads: Iterable[Read]) -> dict[Read, Matrix | Exception]:
         """Return the result or the error of each read. Raises StoreUnavailable."""

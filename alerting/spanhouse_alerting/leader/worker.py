@@ -38,7 +38,7 @@ class TenantWorker:
         self._runtime = runtime
         self._tenant = tenant
         self._clock = runtime.options.clock
-        self._queries = runtime.queries(tenant)
+        self._queries = runtime.rule_queries(tenant)
         self._new_exceptions = NewExceptionCounter(self._queries)
         self._awake = asyncio.Event()
         self._has_advanced = False  # whether a round has succeeded since the last chance for a heartbeat
@@ -106,7 +106,7 @@ class TenantWorker:
         settings = self._config.settings
         if settings.analysis:
             changes = await run_analyses(
-                self._queries,
+                self._runtime.queries(self._tenant),  # they can take a minute, for which rules must not wait
                 slos=settings.slos,
                 baselines=settings.baselines,
                 capacities=settings.capacities,

@@ -9,7 +9,7 @@ from typing import Any
 
 from opentelemetry import trace
 from pydantic import BaseModel, Field
-from spanhouse_storage import Store
+from spanhouse_storage import QueryPool, Store
 
 from spanhouse_query.internal_telemetry.tracing import tracer
 from spanhouse_query.store_access.tiers import TierName
@@ -131,10 +131,14 @@ class Reader:
 
     now: time of the request, in nanoseconds since 1970.
     points_start: time before which metric points may be deleted, in milliseconds since 1970.
+    pool: the database clients to use instead of `store.queries`.
     """
 
-    def __init__(self, store: Store, tenant: str, now: int, *, points_start: int = 0) -> None:
+    def __init__(
+        self, store: Store, tenant: str, now: int, *, points_start: int = 0, pool: QueryPool | None = None
+    ) -> None:
         self.store = store
+        self._pool = pool
         self.tenant = tenant
         self.now = now
         self.points_start = points_start
@@ -144,10 +148,14 @@ class Reader:
         self._start_time = time.perf_counter()
         self._newest: int | None = None
 
+    @property
+    def pool(self) -> QueryPool:
+        return self._pool or self.store.queries
+
     async def rows(self, sql: str, parameters: Mapping[str, Any] | None = None, /, **more: Any) -> list[dict[str, Any]]:
         """Run a query with bound parameters and return its rows."""
         with tracer.start_as_current_span("SELECT", kind=trace.SpanKind.CLIENT, attributes=_span_attributes(sql)):
-            result = await self.store.queries.rows(sql, {"tenant": self.tenant, **(parameters or {}), **more})
+            result = await self.pool.rows(sql, {"tenant": self.tenant, **(parameters or {}), **more})
         self.rows_read += result.rows_read
         return result.rows
 
@@ -157,7 +165,7 @@ class Reader:
         """Run a query and return its result in the ClickHouse format `output`."""
         parameters["tenant"] = self.tenant
         with tracer.start_as_current_span("SELECT", kind=trace.SpanKind.CLIENT, attributes=_span_attributes(sql)):
-            return await self.store.queries.raw(sql, parameters, output=output, settings=settings)
+            return await self.pool.raw(sql, parameters, output=output, settings=settings)
 
     async def json_lines(self, sql: str, **parameters: Any) -> list[bytes]:
         """Run a query and return each row as a JSON array. For many rows, this is faster than `rows`."""

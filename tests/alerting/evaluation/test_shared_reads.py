@@ -148,6 +148,20 @@ async def test_slow_rule_is_isolated_and_paused(scenario, evaluations):
     assert scenario.episodes("RuleGroupFailing") == [(3, 3, None)]
 
 
+async def test_other_groups_are_committed_before_one_that_timed_out(scenario, evaluations):
+    await scenario.store(series("fast", "0 9 9"), series("slow", "9 9 9"))
+    scenario.groups = {name: group({"alert": name, "expr": f"{name} > 5"}) for name in ("slow", "fast")}
+    await scenario.evaluate(0)
+    evaluations.clear()
+
+    await scenario.evaluate(1)
+    assert (evaluations, scenario.episodes("fast")) == ([{"fast"}], [(1, 1, None)])
+    assert scenario.evaluator.next_due(scenario.groups, scenario.state, at(1)) == at(1)
+
+    await scenario.evaluate(2)
+    assert {status.evaluated_at for status in scenario.evaluator.statuses.values()} == {at(2)}
+
+
 async def test_unavailable_store_is_not_a_failure_of_rules(scenario, evaluations):
     await scenario.store(series("down", "1"))
     scenario.groups = {"shop": group({"alert": "Down", "expr": "down > 0"})}
