@@ -13,25 +13,29 @@ from spanhouse_alerting.files.integrations import DiscordConfig, SlackAction, Sl
 
 _SLACK_TEMPORARY_ERRORS = ("fatal_error", "internal_error", "ratelimited", "request_timeout", "service_unavailable")
 _DISCORD_COLORS = {"firing": 0x992D22, "resolved": 0x2ECC71}
+# Discord rejects a whole message because of its user name or avatar. Without them, it uses those of the webhook.
+_DISCORD_RESERVED_NAMES = re.compile(r"clyde|discord|^(everyone|here)$", re.IGNORECASE)
+_DISCORD_AVATAR_URL = re.compile(r"(?=.{,2048}$)https?://\S+")
 
 
 def send_slack(config: SlackConfig, message: Message) -> str:
     # Slack interprets markup only in texts. Addresses and names need the original labels.
     markup = message.escaped(lambda text: _break_mentions(html.escape(text, quote=False)))
+    image_url = message.render(config.image_url)
     attachment = without_empty(
         title=truncate(markup.render(config.title, markup.subject), 1024),
         title_link=message.render(config.title_link),
         pretext=truncate(markup.render(config.pretext), 3000),
         text=truncate(markup.render(config.text, markup.body), 8000),
-        fallback=truncate(markup.render(config.fallback, markup.subject), 3000),
+        fallback=truncate(markup.render(config.fallback).strip() or markup.subject, 3000),
         footer=truncate(markup.render(config.footer), 300),
         callback_id=message.render(config.callback_id),
-        image_url=message.render(config.image_url),
-        thumb_url=message.render(config.thumb_url),
+        image_url=image_url,
+        thumb_url="" if image_url else message.render(config.thumb_url),  # Slack allows only one of them
         color=message.render(config.color),
         fields=[
             {
-                "title": markup.render(field.title),
+                "title": message.render(field.title),  # Slack escapes it
                 "value": truncate(markup.render(field.value), 2000),
                 "short": config.short_fields if field.short is None else field.short,
             }
@@ -72,10 +76,11 @@ def send_discord(config: DiscordConfig, message: Message) -> str:
         description=truncate(markup.render(config.message, markup.body).strip(), 4096),
         color=_DISCORD_COLORS[message.notification.status],
     )
+    username, avatar_url = message.render(config.username).strip(), message.render(config.avatar_url).strip()
     payload = without_empty(
         content=truncate(markup.render(config.content).strip(), 2000),
-        username=truncate(message.render(config.username), 80),
-        avatar_url=message.render(config.avatar_url),
+        username="" if _DISCORD_RESERVED_NAMES.search(username) else truncate(username, 80),
+        avatar_url=avatar_url if _DISCORD_AVATAR_URL.fullmatch(avatar_url) else "",
         embeds=[embed],
         allowed_mentions={
             "parse": ["everyone"] if re.search("@(everyone|here)", config.content) else [],
@@ -84,7 +89,12 @@ def send_discord(config: DiscordConfig, message: Message) -> str:
         },
     )
     url = message.exchange.reveal(config.webhook_url, config.webhook_url_file)
-    return request(message.exchange, url, config.http_config, payload)
+    return request(message.exchange, _with_confirmation(url), config.http_config, payload)
+
+
+def _with_confirmation(url: str) -> str:
+    """Add `wait`, without which Discord reports success even if it does not save the message."""
+    return url if re.search("[?&]wait=", url) else f"{url}{'&' if '?' in url else '?'}wait=true"
 
 
 def _break_mentions(text: str) -> str:

@@ -6,7 +6,7 @@ import hashlib
 import json
 
 from spanhouse_alerting.alert import SEVERITY_ALIASES
-from spanhouse_alerting.delivery.exchange import truncate
+from spanhouse_alerting.delivery.exchange import DeliveryError, truncate
 from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.delivery.message import Message, without_empty
 from spanhouse_alerting.files.integrations import PAGERDUTY_URL, PagerDutyConfig
@@ -33,36 +33,51 @@ def send_pagerduty(config: PagerDutyConfig, message: Message) -> str:
     summary = truncate(render(config.description).strip() or message.subject, 1024)
     client = render(config.client)
     event = without_empty(client=client, client_url=render(config.client_url))
+    links, images = _render_links(config, message), _render_images(config, message)
     if config.service_key or config.service_key_file:
-        url = _VERSION_1_URL if url == PAGERDUTY_URL else url
-        event |= {
-            "service_key": render(exchange.reveal(config.service_key, config.service_key_file)),
-            "event_type": action,
-            "incident_key": dedup_key,
-            "description": summary,
-            "details": _render_details(config, message),
-        }
-    else:
-        links = [without_empty(href=render(link.href), text=render(link.text)) for link in config.links]
-        images = [without_empty(**{name: render(text) for name, text in image}) for image in config.images]
         event |= without_empty(
-            routing_key=render(exchange.reveal(config.routing_key, config.routing_key_file)),
-            event_action=action,
-            dedup_key=dedup_key,
-            payload=without_empty(
-                summary=summary,
-                source=truncate(render(config.source) or client or "Spanhouse", 255),
-                # PagerDuty rejects an event with any other severity than its four.
-                severity=SEVERITY_ALIASES.get(render(config.severity).strip().lower(), "error"),
-                component=render(config.component),
-                group=render(config.group),
-                custom_details=_render_details(config, message),
-                **{"class": render(config.class_)},
-            ),
-            links=[link for link in links if "href" in link],
-            images=[image for image in images if "src" in image],
+            service_key=render(exchange.reveal(config.service_key, config.service_key_file)),
+            event_type=action,
+            incident_key=dedup_key,
+            description=summary,
+            details=_render_details(config, message),
+            contexts=[*({"type": "link", **link} for link in links), *({"type": "image", **image} for image in images)],
         )
+        try:
+            return request(exchange, _VERSION_1_URL if url == PAGERDUTY_URL else url, config.http_config, event)
+        except DeliveryError as error:
+            # In version 1, this status means that the rate limit is reached.
+            error.needs_correction &= not str(error).startswith("403")
+            raise
+    event |= without_empty(
+        routing_key=render(exchange.reveal(config.routing_key, config.routing_key_file)),
+        event_action=action,
+        dedup_key=dedup_key,
+        payload=without_empty(
+            summary=summary,
+            source=truncate(render(config.source) or client or "Spanhouse", 255),
+            # PagerDuty rejects an event with any other severity than its four.
+            severity=SEVERITY_ALIASES.get(render(config.severity).strip().lower(), "error"),
+            component=truncate(render(config.component), 1024),
+            group=truncate(render(config.group), 1024),
+            custom_details=_render_details(config, message),
+            **{"class": truncate(render(config.class_), 1024)},
+        ),
+        links=links,
+        images=images,
+    )
     return request(exchange, url, config.http_config, event)
+
+
+def _render_links(config: PagerDutyConfig, message: Message) -> list[dict[str, object]]:
+    links = (without_empty(href=message.render(link.href), text=message.render(link.text)) for link in config.links)
+    return [link for link in links if "href" in link]
+
+
+def _render_images(config: PagerDutyConfig, message: Message) -> list[dict[str, object]]:
+    """Return the images that PagerDuty accepts, which are those with HTTPS."""
+    images = (without_empty(**{name: message.render(text) for name, text in image}) for image in config.images)
+    return [image for image in images if str(image.get("src")).startswith("https://")]
 
 
 def _render_details(config: PagerDutyConfig, message: Message) -> dict[str, str]:
