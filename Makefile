@@ -192,6 +192,10 @@ soak: $(TOOLS) ## Send half of the maximum rate for MINUTES (default 30), and ch
 bench-outage: $(TOOLS) ## Stop ClickHouse for MINUTES (default 3) under load, and measure how the log is stored afterwards
 	@$(BIN)/python -m benchmarks.outage --minutes $(or $(MINUTES),3) $(ARGS)
 
+.PHONY: soak-alertmanager
+soak-alertmanager: $(TOOLS) ## Send alerts to a real Alertmanager for MINUTES (default 60), and count those that it resolves wrongly
+	@$(BIN)/python -m benchmarks.alertmanager_run --minutes $(or $(MINUTES),60)
+
 .PHONY: wheel
 wheel: $(TOOLS) ## Build the sdist and the wheels of Spanhouse and its native module into dist/
 	@rm -rf dist

@@ -1,7 +1,7 @@
 """Send steady and changing alerts to a real Alertmanager for a long time, and count those that it resolves wrongly.
 
-`spanhouse up` evaluates rules that depend only on the time. Both programs are asked for their firing alerts every two
-seconds. Exit status 1: Alertmanager resolved an alert that still fired, had one twice, or differed for over 30 seconds.
+`spanhouse up` evaluates rules that depend only on the time. Both programs are asked for their firing alerts every 5 s.
+Exit status 1: Alertmanager resolved an alert that still fired, had one twice, or differed for over 30 s.
 
     python -m benchmarks.alertmanager_run                 # 1 hour
     python -m benchmarks.alertmanager_run --minutes 2     # too short for alerts to expire, which takes 5 minutes
@@ -29,7 +29,7 @@ from benchmarks.reporting import log_progress
 from benchmarks.spanhouse_process import run_spanhouse
 from tests.support.ports import free_port
 
-_POLL_SECONDS = 2.0
+_POLL_SECONDS = 5.0
 _MAX_DELAY_SECONDS = 30.0
 _STEADY_ALERTS = 10
 # Alerts fire for the first half of these seconds. Some flap, and some outlast the validity of a request.

@@ -48,7 +48,8 @@ class Alert(Record):
     fired. value: the last value of its expression. group: key of its rule group; empty if another program sent it.
     incident: id of its incident. false_since: since when it fires only because of `keep_firing_for`. missing_since:
     since when its series are missing. ends_at: when an alert of another program resolves unless it is sent again.
-    recent_firings: when it began to fire in the last hour. rule: id of the rule that evaluates it.
+    recent_firings: when it began to fire in the last hour. rule: id of the rule that evaluates it. first_incident: the
+    one that it had before a merge moved it.
     """
 
     kind: ClassVar[str] = "alert"
@@ -66,6 +67,7 @@ class Alert(Record):
     rule: str = ""
     generator_url: str = ""
     incident: str = ""
+    first_incident: str = ""
     false_since: int | None = None
     missing_since: int | None = None
     ends_at: int | None = None

@@ -30,7 +30,12 @@ async def post_alerts(url: str, alerts: Iterable[Alert], now: int, page_url: str
 
     page_url: the link for alerts that have none.
     """
-    fired_alerts = [alert for alert in alerts if alert.state == "firing" or alert.fired_at is not None]
+    # With another label `incident`, an Alertmanager would announce a second alert and let the first one expire.
+    fired_alerts = [
+        replace(alert, incident=alert.first_incident) if alert.first_incident else alert
+        for alert in alerts
+        if alert.state == "firing" or alert.fired_at is not None
+    ]
 
     def send(exchange: Exchange) -> str:
         payload = [_describe(alert, alert.routed_labels, now + _VALIDITY, page_url) for alert in fired_alerts]

@@ -112,6 +112,7 @@ def _parse(exchange: Exchange, url: str) -> Url:
     except ValueError as error:
         raise DeliveryError("the URL is not a valid http:// or https:// URL", is_permanent=True) from error
     tokens = [segment for segment in (parts.path or "").split("/") if len(segment) >= _MIN_TOKEN_LENGTH]
+    # A flag is no secret, and masking it would mangle JSON.
     values = [pair.partition("=")[2] for pair in (parts.query or "").split("&") if not pair.endswith("=true")]
     exchange.conceal(parts.request_uri, parts.path or "", *tokens, *values)
     return parts

@@ -81,7 +81,11 @@ async def correlate(
         if case.has_changed:
             _describe(case, graph)
             own_id = case.incident.id
-            records += [replace(alert, incident=own_id) for alert in case.alerts if alert.incident != own_id]
+            records += [
+                replace(alert, incident=own_id, first_incident=alert.first_incident or alert.incident)
+                for alert in case.alerts
+                if alert.incident != own_id
+            ]
         incident = _track_recovery(case, now)
         if incident is not state[Incident].get(incident.id):
             records.append(incident)

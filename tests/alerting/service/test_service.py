@@ -144,3 +144,16 @@ async def test_notifications_of_two_tenants_differ_in_id_and_link(store, tmp_pat
     link = "http://127.0.0.1:1/alerts?view=rules&search=Always"
     assert links == {None: link, "shop": f"{link}&tenant=shop"}
     assert len({request.headers["Idempotency-Key"] for request in webhook.requests}) == 2
+
+
+async def test_alertmanagers_get_the_same_labels_after_incidents_merge(store, tmp_path, webhook):
+    conditions = ["vector(1)"] * 4 + [f"vector(time()) > {START // 1000 + 30}"]
+    rules = [ALWAYS | {"expr": expr, "labels": {"service": f"s{index}"}} for index, expr in enumerate(conditions)]
+    process = Process(store, write_files(tmp_path, webhook.url, rules=rules, alertmanagers=[webhook.url]))
+    await process.step_at(0)
+    process.restart()
+    await process.step_at(120)
+    before, after = ({tuple(sorted(alert["labels"].items())) for alert in request.json} for request in webhook.requests)
+    assert len({dict(labels)["incident"] for labels in before}) == 4
+    assert len({alert.incident for alert in process.records(Alert)}) == 1
+    assert before < after
