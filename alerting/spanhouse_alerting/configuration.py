@@ -20,7 +20,7 @@ from spanhouse_alerting.files.alertmanager_file import (
     default_alertmanager_file,
     read_alertmanager_file,
 )
-from spanhouse_alerting.files.documents import InvalidFile, read_document
+from spanhouse_alerting.files.documents import InvalidFile, describe_problems, read_document
 from spanhouse_alerting.files.rule_file import RuleFile, RuleGroup
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.rules import builtin_groups
@@ -103,13 +103,11 @@ class Configuration:
             file = read_alertmanager_file(self._watch(section.config_file))
             for pattern in file.template_patterns:
                 self._watch(Path(pattern))
-        if section.fallback not in ("", *(receiver.name for receiver in file.receivers)):
-            raise InvalidFile(f"{self._path}: fallback: config_file has no receiver {section.fallback!r}")
+        location = ("tenants", tenant) if tenant != "default" else ()
+        if problems := [((*location, *keys), reason) for keys, reason in section.undefined_names(file)]:
+            raise InvalidFile(describe_problems(self._path, problems))
         destinations = create_destinations(section.config_file, file, url, section.fallback, tenant)
-        try:
-            router = Router(file, section.maintenance, section.escalations)
-        except ValueError as error:
-            raise InvalidFile(f"{self._path}: {error}") from error
+        router = Router(file, section.maintenance, section.escalations)
         evaluation = EvaluationOptions(
             missing_data=section.missing_data,
             query_offset=section.query_offset,
@@ -121,7 +119,7 @@ class Configuration:
         return TenantConfig(section, self._load_groups(section, tenant), evaluation, file, router, destinations)
 
     def _load_groups(self, section: TenantSection, tenant: str) -> dict[str, RuleGroup]:
-        groups = _enabled_builtin_groups(section, self._path)
+        groups = _enabled_builtin_groups(section)
         if tenant == OWN_TENANT:  # the other rules are for applications, and would keep an idle process busy
             groups = {key: group for key, group in groups.items() if group.name.startswith("spanhouse")}
         for pattern in section.rule_files:
@@ -151,12 +149,9 @@ def create_destinations(
         raise InvalidFile(f"{path}: {error}") from error
 
 
-def _enabled_builtin_groups(section: TenantSection, path: Path | None) -> dict[str, RuleGroup]:
-    groups = builtin_groups().values()
-    if unknown := set(section.disabled_rules) - {rule.name for group in groups for rule in group.rules}:
-        raise InvalidFile(f"{path}: disabled_rules: there is no built-in rule {min(unknown)!r}")
+def _enabled_builtin_groups(section: TenantSection) -> dict[str, RuleGroup]:
     enabled = {}
-    for group in groups if section.builtin_rules else ():
+    for group in builtin_groups().values() if section.builtin_rules else ():
         if rules := tuple(rule for rule in group.rules if rule.name not in section.disabled_rules):
             enabled[f"builtin;{group.name}"] = group.model_copy(update={"rules": rules})
     return enabled

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Annotated, Self
 
@@ -10,8 +11,10 @@ from spanhouse_storage.tenant import tenant_of
 
 from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.analysis import Baseline, Capacity, Count, Slo
-from spanhouse_alerting.files.documents import Duration, Section
+from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
+from spanhouse_alerting.files.documents import Duration, Problem, Section
 from spanhouse_alerting.routing.policies import Escalation, Maintenance
+from spanhouse_alerting.rules import builtin_groups
 
 OWN_TENANT = "_spanhouse"
 
@@ -32,6 +35,12 @@ def _check_tenant(name: str) -> str:
         return tenant_of(name)
     except ValueError:  # its message is about the HTTP header
         raise ValueError("a tenant has 1 to 64 letters, digits and . _ -") from None
+
+
+def _check_builtin_rule(name: str) -> str:
+    if all(rule.name != name for group in builtin_groups().values() for rule in group.rules):
+        raise ValueError(f"there is no built-in rule {name!r}")
+    return name
 
 
 RelativePath = Annotated[Path, AfterValidator(_resolve)]
@@ -74,7 +83,7 @@ class TenantSection(Section):
     counts: tuple[Count, ...] = ()
     analysis: bool = True
     builtin_rules: bool = True
-    disabled_rules: tuple[str, ...] = ()
+    disabled_rules: tuple[Annotated[str, AfterValidator(_check_builtin_rule)], ...] = ()
     missing_data: Duration = 300_000
     query_offset: Duration = 10_000
     severities: dict[str, Severity] = Field(default_factory=dict)
@@ -88,6 +97,18 @@ class TenantSection(Section):
         if repeated := {name for name in names if names.count(name) > 1}:
             raise ValueError(f"slos, baselines, capacities and counts need unique names: {min(repeated)!r} is repeated")
         return self
+
+    def undefined_names(self, file: AlertmanagerFile) -> Iterator[Problem]:
+        """Yield the references to receivers and time intervals that `config_file` lacks."""
+        if self.fallback and self.fallback not in file.receivers_by_name:
+            yield ("fallback",), f"config_file has no receiver {self.fallback!r}"
+        for index, escalation in enumerate(self.escalations):
+            if escalation.receiver not in file.receivers_by_name:
+                yield ("escalations", index, "receiver"), f"config_file has no receiver {escalation.receiver!r}"
+        for index, window in enumerate(self.maintenance):
+            for name in window.time_intervals:
+                if name not in file.intervals_by_name:
+                    yield ("maintenance", index, "time_intervals"), f"config_file has no time interval {name!r}"
 
     @property
     def analyses(self) -> tuple[Slo | Baseline | Capacity | Count, ...]:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import glob
-from collections import Counter
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, PrivateAttr, ValidationInfo, field_validator, model_validator
 
-from spanhouse_alerting.files.documents import Duration, Section, read_document
+from spanhouse_alerting.files.documents import Duration, Location, Problem, Section, read_document, reject
 from spanhouse_alerting.files.receivers import GlobalSettings, Receiver
 from spanhouse_alerting.regex import Regex
 from spanhouse_alerting.routing.matchers import Matcher, Matchers
@@ -64,11 +63,11 @@ class Route(Section):
     def all_matchers(self) -> tuple[Matcher, ...]:
         return _combine(self.matchers, self.match, self.match_re)
 
-    def walk(self, path: str = "route") -> Iterator[tuple[str, Route]]:
+    def walk(self, location: Location = ("route",)) -> Iterator[tuple[Location, Route]]:
         """Yield this route and all below it, each with its position in the file."""
-        yield path, self
+        yield location, self
         for index, child in enumerate(self.routes):
-            yield from child.walk(f"{path}.routes[{index}]")
+            yield from child.walk((*location, "routes", index))
 
 
 class InhibitRule(Section):
@@ -140,18 +139,27 @@ class AlertmanagerFile(Section):
 
     @model_validator(mode="after")
     def _check_names(self) -> Self:
-        receivers = [receiver.name for receiver in self.receivers]
-        intervals = [interval.name for interval in (*self.mute_time_intervals, *self.time_intervals)]
-        for kind, names in (("receiver", receivers), ("time interval", intervals)):
-            if repeated := [name for name, count in Counter(names).items() if count > 1]:
-                raise ValueError(f"the {kind} {repeated[0]!r} is defined more than once")
-        for path, route in self.route.walk():
+        reject(self._repeated_names())
+        reject(self._undefined_names())
+        return self
+
+    def _repeated_names(self) -> Iterator[Problem]:
+        seen = set()
+        for key in ("receivers", "mute_time_intervals", "time_intervals"):
+            kind = "receiver" if key == "receivers" else "time interval"
+            for index, item in enumerate(getattr(self, key)):
+                if (kind, item.name) in seen:
+                    yield (key, index), f"the {kind} {item.name!r} is defined more than once"
+                seen.add((kind, item.name))
+
+    def _undefined_names(self) -> Iterator[Problem]:
+        receivers, intervals = self.receivers_by_name, self.intervals_by_name
+        for location, route in self.route.walk():
             if route.receiver and route.receiver not in receivers:
-                raise ValueError(f"{path}: the receiver {route.receiver!r} is not defined")
+                yield location, f"the receiver {route.receiver!r} is not defined"
             for name in (*route.mute_time_intervals, *route.active_time_intervals):
                 if name not in intervals:
-                    raise ValueError(f"{path}: the time interval {name!r} is not defined")
-        return self
+                    yield location, f"the time interval {name!r} is not defined"
 
     @model_validator(mode="after")
     def _read_templates(self, info: ValidationInfo) -> Self:

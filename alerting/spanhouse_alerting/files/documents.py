@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any, TypeAlias, TypeVar
 
 import yaml
 from pydantic import BaseModel, BeforeValidator, ConfigDict, PlainSerializer, ValidationError, WithJsonSchema
-from pydantic_core import ErrorDetails
+from pydantic_core import ErrorDetails, InitErrorDetails
 
+_LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _UNITS = {"y": 31_536_000_000, "w": 604_800_000, "d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
 _DURATION = re.compile("".join(rf"(?:([0-9]+){unit})?" for unit in _UNITS))
 
@@ -26,6 +27,10 @@ class Section(BaseModel):
 
 
 Model = TypeVar("Model", bound=Section)
+
+Location: TypeAlias = tuple[str | int, ...]
+Problem: TypeAlias = tuple[Location, str]
+"""The keys and indexes that lead to a value, and what is wrong with it."""
 
 
 def parse_duration(text: object) -> int:
@@ -68,7 +73,7 @@ def read_document(path: Path, model: type[Model]) -> Model:
 def parse_document(content: bytes | str, model: type[Model], name: str, directory: Path | None = None) -> Model:
     """Parse YAML or JSON. All scalars are texts until the model converts them, so the label `no` stays `no`."""
     try:
-        root = yaml.compose(content, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+        root = yaml.compose(content, _LOADER)
         return model.model_validate(_value(root) or {}, context={"directory": directory})
     except yaml.MarkedYAMLError as error:
         line = error.problem_mark.line + 1 if error.problem_mark else 1
@@ -76,7 +81,25 @@ def parse_document(content: bytes | str, model: type[Model], name: str, director
     except (yaml.YAMLError, RecursionError) as error:
         raise InvalidFile(f"{name}: not valid YAML: {error}") from error
     except ValidationError as error:
-        raise InvalidFile("\n".join(_describe(name, root, problem) for problem in error.errors())) from error
+        raise InvalidFile("\n".join(_describe(name, root, _problem(details)) for details in error.errors())) from error
+
+
+def reject(problems: Iterable[Problem]) -> None:
+    """Let a validator fail if there are problems. Their locations are relative to its section."""
+    errors = [
+        InitErrorDetails(type="value_error", loc=path, input=None, ctx={"error": message}) for path, message in problems
+    ]
+    if errors:
+        raise ValidationError.from_exception_data("file", errors)
+
+
+def describe_problems(path: Path | None, problems: Iterable[Problem]) -> str:
+    """Return a message with the lines of problems that show only after a file was read, together with other files."""
+    try:
+        root = yaml.compose(path.read_bytes(), _LOADER) if path else None
+    except (OSError, yaml.YAMLError):  # it has changed in the meantime
+        root = None
+    return "\n".join(_describe(str(path), root, problem) for problem in problems)
 
 
 def _value(node: yaml.Node | None) -> Any:
@@ -98,11 +121,15 @@ def _value(node: yaml.Node | None) -> Any:
     return {key: value for key, value in (merged | own).items() if value is not None}
 
 
-def _describe(name: str, root: yaml.Node | None, problem: ErrorDetails) -> str:
-    path = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in problem["loc"]).lstrip(".")
+def _problem(details: ErrorDetails) -> Problem:
     reasons = {"extra_forbidden": "this key is unknown or not supported", "missing": "this key is missing"}
-    reason = reasons.get(problem["type"], problem["msg"].removeprefix("Value error, "))
-    return f"{name}:{_line(root, problem['loc'])}: {path}{': ' if path else ''}{reason}"
+    return details["loc"], reasons.get(details["type"], details["msg"].removeprefix("Value error, "))
+
+
+def _describe(name: str, root: yaml.Node | None, problem: Problem) -> str:
+    location, reason = problem
+    path = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in location).lstrip(".")
+    return f"{name}:{_line(root, location)}: {path}{': ' if path else ''}{reason}"
 
 
 def _line(node: yaml.Node | None, path: Sequence[int | str]) -> int:

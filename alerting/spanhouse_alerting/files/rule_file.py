@@ -7,25 +7,21 @@ which Prometheus notices only when it evaluates the rule.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Self, TypeAlias
+from collections.abc import Iterator, Mapping
+from typing import Any, Self
 
 import promql_parser as nodes
-from pydantic import BaseModel, Field, ModelWrapValidatorHandler, ValidationError, field_validator, model_validator
-from pydantic_core import InitErrorDetails
+from pydantic import BaseModel, Field, ModelWrapValidatorHandler, field_validator, model_validator
 from spanhouse_query.metrics.promql import BadExpression, parse
 from spanhouse_query.metrics.promql.parser import is_range_vector, selectors_in, strip_parentheses
 
-from spanhouse_alerting.files.documents import Duration, Section
+from spanhouse_alerting.files.documents import Duration, Problem, Section, reject
 from spanhouse_alerting.templates import TemplateError, check_rule_template
 
 DEFAULT_INTERVAL = 30_000
 
 _METRIC_NAME = re.compile(r"[a-zA-Z_:][a-zA-Z0-9_:]*")
 _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*")
-
-# The path of a key in its section, and what is wrong with it.
-_Problem: TypeAlias = tuple[tuple[str | int, ...], str]
 
 
 class Rule(Section):
@@ -57,10 +53,10 @@ class Rule(Section):
 
     @model_validator(mode="after")
     def _check(self) -> Self:
-        _reject(self._problems())
+        reject(self._problems())
         return self
 
-    def _problems(self) -> Iterator[_Problem]:
+    def _problems(self) -> Iterator[Problem]:
         if bool(self.alert) == bool(self.record):
             yield (), "a rule needs exactly one of `alert` and `record`"
         elif self.record:
@@ -97,7 +93,7 @@ class RuleGroup(Section):
 
     @model_validator(mode="after")
     def _check(self) -> Self:
-        _reject(_label_problems("labels", self.labels, are_templates=any(rule.alert for rule in self.rules)))
+        reject(_label_problems("labels", self.labels, are_templates=any(rule.alert for rule in self.rules)))
         return self
 
 
@@ -111,7 +107,7 @@ class RuleFile(Section):
             return _PrometheusRule.model_validate(content).spec
         file = validate(content)
         first_index = {group.name: index for index, group in reversed(list(enumerate(file.groups)))}
-        _reject(
+        reject(
             (("groups", index, "name"), f"there is already a group {group.name!r} in this file")
             for index, group in enumerate(file.groups)
             if first_index[group.name] != index
@@ -125,7 +121,7 @@ class _PrometheusRule(BaseModel):
     spec: RuleFile
 
 
-def _label_problems(key: str, labels: Mapping[str, str], *, are_templates: bool) -> Iterator[_Problem]:
+def _label_problems(key: str, labels: Mapping[str, str], *, are_templates: bool) -> Iterator[Problem]:
     for name, text in labels.items():
         if not _LABEL_NAME.fullmatch(name) or (key, name) == ("labels", "__name__"):
             yield (key, name), f"{name!r} is not a valid name"
@@ -134,12 +130,3 @@ def _label_problems(key: str, labels: Mapping[str, str], *, are_templates: bool)
                 check_rule_template(text)
         except TemplateError as error:
             yield (key, name), str(error)
-
-
-def _reject(problems: Iterable[_Problem]) -> None:
-    """Raise an error that has the path of each problem, so that messages can name its line."""
-    errors = [
-        InitErrorDetails(type="value_error", loc=path, input=None, ctx={"error": message}) for path, message in problems
-    ]
-    if errors:
-        raise ValidationError.from_exception_data("rules", errors)

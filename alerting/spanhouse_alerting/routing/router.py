@@ -64,18 +64,12 @@ class Routing:
 
 
 class Router:
-    """The routing configuration of a tenant. Raises ValueError for an undefined receiver or time interval."""
+    """The routing configuration of a tenant. The file must define the names that the policies use."""
 
     def __init__(
         self, file: AlertmanagerFile, maintenance: Sequence[Maintenance] = (), escalations: Sequence[Escalation] = ()
     ) -> None:
         intervals = file.intervals_by_name
-        for index, window in enumerate(maintenance):
-            if undefined := [name for name in window.time_intervals if name not in intervals]:
-                raise ValueError(f"maintenance[{index}]: the time interval {undefined[0]!r} is not defined")
-        for index, escalation in enumerate(escalations):
-            if escalation.receiver not in file.receivers_by_name:
-                raise ValueError(f"escalations[{index}]: the receiver {escalation.receiver!r} is not defined")
         self.file = file
         self._root = build_tree(file)
         self._escalations = [escalation_node(escalation, self._root) for escalation in escalations]

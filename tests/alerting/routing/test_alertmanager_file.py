@@ -106,3 +106,13 @@ def test_names_are_unique():
 def test_unreachable_routes(routes, positions):
     problems = unreachable_routes(parse_file(f"{{routes: [{routes}]}}"))
     assert [problem.split()[0].removeprefix("route.routes") for problem in problems] == positions
+
+
+def test_errors_for_names_have_their_lines(tmp_path):
+    path = tmp_path / "alertmanager.yml"
+    path.write_text("receivers:\n- name: a\nroute:\n  receiver: a\n  routes:\n  - receiver: b\n")
+    with pytest.raises(InvalidFile, match=r"yml:6: route.routes\[0\]: the receiver 'b' is not defined$"):
+        read_alertmanager_file(path)
+    path.write_text("route: {receiver: a}\nreceivers:\n- name: a\n- name: a\n")
+    with pytest.raises(InvalidFile, match=r"yml:4: receivers\[1\]: the receiver 'a' is defined more than once$"):
+        read_alertmanager_file(path)

@@ -118,13 +118,6 @@ def test_maintenance_window():
     assert timeline.run("2h") == ["30s team changed +B", "1h30s team changed +A +B"]
 
 
-def test_policies_need_defined_names():
-    with pytest.raises(ValueError, match=r"maintenance\[0\]: the time interval 'night' is not defined"):
-        Timeline(maintenance=["{time_intervals: [night]}"])
-    with pytest.raises(ValueError, match=r"escalations\[0\]: the receiver 'boss' is not defined"):
-        Timeline(escalations=["{receiver: boss}"])
-
-
 @pytest.mark.parametrize(("keys", "problem"), [("within: 5m", "needs repeats"), ("repeats: 2, within: 2h", "most 1h")])
 def test_invalid_escalation(keys, problem):
     with pytest.raises(InvalidFile, match=problem):

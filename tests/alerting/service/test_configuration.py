@@ -63,10 +63,6 @@ def test_invalid_file_keeps_the_previous_configuration_until_it_is_corrected(tmp
     [
         ({"rule_file": []}, "rule_file: this key is unknown"),
         ({"rule_files": ["missing.yaml"]}, "missing.yaml: No such file"),
-        ({"fallback": "nobody"}, "has no receiver 'nobody'"),
-        ({"escalations": [{"receiver": "nobody"}]}, "nobody"),
-        ({"maintenance": [{"time_intervals": ["never"]}]}, "never"),
-        ({"disabled_rules": ["Unknown"]}, "no built-in rule 'Unknown'"),
         ({"alertmanagers": ["localhost:9093"]}, "must begin with http://"),
         ({"heartbeat": {"every": "1m"}}, "set either url or url_file"),
         ({"missing_data": 5}, "'5' is not a duration"),
@@ -78,6 +74,27 @@ def test_invalid_file_keeps_the_previous_configuration_until_it_is_corrected(tmp
 def test_error_names_the_cause(tmp_path, settings, message):
     with pytest.raises(InvalidFile, match=message):
         Configuration(write_files(tmp_path, URL, **settings))
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("fallback: boss", "2: fallback: config_file has no receiver 'boss'"),
+        ("tenants:\n  shop:\n    fallback: boss", "4: tenants.shop.fallback: config_file has no receiver 'boss'"),
+        ("disabled_rules:\n- ServiceSlow\n- Slow", "4: disabled_rules[1]: there is no built-in rule 'Slow'"),
+        ("escalations:\n- after: 1m\n  receiver: x", "4: escalations[0].receiver: config_file has no receiver 'x'"),
+        (
+            "maintenance:\n- time_intervals: [night]",
+            "3: maintenance[0].time_intervals: config_file has no time interval 'night'",
+        ),
+    ],
+)
+def test_error_for_an_undefined_name_has_its_position(tmp_path, text, message):
+    path = tmp_path / "alerting.yaml"
+    path.write_text(f"analysis: false\n{text}")
+    with pytest.raises(InvalidFile) as error:
+        Configuration(path)
+    assert str(error.value) == f"{path}:{message}"
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
