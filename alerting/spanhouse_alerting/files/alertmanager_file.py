@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import glob
-from collections.abc import Iterator, Mapping
+import re
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Self
 
@@ -91,6 +92,15 @@ class InhibitRule(Section):
         return _combine(self.target_matchers, self.target_match, self.target_match_re)
 
 
+def _builtin_route(receivers: Sequence[str]) -> Route:
+    """Return a route to the receivers that the label `receiver` lists with commas, and otherwise to the first one."""
+    routes = [
+        {"receiver": name, "match_re": {"receiver": rf"(.*,)?\s*{re.escape(name)}\s*(,.*)?"}, "continue": True}
+        for name in receivers
+    ]
+    return Route.model_validate({"receiver": receivers[0], "group_by": ["incident"], "routes": routes})
+
+
 def _apply_defaults(receiver: Receiver, info: ValidationInfo) -> Receiver:
     # The settings are missing if they are invalid, which is reported for them.
     return receiver.with_defaults(info.data["global_"]) if "global_" in info.data else receiver
@@ -127,6 +137,16 @@ class AlertmanagerFile(Section):
     @property
     def intervals_by_name(self) -> dict[str, TimeInterval]:
         return {interval.name: interval for interval in (*self.mute_time_intervals, *self.time_intervals)}
+
+    @model_validator(mode="before")
+    @classmethod
+    def _add_builtin_route(cls, content: object) -> object:
+        if not isinstance(content, dict) or "route" in content or not isinstance(content.get("receivers"), list):
+            return content
+        # Receivers without a valid name are reported when they are validated.
+        names = [receiver.get("name") for receiver in content["receivers"] if isinstance(receiver, dict)]
+        valid_names = [name for name in names if name and isinstance(name, str)]
+        return {**content, "route": _builtin_route(valid_names)} if valid_names else content
 
     @field_validator("route")
     @classmethod

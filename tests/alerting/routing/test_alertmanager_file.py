@@ -116,3 +116,33 @@ def test_errors_for_names_have_their_lines(tmp_path):
     path.write_text("route: {receiver: a}\nreceivers:\n- name: a\n- name: a\n")
     with pytest.raises(InvalidFile, match=r"yml:4: receivers\[1\]: the receiver 'a' is defined more than once$"):
         read_alertmanager_file(path)
+
+
+@pytest.mark.parametrize(
+    ("label", "receivers"),
+    [
+        (None, ["team"]),
+        ("on call (db.1)", ["on call (db.1)"]),
+        ("on call (db-1)", ["team"]),
+        ("lead, team", ["team", "lead"]),
+        ("leader", ["team"]),
+        ("unknown,lead", ["lead"]),
+    ],
+)
+def test_label_names_the_receivers_if_there_is_no_route(tmp_path, label, receivers):
+    path = tmp_path / "alertmanager.yml"
+    path.write_text("receivers: [{name: team}, {name: on call (db.1)}, {name: lead}]")
+    file, state = read_alertmanager_file(path), TenantState()
+    alert = Alert(labels={"receiver": label} if label else {"a": "b"}, state="firing", active_at=0, incident="i1")
+    state.apply([alert])
+    assert Router(file).receivers_of(alert) == receivers
+    assert [group.labels for group in Router(file).groups(state)] == [{"incident": "i1"}] * len(receivers)
+    assert unreachable_routes(file) == []
+
+
+@pytest.mark.parametrize("text", ["{}", "receivers: []", "receivers: team", "receivers: [team, {name: [a]}]"])
+def test_file_needs_a_route_or_a_receiver(tmp_path, text):
+    path = tmp_path / "alertmanager.yml"
+    path.write_text(text)
+    with pytest.raises(InvalidFile, match="route: this key is missing"):
+        read_alertmanager_file(path)
