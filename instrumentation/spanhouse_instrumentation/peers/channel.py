@@ -16,6 +16,7 @@ from opentelemetry.trace import INVALID_SPAN, Link, NonRecordingSpan, Span, Span
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.peers.clock import elapsed_ns
+from spanhouse_instrumentation.peers.datagram import MessageContext, with_metrics
 from spanhouse_instrumentation.peers.handler import wrap_handler
 from spanhouse_instrumentation.peers.hop import UNKNOWN_HOP, Hop, incoming_hop, with_incoming_hop, with_outgoing_hop
 from spanhouse_instrumentation.peers.metrics import ChannelMetrics
@@ -128,7 +129,7 @@ class Channel:
         hop = self._next_hop(UNKNOWN_HOP, message_id)
         span = self._start_producer_span("send", "sent", hop, to)
         self._remember(hop, span)
-        return span, with_outgoing_hop(hop)
+        return span, with_metrics(self._metrics, with_outgoing_hop(hop))
 
     @suppress_errors(default=_NO_SPAN)
     def _start_forward(self, to: str) -> tuple[Span, Context]:
@@ -136,11 +137,11 @@ class Channel:
         hop = self._next_hop(previous_hop, previous_hop.message_id)
         arrival = get_value(_ARRIVAL)
         if isinstance(arrival, Arrival) and arrival.duplicate:
-            return arrival.span, with_outgoing_hop(hop)
+            return arrival.span, with_metrics(self._metrics, with_outgoing_hop(hop))
         span = self._start_producer_span("forward", "forwarded", hop, to)
         if not previous_hop.message_id:
             self._remember(hop, span)
-        return span, with_outgoing_hop(hop)
+        return span, with_metrics(self._metrics, with_outgoing_hop(hop))
 
     def _next_hop(self, previous_hop: Hop, message_id: str) -> Hop:
         return Hop(
@@ -163,6 +164,8 @@ class Channel:
 
     @suppress_errors(default=(Arrival(), Message(), Context()))
     def _start_receive(self, context: Context, trust: str, clock_offset: int) -> tuple[Arrival, Message, Context]:
+        if isinstance(context, MessageContext):
+            self._metrics.count_received_bytes(context.size)
         hop = UNKNOWN_HOP if trust == "ignore" else incoming_hop(context)
         inner_context = with_incoming_hop(hop, context if trust == "trust" else Context())
         message, is_new = self._recent_messages.add(hop.message_id)

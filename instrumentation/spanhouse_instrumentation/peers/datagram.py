@@ -9,16 +9,29 @@ from typing import TypeVar, cast
 
 from opentelemetry import baggage, trace
 from opentelemetry.baggage.propagation import W3CBaggagePropagator
-from opentelemetry.context import Context
+from opentelemetry.context import Context, create_key, get_value, set_value
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.peers.block import MAGIC, VERSION, Block, decode
 from spanhouse_instrumentation.peers.hop import outgoing_hop, with_incoming_hop
+from spanhouse_instrumentation.peers.metrics import ChannelMetrics
 from spanhouse_instrumentation.peers.w3c import encode_baggage, parse_baggage, parse_tracestate
 
 Message = TypeVar("Message", bound="bytes | str")
 
 _MAGIC_TEXT = b64encode(MAGIC + bytes([VERSION])).decode()
+_METRICS = create_key("spanhouse-channel-metrics")
+
+
+class MessageContext(Context):
+    """The trace context of a received message, with the message's size in bytes, which is not one of its values."""
+
+    size = 0
+
+
+def with_metrics(metrics: ChannelMetrics, context: Context) -> Context:
+    """Return a trace context in which `wrap` counts the bytes of its results as sent."""
+    return set_value(_METRICS, metrics, context)
 
 
 def wrap(payload: Message, context: Context | None = None) -> Message:
@@ -27,9 +40,13 @@ def wrap(payload: Message, context: Context | None = None) -> Message:
     Without an active span, the message stays unchanged.
     """
     if isinstance(payload, str):
-        text = b64encode(_encode_context(context, payload.startswith(_MAGIC_TEXT))).decode().rstrip("=") + payload
-        return cast("Message", text)
-    return cast("Message", _encode_context(context, payload[:2] == MAGIC) + payload)
+        prefix = b64encode(_encode_context(context, payload.startswith(_MAGIC_TEXT))).decode().rstrip("=")
+        message: bytes | str = prefix + payload
+    else:
+        message = _encode_context(context, payload[:2] == MAGIC) + payload
+    if isinstance(metrics := get_value(_METRICS, context), ChannelMetrics):
+        metrics.count_sent_bytes(_size(message))
+    return cast("Message", message)
 
 
 def split(data: Message) -> tuple[Context, Message]:
@@ -38,8 +55,15 @@ def split(data: Message) -> tuple[Context, Message]:
     The context is empty if the message has none. It is under the control of the sender: a span that starts in it
     becomes a child of the sender's span.
     """
-    context, length = _decode_context(data)
+    values, length = _decode_context(data)
+    context = MessageContext(values)
+    context.size = _size(data)
     return context, cast("Message", data[length:]) if length else data
+
+
+@suppress_errors(default=0)
+def _size(data: bytes | str) -> int:
+    return len(data.encode(errors="replace") if isinstance(data, str) and not data.isascii() else data)
 
 
 @suppress_errors(default=b"")

@@ -49,4 +49,5 @@ def _split_arguments(args: tuple[Any, ...]) -> tuple[Context, tuple[Any, ...]]:
             context, payload = (extract(argument) if isinstance(argument, Mapping) else Context()), argument
         if context or payload is not argument:
             return context, (*args[:index], payload, *args[index + 1 :])
-    return Context(), args
+    # The size of a message without trace context counts too.
+    return next((split(argument)[0] for argument in args if isinstance(argument, (bytes, str))), Context()), args

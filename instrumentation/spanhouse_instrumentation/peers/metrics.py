@@ -1,6 +1,9 @@
-"""Metrics about the messages between peers, such as their number and transit time."""
+"""Metrics about a peer's messages, connections and distributed hash table, which built-in alert rules use."""
 
 from __future__ import annotations
+
+import time
+from collections.abc import Callable
 
 from opentelemetry.metrics import MeterProvider, get_meter
 
@@ -10,12 +13,20 @@ from spanhouse_instrumentation.errors import suppress_errors
 class ChannelMetrics:
     """Metrics about one kind of messages between peers."""
 
-    def __init__(self, channel: str, provider: MeterProvider | None) -> None:
+    def __init__(
+        self, channel: str, provider: MeterProvider | None, clock: Callable[[], float] = time.monotonic
+    ) -> None:
         meter = get_meter("spanhouse.peers", meter_provider=provider)
         self._attributes = {"spanhouse.channel": channel}
         self._messages = meter.create_counter(
             "spanhouse.peers.messages", "{message}", "Sent, received, forwarded, delivered and duplicate messages."
         )
+        self._io = meter.create_counter("spanhouse.peers.io", "By", "Size of the sent and received messages.")
+        self._largest = meter.create_gauge(
+            "spanhouse.peers.message.max_size", "By", "Largest message received in this and the previous minute."
+        )
+        self._clock = clock
+        self._largest_by_minute: dict[int, int] = {}
         self._durations = {
             "received": meter.create_histogram(
                 "spanhouse.peers.transit.duration",
@@ -33,3 +44,62 @@ class ChannelMetrics:
         self._messages.add(1, {**self._attributes, "spanhouse.hop.type": hop_type})
         if duration_ns is not None and duration_ns >= 0:
             self._durations[hop_type].record(duration_ns / 1e9, self._attributes)
+
+    @suppress_errors(default=None)
+    def count_sent_bytes(self, size: int) -> None:
+        self._io.add(size, {**self._attributes, "network.io.direction": "transmit"})
+
+    @suppress_errors(default=None)
+    def count_received_bytes(self, size: int) -> None:
+        self._io.add(size, {**self._attributes, "network.io.direction": "receive"})
+        # A gauge exports only its last value, so a size has to stay for a whole export interval.
+        minute, sizes = int(self._clock() // 60), self._largest_by_minute
+        sizes = {minute - 1: sizes.get(minute - 1, 0), minute: max(sizes.get(minute, 0), size)}
+        self._largest_by_minute = sizes
+        self._largest.set(max(sizes.values()), self._attributes)
+
+
+class ConnectionMetrics:
+    """Metrics about the connections of this peer to other peers. Create it when the peer joins the network."""
+
+    def __init__(self, *, meter_provider: MeterProvider | None = None) -> None:
+        meter = get_meter("spanhouse.peers", meter_provider=meter_provider)
+        self._open = meter.create_up_down_counter("spanhouse.peers.connections", "{connection}", "Open connections.")
+        self._opened = meter.create_counter("spanhouse.peers.connections.opened", "{connection}", "New connections.")
+        self._bad = meter.create_counter(
+            "spanhouse.peers.connections.bad", "{connection}", "New connections with peers that are known to be bad."
+        )
+        # A peer that never gets a connection must have a series too.
+        self._open.add(0)
+
+    @suppress_errors(default=None)
+    def opened(self, *, known_bad: bool = False) -> None:
+        """Count a new connection. known_bad: whether the other peer is on the program's list of bad peers."""
+        self._open.add(1)
+        self._opened.add(1)
+        if known_bad:
+            self._bad.add(1)
+
+    @suppress_errors(default=None)
+    def closed(self) -> None:
+        """Count the end of a connection for which `opened` was called."""
+        self._open.add(-1)
+
+
+class DhtMetrics:
+    """Metrics about this peer's part in a distributed hash table."""
+
+    def __init__(self, *, meter_provider: MeterProvider | None = None) -> None:
+        meter = get_meter("spanhouse.peers", meter_provider=meter_provider)
+        self._puts = meter.create_counter("spanhouse.peers.dht.puts", "{put}", "Requests to store a value.")
+        self._lookups = meter.create_counter("spanhouse.peers.dht.lookups", "{lookup}", "Finished lookups of a key.")
+
+    @suppress_errors(default=None)
+    def put(self) -> None:
+        """Count a request of another peer to store a value."""
+        self._puts.add(1)
+
+    @suppress_errors(default=None)
+    def lookup(self, *, consistent: bool) -> None:
+        """Count a finished lookup. consistent: whether all peers that had the key returned the same value."""
+        self._lookups.add(1, {"spanhouse.dht.result": "consistent" if consistent else "inconsistent"})

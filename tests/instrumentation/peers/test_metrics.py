@@ -1,0 +1,79 @@
+import pytest
+from opentelemetry.context import Context
+from opentelemetry.sdk.metrics import MeterProvider
+from opentelemetry.sdk.metrics.export import InMemoryMetricReader
+from spanhouse_instrumentation.peers import Channel, ConnectionMetrics, DhtMetrics, split, wrap
+from spanhouse_instrumentation.peers.metrics import ChannelMetrics
+
+from tests.instrumentation.peers.recording import Recording
+
+
+@pytest.fixture
+def reader():
+    return InMemoryMetricReader()
+
+
+@pytest.fixture
+def provider(reader):
+    return MeterProvider([reader], shutdown_on_exit=False)
+
+
+@pytest.fixture
+def channel(provider):
+    return Channel("gossip", trust="trust", tracer_provider=Recording().create_provider("a"), meter_provider=provider)
+
+
+def values(reader, name, attribute=""):
+    """Return the values of a metric by an attribute."""
+    return {
+        point.attributes.get(attribute): point.value
+        for group in reader.get_metrics_data().resource_metrics
+        for scope in group.scope_metrics
+        for metric in scope.metrics
+        if metric.name == f"spanhouse.peers.{name}"
+        for point in metric.data.data_points
+    }
+
+
+def test_bytes_are_counted_for_each_copy_of_a_message(reader, channel):
+    with channel.sent():
+        first, second = wrap(b"hello"), wrap("gr\u00fc\u00df")
+    with channel.received(split(first)[0]):
+        wrap(b"not sent by the channel")
+        with channel.forwarded():
+            third = wrap(b"hello")
+    sent = len(first) + len(second.encode()) + len(third)
+    assert values(reader, "io", "network.io.direction") == {"transmit": sent, "receive": len(first)}
+
+
+def test_messages_without_trace_context_have_a_size_unless_it_is_unknown(reader, channel):
+    channel.handler(len)(b"12345")
+    with channel.received(split("\u00fc")[0]), channel.received(Context()):
+        pass
+    assert values(reader, "io", "network.io.direction") == {"receive": 7}
+
+
+def test_largest_size_stays_for_at_least_a_minute(reader, provider):
+    metrics = ChannelMetrics("gossip", provider, clock=iter([59, 60, 119, 120, 300]).__next__)
+    for size, largest in [(900, 900), (20, 900), (10, 900), (10, 20), (5, 5)]:
+        metrics.count_received_bytes(size)
+        assert values(reader, "message.max_size") == {None: largest}
+
+
+def test_connections_are_counted_from_the_start(reader, provider):
+    connections = ConnectionMetrics(meter_provider=provider)
+    assert values(reader, "connections") == {None: 0}
+    connections.opened()
+    connections.opened()
+    connections.opened(known_bad=True)
+    connections.closed()
+    assert [values(reader, f"connections{suffix}")[None] for suffix in ("", ".opened", ".bad")] == [2, 3, 1]
+
+
+def test_puts_and_lookups_are_counted(reader, provider):
+    dht = DhtMetrics(meter_provider=provider)
+    dht.put()
+    for consistent in (True, False, False):
+        dht.lookup(consistent=consistent)
+    assert values(reader, "dht.puts") == {None: 1}
+    assert values(reader, "dht.lookups", "spanhouse.dht.result") == {"consistent": 1, "inconsistent": 2}
