@@ -15,7 +15,19 @@ groups:
     labels:
       severity: warning
       type: network-partition
-      id: low-connectivity-{{ or $labels.instance $labels.job }}
+      id: isolated-{{ or $labels.instance $labels.job }}
     annotations:
       summary: The peer {{ or $labels.instance $labels.job }} sends messages, but has received none for five minutes
       description: It may be cut off from the other peers.
+  # With fewer than three neighbours, the loss of one or two cuts a peer off. Five minutes exclude its start, and the
+  # shorter window its stop.
+  - alert: PeerConnectivityLow
+    expr: sum by (job, instance) (last_over_time(spanhouse_peers_connections[2m])) < 3
+    for: 5m
+    labels:
+      severity: warning
+      type: network-partition
+      id: low-connectivity-{{ or $labels.instance $labels.job }}
+    annotations:
+      summary: The peer {{ or $labels.instance $labels.job }} has only {{ $value }} connections to other peers
+      description: It may soon be cut off from the network.

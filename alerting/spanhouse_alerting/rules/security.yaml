@@ -32,11 +32,54 @@ groups:
     annotations:
       summary: The peer {{ or $labels.instance $labels.job }} receives {{ $value | humanize }} times its usual messages
       description: The last five minutes are compared with the hour before.
-  # Peers keep their connections, so 100 more within a minute are a flood. For web servers that is normal.
+  # The same for bytes, because few messages can also fill a link. Less than 10 kB a second fill none.
+  - alert: PeerThroughputSpike
+    expr: |
+      (
+        (sum by (job, instance) (rate(spanhouse_peers_io_bytes_total[5m])) >= 10000)
+        / sum by (job, instance) (rate(spanhouse_peers_io_bytes_total[1h] offset 5m))
+        and on (job, instance) spanhouse_peers_io_bytes_total offset 1h
+      ) > 5
+    labels:
+      severity: warning
+      type: traffic-spike
+    annotations:
+      summary: The peer {{ or $labels.instance $labels.job }} transfers {{ $value | humanize }} times its usual bytes
+      description: The last five minutes are compared with the hour before.
+  # Messages of one kind have similar sizes, so three times the average stands out. The average needs 100 messages, and
+  # channels that also had such large ones in the hour before are excluded.
+  - alert: PeerMessageLarge
+    expr: |
+      (
+        max by (job, instance, spanhouse_channel) (max_over_time(spanhouse_peers_message_max_size_bytes[2m]))
+        / sum by (job, instance, spanhouse_channel) (increase(spanhouse_peers_io_bytes_total{
+          network_io_direction="receive"}[1h] offset 5m))
+        * (sum by (job, instance, spanhouse_channel) (increase(spanhouse_peers_messages_total{
+          spanhouse_hop_type=~"received|duplicate"}[1h] offset 5m)) >= 100)
+        unless
+        max by (job, instance, spanhouse_channel) (max_over_time(spanhouse_peers_message_max_size_bytes[1h] offset 5m))
+        / sum by (job, instance, spanhouse_channel) (increase(spanhouse_peers_io_bytes_total{
+          network_io_direction="receive"}[1h] offset 5m))
+        * sum by (job, instance, spanhouse_channel) (increase(spanhouse_peers_messages_total{
+          spanhouse_hop_type=~"received|duplicate"}[1h] offset 5m)) > 3
+      ) > 3
+    labels:
+      severity: info
+      type: large-message-anomaly
+    annotations:
+      summary: The peer {{ or $labels.instance $labels.job }} got a message of {{ $value | humanize }} times the average
+      description: >-
+        The largest message of {{ $labels.spanhouse_channel }} had
+        {{ range printf "max(max_over_time(spanhouse_peers_message_max_size_bytes{job=%q, instance=%q,
+        spanhouse_channel=%q}[2m]))" $labels.job $labels.instance $labels.spanhouse_channel | query
+        }}{{ .Value | humanize1024 }}B{{ end }}.
+  # Peers keep their connections, so 100 new ones within a minute are a flood. For web servers that is normal. If a peer
+  # does not count its connections, those of its host are used.
   - alert: PeerConnectionFlood
     expr: |
       (
-        sum by (job, instance) (system_network_connections{state="ESTABLISHED"})
+        60 * sum by (job, instance) (rate(spanhouse_peers_connections_opened_total[2m]))
+        or sum by (job, instance) (system_network_connections{state="ESTABLISHED"})
         - sum by (job, instance) (system_network_connections{state="ESTABLISHED"} offset 1m)
         and on (job, instance) spanhouse_peers_messages_total offset 1h
       ) > 100
@@ -45,5 +88,55 @@ groups:
       severity: error
       type: connection-flood
     annotations:
-      summary: The host of {{ or $labels.instance $labels.job }} has {{ $value }} more connections than a minute ago
+      summary: The peer {{ or $labels.instance $labels.job }} has {{ $value | humanize }} new connections a minute
       description: Somebody may try to use up the connections of this peer.
+  # Over 50 new connections in five minutes replace all neighbours of a usual peer. One that has just started needs
+  # them.
+  - alert: PeerConnectionChurn
+    expr: |
+      (
+        sum by (job, instance) (increase(spanhouse_peers_connections_opened_total[5m]))
+        and on (job, instance) spanhouse_peers_connections_opened_total offset 10m
+      ) > 50
+    labels:
+      severity: warning
+      type: connection-churn
+    annotations:
+      summary: The peer {{ or $labels.instance $labels.job }} had {{ $value | humanize }} new connections in 5 minutes
+      description: The network is unstable, or somebody tries to surround this peer with many identities.
+  # The program decides which peers are bad, so one connection is enough. The first one creates the series, which then
+  # has no increase.
+  - alert: PeerConnectedToBadPeer
+    expr: |
+      sum by (job, instance) (
+        (spanhouse_peers_connections_bad_total unless spanhouse_peers_connections_bad_total offset 5m)
+        or increase(spanhouse_peers_connections_bad_total[5m])
+      ) > 0
+    labels:
+      severity: error
+      type: bad-peer-connection
+    annotations:
+      summary: The peer {{ or $labels.instance $labels.job }} has connected to a peer that is known to be bad
+      description: Check why the connection was not rejected.
+  # Keys are spread evenly over the peers and are republished rarely, so 1,000 a minute at one peer are aimed at it.
+  - alert: DhtFlood
+    expr: 60 * sum by (job, instance) (rate(spanhouse_peers_dht_puts_total[2m])) > 1000
+    keep_firing_for: 5m
+    labels:
+      severity: error
+      type: dht-flood
+    annotations:
+      summary: The peer {{ or $labels.instance $labels.job }} is asked to store {{ $value | humanize }} values a minute
+      description: Somebody may try to fill its storage or to displace other values.
+  # Some lookups overlap with an update of their key, but not four of five. Ten lookups exclude chance.
+  - alert: DhtPoisoned
+    expr: |
+      sum by (job, instance) (increase(spanhouse_peers_dht_lookups_total{spanhouse_dht_result="inconsistent"}[5m]))
+      / (sum by (job, instance) (increase(spanhouse_peers_dht_lookups_total[5m])) >= 10)
+      >= 0.8
+    labels:
+      severity: critical
+      type: data-poisoning
+    annotations:
+      summary: "{{ $value | humanizePercentage }} of the lookups of {{ or $labels.instance $labels.job }} disagree"
+      description: Other peers may return forged values.

@@ -2,15 +2,24 @@
 
 import anyio
 import pytest
+from opentelemetry.exporter.otlp.proto.common.metrics_encoder import encode_metrics
 from opentelemetry.proto.metrics.v1.metrics_pb2 import HistogramDataPoint
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from opentelemetry.sdk.metrics import MeterProvider
+from opentelemetry.sdk.metrics.export import InMemoryMetricReader
+from spanhouse_alerting.evaluation.catalogue import Catalogue
+from spanhouse_alerting.evaluation.expression import Expression
+from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
+from spanhouse_alerting.templates import expand_rule_template
+from spanhouse_instrumentation import peers
+from spanhouse_query.metrics.series import Steps
 
-from tests.alerting.incidents.rule_results import results_of
+from tests.alerting.incidents.rule_results import RULES, results_of
 from tests.alerting.incidents.system import HOUR, MINUTE, NOW, SECOND, System
 from tests.query.service import fresh_tenant
-from tests.support.metrics import counter, histogram, metrics_request, number
+from tests.support.metrics import counter, gauge, histogram, metrics_request, number
 from tests.support.spans import CONSUMER, INTERNAL, MILLISECOND, PRODUCER, SERVER, key_values, span
 
 AT = NOW - 30 * SECOND
@@ -151,12 +160,36 @@ def usage(name, attributes, **states):
     return counter(name, *(point for own in series for point in own), unit="By", monotonic=False)
 
 
-def messages(hop_type, usual, recent, minutes=70):
-    """Return a counter of a peer, with messages per minute before and in the last five minutes."""
+def events(name, usual, recent, attributes=None, minutes=70, unit="{event}"):
+    """Return a counter of a peer, with events per minute before and in the last five minutes."""
     total = lambda minute: usual * min(minute, 65) + recent * max(minute - 65, 0)  # noqa: E731
-    return counter(
-        "spanhouse.peers.messages", *points(total, {"spanhouse.hop.type": hop_type}, minutes), unit="{message}"
-    )
+    return counter(f"spanhouse.peers.{name}", *points(total, attributes or {}, minutes), unit=unit)
+
+
+def messages(hop_type, usual, recent, minutes=70):
+    return events("messages", usual, recent, {"spanhouse.hop.type": hop_type}, minutes, "{message}")
+
+
+def received_bytes(usual, recent):
+    return events("io", usual, recent, {"network.io.direction": "receive"}, unit="By")
+
+
+def sizes(earlier, recent, per_minute=10):
+    """Return the metrics of messages with 100 bytes on average, and with the given largest sizes."""
+    largest = points(lambda minute: recent if minute == 70 else earlier, {})
+    return [
+        messages("received", per_minute, per_minute),
+        received_bytes(100 * per_minute, 100 * per_minute),
+        gauge("spanhouse.peers.message.max_size", *largest, unit="By"),
+    ]
+
+
+def neighbours(count):
+    return counter("spanhouse.peers.connections", *points(lambda _: count, {}, 2), unit="{connection}", monotonic=False)
+
+
+def lookups(**recent):
+    return [events("dht.lookups", 0, count, {"spanhouse.dht.result": result}, 10) for result, count in recent.items()]
 
 
 def connections(added):
@@ -199,6 +232,19 @@ def hosts(service):
         "idle": [messages("sent", 10, 0), messages("received", 10, 0)],
         "flooded": [messages("received", 60, 400), connections(150)],
         "started": [messages("received", 400, 400, minutes=8), connections(150)],
+        "steady": [neighbours(3), events("connections.opened", 9, 9), events("connections.bad", 1, 0)],
+        "lonely": [neighbours(2), received_bytes(10, 1000)],
+        "joining": [events("connections.opened", 30, 30, minutes=6), received_bytes(1e6, 4.9e6)],
+        "churning": [events("connections.opened", 1, 11), received_bytes(1e6, 5.1e6)],
+        "stormed": [events("connections.opened", 1, 101), events("connections.bad", 1, 1)],
+        "first bad peer": [events("connections.bad", 1 / 65, 0, minutes=0)],
+        "large": sizes(150, 310),
+        "not large": sizes(150, 290),
+        "often large": sizes(400, 500),
+        "few sizes": sizes(150, 500, per_minute=1),
+        "dht": [events("dht.puts", 990, 990, minutes=5), *lookups(consistent=21, inconsistent=79)],
+        "poisoned": [events("dht.puts", 10, 1010, minutes=5), *lookups(consistent=19, inconsistent=81)],
+        "few lookups": lookups(inconsistent=1),
     }
     system = System(service, TenantQueries(service.store, fresh_tenant()))
     service.store.insert_metrics(system.queries.tenant, metrics_request(metrics).SerializeToString())
@@ -215,8 +261,47 @@ def hosts(service):
         ("PeerIsolated", {"isolated"}),
         ("AuthenticationFailures", {"login"}),
         ("PeerTrafficSpike", {"flooded"}),
-        ("PeerConnectionFlood", {"flooded"}),
+        ("PeerThroughputSpike", {"churning"}),
+        ("PeerConnectionFlood", {"flooded", "stormed"}),
+        ("PeerConnectivityLow", {"lonely"}),
+        ("PeerConnectionChurn", {"churning", "stormed"}),
+        ("PeerConnectedToBadPeer", {"stormed", "first bad peer"}),
+        ("PeerMessageLarge", {"large"}),
+        ("DhtFlood", {"poisoned"}),
+        ("DhtPoisoned", {"poisoned"}),
     ],
 )
 def test_rules_on_received_metrics(hosts, rule, jobs):
     assert reported(hosts, rule, "job") == jobs
+
+
+def test_large_message_is_described_with_its_size(hosts):
+    def query(expression):
+        matrix = anyio.run(evaluate_expression, hosts.queries, expression, Steps.at(AT), NOW)
+        return list(zip(matrix.labels, matrix.values[:, 0].tolist(), strict=True))
+
+    (labels,) = results_of("PeerMessageLarge", hosts.queries, AT)
+    text = RULES["PeerMessageLarge"].annotations["description"]
+    assert expand_rule_template(text, labels, 3.1, query=query, now=AT).endswith(" had 310B.")
+
+
+def test_instrumentation_sends_all_metrics_that_rules_for_peers_read(service, system):
+    reader = InMemoryMetricReader()
+    provider = MeterProvider([reader], shutdown_on_exit=False)
+    peers.Channel("gossip", trust="trust", meter_provider=provider).handler(len)(b"hello")
+    peers.ConnectionMetrics(meter_provider=provider).opened(known_bad=True)
+    dht = peers.DhtMetrics(meter_provider=provider)
+    dht.put()
+    dht.lookup(consistent=False)
+    service.store.insert_metrics(system.queries.tenant, encode_metrics(reader.get_metrics_data()).SerializeToString())
+
+    async def read_catalogue():
+        with system.queries.context(NOW) as context:
+            return await Catalogue.read(context)
+
+    expressions = [Expression.parse(rule.expr) for rule in RULES.values() if "spanhouse_peers" in rule.expr]
+    names = {name for expression in expressions for name in expression.names if name.startswith("spanhouse_peers")}
+    assert len(names) == 8
+    assert names <= anyio.run(read_catalogue).parts.keys()
+    # Only then does a rule need no query while its metrics do not exist.
+    assert all(expression.needs_data for expression in expressions)
