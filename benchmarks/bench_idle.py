@@ -97,12 +97,14 @@ def _small_requests() -> Iterator[bytes]:
 def _show_page(target: Spanhouse, stopping: threading.Event) -> None:
     """Follow the stream of live updates, and load the data of the page again after changes."""
     url = f"http://{target.addresses['http']}"
-    next_refresh = 0.0
+    next_refresh, last_arrivals = 0.0, b""
     with urllib.request.urlopen(f"{url}/api/v1/stream") as stream:
         for line in stream:
             if stopping.is_set():
                 return
-            if line.startswith(b"event: changed") and time.monotonic() >= next_refresh:
+            arrivals = line.partition(b'"alerts"')[0]  # a change of alerting loads no data
+            if line.startswith(b"data:") and arrivals != last_arrivals and time.monotonic() >= next_refresh:
+                last_arrivals = arrivals
                 for path in _PAGE_PATHS:
                     request = urllib.request.Request(url + path, headers={"X-Spanhouse-Refresh": "1"})
                     with urllib.request.urlopen(request) as response:
