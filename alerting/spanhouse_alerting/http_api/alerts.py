@@ -1,24 +1,24 @@
-"""Endpoints that list and acknowledge alerts."""
+"""The endpoint that lists alerts."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated
+from typing import Annotated, Self
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, Field, model_validator
+from pydantic_core import PydanticCustomError
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Instant, Parameters
-from spanhouse_query.http_api.problems import Problem, not_found
+from spanhouse_query.http_api.parameters import Instant
+from spanhouse_query.http_api.problems import Problem
 
 from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
 from spanhouse_alerting.alert import SEVERITIES, Alert
 from spanhouse_alerting.http_api.answers import MILLISECOND, AcknowledgementAnswer, AlertAnswer, AlertsAnswer, Status
-from spanhouse_alerting.http_api.listing import MAX_VERSIONS, Limit, list_meta
+from spanhouse_alerting.http_api.listing import MAX_VERSIONS, Limit, ListParameters, list_meta, list_records
 from spanhouse_alerting.incidents.incident import nodes_of
 from spanhouse_alerting.routing.matchers import matches, parse_matchers
 from spanhouse_alerting.service import Alerting
 
-_DEFAULT_ACKNOWLEDGEMENT = 86_400_000
 _ORDER_OF_STATES = ("firing", "pending", "resolved")
 
 
@@ -30,70 +30,53 @@ def _check_matchers(text: str) -> str:
 MatchersText = Annotated[str, Field(examples=['severity="critical"']), AfterValidator(_check_matchers)]
 
 
-class AlertsParameters(Parameters):
-    at: Instant | None = Field(None, description="An earlier instant. The default is the present.")
+class AlertsParameters(ListParameters):
+    at: Instant | None = Field(None, description="An earlier instant, instead of a time range.")
     state: Status | None = None
     filter: MatchersText = Field("", description="Matchers of labels, in the syntax of Alertmanager.")
+    node: str | None = Field(None, description="A node of the service map that the labels must name.")
     limit: Limit = 1000
 
-
-class AcknowledgeBody(Parameters):
-    """An acknowledgement, which replaces an earlier one."""
-
-    by: str = Field("", max_length=200, description="Name of the person.")
-    comment: str = Field("", max_length=10_000)
-    until: Instant | None = Field(None, description="The default is in 24 hours. `now` withdraws an acknowledgement.")
-
-
-class AcknowledgeAlertParameters(Parameters):
-    fingerprint: str
-    body: AcknowledgeBody
+    @model_validator(mode="after")
+    def _check_alternatives(self) -> Self:
+        if self.at is not None and self.from_ is not None:
+            raise PydanticCustomError("at", "at cannot be combined with from", {"parameter": "at"})
+        return self
 
 
 async def list_alerts(alerting: Alerting, context: RequestContext, parameters: AlertsParameters) -> AlertsAnswer:
-    tenant, now = context.reader.tenant, alerting.clock()
-    state = alerting.state(tenant)
-    alerts, acknowledgements, is_incomplete = state[Alert], state[Acknowledgement], False
+    tenant, now, matchers = context.reader.tenant, alerting.clock(), parse_matchers(parameters.filter)
     at = now if parameters.at is None else min(now, parameters.at // MILLISECOND)
+    acknowledgements = alerting.state(tenant)[Acknowledgement]
+
+    def includes(alert: Alert) -> bool:
+        return (
+            (parameters.from_ is not None or alert.expires_at is None or at < alert.expires_at)
+            and matches(matchers, alert.routed_labels)
+            and parameters.node in (None, *nodes_of(alert.labels))
+            and parameters.state in (None, _status(alert, acknowledgements, at))
+        )
+
     if at < now:
         versions = await alerting.journal.history(tenant, Alert, at, at, limit=MAX_VERSIONS)
         acts = await alerting.journal.history(tenant, Acknowledgement, at, at, limit=MAX_VERSIONS)
-        alerts, acknowledgements = {alert.key: alert for _, alert in versions}, {act.key: act for _, act in acts}
-        is_incomplete = len(versions) >= MAX_VERSIONS
-    matchers = parse_matchers(parameters.filter)
-    selected = [
-        alert
-        for alert in alerts.values()
-        if (alert.expires_at is None or at < alert.expires_at)
-        and matches(matchers, alert.routed_labels)
-        and parameters.state in (None, _status(alert, acknowledgements, at))
-    ]
-    answers = [
-        alert_answer(alert, acknowledgements, at) if at < now else current_alert_answer(alerting, tenant, alert)
-        for alert in sorted(selected, key=alert_order)[: parameters.limit]
-    ]
-    return AlertsAnswer(alerts=answers, meta=list_meta(selected, parameters.limit, is_incomplete=is_incomplete))
-
-
-async def acknowledge_alert(
-    alerting: Alerting, context: RequestContext, parameters: AcknowledgeAlertParameters
-) -> AcknowledgementAnswer:
-    alert = alerting.state(context.reader.tenant)[Alert].get(parameters.fingerprint)
-    if alert is None:
-        raise not_found(f"there is no current alert with the fingerprint {parameters.fingerprint!r}")
-    if alert.state == "resolved":
-        raise conflict("the alert has resolved")
-    return await acknowledge(alerting, context, alert.key, parameters.body)
-
-
-async def acknowledge(
-    alerting: Alerting, context: RequestContext, target: str, body: AcknowledgeBody
-) -> AcknowledgementAnswer:
-    now = alerting.clock()
-    until = now + _DEFAULT_ACKNOWLEDGEMENT if body.until is None else max(now, body.until // MILLISECOND)
-    acknowledgement = Acknowledgement(target=target, by=body.by, comment=body.comment, at=now, until=until)
-    await alerting.write(context.reader.tenant, [acknowledgement])
-    return AcknowledgementAnswer.model_validate(acknowledgement)
+        acknowledgements = {act.key: act for _, act in acts}
+        selected = sorted(filter(includes, {alert.key: alert for _, alert in versions}.values()), key=alert_order)
+        return AlertsAnswer(
+            alerts=[alert_answer(alert, acknowledgements, at) for alert in selected[: parameters.limit]],
+            meta=list_meta(selected, parameters.limit, is_incomplete=len(versions) >= MAX_VERSIONS),
+        )
+    alerts, meta = await list_records(
+        alerting,
+        tenant,
+        Alert,
+        parameters,
+        period=lambda alert: (alert.active_at, alert.resolved_at),
+        includes=includes,
+        order=alert_order,
+        identity=lambda alert: (alert.key, alert.active_at),
+    )
+    return AlertsAnswer(alerts=[current_alert_answer(alerting, tenant, alert) for alert in alerts], meta=meta)
 
 
 def conflict(detail: str) -> Problem:

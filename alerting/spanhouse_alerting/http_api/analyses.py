@@ -17,7 +17,7 @@ from spanhouse_alerting.http_api.answers import (
     SloAnswer,
     SlosAnswer,
 )
-from spanhouse_alerting.http_api.listing import ListParameters, list_meta, read_records
+from spanhouse_alerting.http_api.listing import ListParameters, list_records
 from spanhouse_alerting.service import Alerting
 
 
@@ -61,17 +61,16 @@ async def list_slos(alerting: Alerting, context: RequestContext, parameters: NoP
 
 
 async def list_insights(alerting: Alerting, context: RequestContext, parameters: InsightsParameters) -> InsightsAnswer:
-    insights, is_incomplete = await read_records(alerting, context.reader.tenant, Insight, parameters)
-    selected = [
-        insight
-        for insight in insights
-        if parameters.overlaps(insight.at, insight.ended_at)
-        and parameters.type in (None, insight.type)
-        and parameters.category in (None, insight.category)
-    ]
-    selected.sort(key=lambda insight: (-insight.at, insight.key))
-    answers = [_insight_answer(insight) for insight in selected[: parameters.limit]]
-    return InsightsAnswer(insights=answers, meta=list_meta(selected, parameters.limit, is_incomplete=is_incomplete))
+    insights, meta = await list_records(
+        alerting,
+        context.reader.tenant,
+        Insight,
+        parameters,
+        period=lambda item: (item.at, item.ended_at),
+        includes=lambda item: parameters.type in (None, item.type) and parameters.category in (None, item.category),
+        order=lambda item: (-item.at, item.key),
+    )
+    return InsightsAnswer(insights=[_insight_answer(insight) for insight in insights], meta=meta)
 
 
 async def forecast_capacities(

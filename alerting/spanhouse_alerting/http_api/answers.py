@@ -268,6 +268,32 @@ class SlosAnswer(Answer):
     slos: list[SloAnswer]
 
 
+class BaselineSeries(Answer):
+    """A series with its expected range, for each of the times. A series that is learning has no range."""
+
+    labels: dict[str, str]
+    values: list[float | None]
+    low: list[float | None]
+    high: list[float | None]
+
+
+class BaselineAnswer(Answer):
+    """A baseline over time."""
+
+    name: str
+    expr: str
+    series: list[BaselineSeries] = Field(description="Those that left their range most often come first.")
+    error: str | None = Field(description="Why there are no series.")
+    meta: ListMeta
+
+
+class BaselinesAnswer(Answer):
+    """Baselines over time."""
+
+    times: list[Time]
+    baselines: list[BaselineAnswer]
+
+
 class InsightAnswer(Answer):
     """A result of an analysis."""
 

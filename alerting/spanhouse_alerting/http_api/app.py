@@ -7,7 +7,18 @@ from functools import partial
 from spanhouse_query.compat.prometheus.app import PrometheusAdapter, PrometheusError
 from spanhouse_query.http_api.endpoint import Endpoint, EndpointAdapter
 
-from spanhouse_alerting.http_api import alerts, analyses, incidents, notifications, prometheus, replay, rules, summary
+from spanhouse_alerting.http_api import (
+    acknowledgements,
+    alerts,
+    analyses,
+    baselines,
+    incidents,
+    notifications,
+    prometheus,
+    replay,
+    rules,
+    summary,
+)
 from spanhouse_alerting.http_api.access import Action
 from spanhouse_alerting.http_api.alertmanager import alerts as firing_alerts
 from spanhouse_alerting.http_api.alertmanager import silences, status
@@ -35,15 +46,15 @@ def _native_endpoints(alerting: Alerting) -> list[Endpoint]:
         declare("GET /incidents/{id}", incidents.get_incident, "An incident with its alerts and history"),
         declare(
             "POST /incidents/{id}/acknowledge",
-            incidents.acknowledge_incident,
+            acknowledgements.acknowledge_incident,
             "Acknowledge an incident",
             Action.ACKNOWLEDGE,
         ),
-        declare("GET /alerts", alerts.list_alerts, "Alerts, now or at an earlier instant"),
+        declare("GET /alerts", alerts.list_alerts, "Alerts now, at an earlier instant or in a time range"),
         declare("GET /alerts/summary", summary.alerts_summary, "The state of alerting", is_query=False),
         declare(
             "POST /alerts/{fingerprint}/acknowledge",
-            alerts.acknowledge_alert,
+            acknowledgements.acknowledge_alert,
             "Acknowledge an alert",
             Action.ACKNOWLEDGE,
         ),
@@ -60,6 +71,7 @@ def _native_endpoints(alerting: Alerting) -> list[Endpoint]:
         declare("GET /notifications", notifications.list_notifications, "Notifications with their delivery attempts"),
         declare("POST /notifications/test", notifications.send_test, "Send a test message", Action.SEND_TEST),
         declare("GET /slos", analyses.list_slos, "Error budgets and burn rates"),
+        declare("GET /baselines", baselines.list_baselines, "Values of baselines with their expected ranges"),
         declare("GET /insights/capacity", analyses.forecast_capacities, "Forecast all capacities now"),
         declare("GET /insights", analyses.list_insights, "Results of analyses"),
     ]

@@ -1,4 +1,4 @@
-"""Endpoints that list, describe and acknowledge incidents."""
+"""Endpoints that list and describe incidents."""
 
 from __future__ import annotations
 
@@ -11,13 +11,7 @@ from spanhouse_query.http_api.problems import not_found
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import RESOLVED_RETENTION, SEVERITIES, Alert
-from spanhouse_alerting.http_api.alerts import (
-    AcknowledgeBody,
-    acknowledge,
-    alert_order,
-    conflict,
-    current_alert_answer,
-)
+from spanhouse_alerting.http_api.alerts import alert_order, current_alert_answer
 from spanhouse_alerting.http_api.answers import (
     AcknowledgementAnswer,
     CauseAnswer,
@@ -26,7 +20,7 @@ from spanhouse_alerting.http_api.answers import (
     IncidentDetailsAnswer,
     IncidentsAnswer,
 )
-from spanhouse_alerting.http_api.listing import MAX_VERSIONS, ListParameters, list_meta, read_records
+from spanhouse_alerting.http_api.listing import MAX_VERSIONS, ListParameters, list_records
 from spanhouse_alerting.http_api.notifications import notification_answer
 from spanhouse_alerting.incidents.incident import Incident, nodes_of
 from spanhouse_alerting.notification import Notification
@@ -41,23 +35,18 @@ class IncidentParameters(Parameters):
     id: str
 
 
-class AcknowledgeIncidentParameters(IncidentParameters):
-    body: AcknowledgeBody
-
-
 async def list_incidents(alerting: Alerting, context: RequestContext, parameters: ListParameters) -> IncidentsAnswer:
     tenant = context.reader.tenant
-    incidents, is_incomplete = await read_records(alerting, tenant, Incident, parameters)
-    selected = [
-        incident
-        for incident in incidents
-        if not incident.merged_into and parameters.overlaps(incident.started_at, incident.ended_at)
-    ]
-    selected.sort(key=_incident_order, reverse=True)
-    return IncidentsAnswer(
-        incidents=[_incident_answer(alerting, tenant, incident) for incident in selected[: parameters.limit]],
-        meta=list_meta(selected, parameters.limit, is_incomplete=is_incomplete),
+    incidents, meta = await list_records(
+        alerting,
+        tenant,
+        Incident,
+        parameters,
+        period=lambda incident: (incident.started_at, incident.ended_at),
+        includes=lambda incident: not incident.merged_into,
+        order=_incident_order,
     )
+    return IncidentsAnswer(incidents=[_incident_answer(alerting, tenant, item) for item in incidents], meta=meta)
 
 
 async def get_incident(
@@ -100,21 +89,8 @@ async def get_incident(
     )
 
 
-async def acknowledge_incident(
-    alerting: Alerting, context: RequestContext, parameters: AcknowledgeIncidentParameters
-) -> AcknowledgementAnswer:
-    incident = alerting.state(context.reader.tenant)[Incident].get(parameters.id)
-    if incident is None:
-        raise not_found(f"there is no current incident {parameters.id!r}")
-    if incident.merged_into:
-        raise conflict(f"the incident has become a part of {incident.merged_into}; acknowledge that one")
-    if incident.ended_at is not None:
-        raise conflict("the incident has ended")
-    return await acknowledge(alerting, context, incident.id, parameters.body)
-
-
 def _incident_order(incident: Incident) -> tuple[int, int]:
-    return SEVERITIES.index(incident.severity) if incident.ended_at is None else -1, incident.started_at
+    return -SEVERITIES.index(incident.severity) if incident.ended_at is None else 1, -incident.started_at
 
 
 def _incident_answer(alerting: Alerting, tenant: str, incident: Incident) -> IncidentAnswer:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Hashable, Sequence
+from operator import attrgetter
 from typing import Annotated, Self, TypeVar
 
 from pydantic import Field, model_validator
@@ -42,17 +43,31 @@ class ListParameters(Parameters):
         return begins_in_time and (self.from_ is None or end is None or end * MILLISECOND >= self.from_)
 
 
-async def read_records(
-    alerting: Alerting, tenant: str, record_type: type[R], parameters: ListParameters
-) -> tuple[list[R], bool]:
-    """Return the current records and the last versions of those in the time range, and whether any are missing."""
+async def list_records(
+    alerting: Alerting,
+    tenant: str,
+    record_type: type[R],
+    parameters: ListParameters,
+    *,
+    period: Callable[[R], tuple[int, int | None]],
+    includes: Callable[[R], bool],
+    order: Callable[[R], tuple[int | str, ...]],
+    identity: Callable[[R], Hashable] = attrgetter("key"),
+) -> tuple[list[R], ListMeta]:
+    """Return the first of the current records, or of those in the time range.
+
+    identity: of the versions that have the same one, only the last counts.
+    """
     versions: list[tuple[int, R]] = []
     if parameters.from_ is not None:
         until = alerting.clock() if parameters.to is None else parameters.to // MILLISECOND
         since = parameters.from_ // MILLISECOND
         versions = await alerting.journal.history(tenant, record_type, since, until, limit=MAX_VERSIONS)
-    records = {record.key: record for _, record in versions} | dict(alerting.state(tenant)[record_type])
-    return list(records.values()), len(versions) >= MAX_VERSIONS
+    records = (*(record for _, record in versions), *alerting.state(tenant)[record_type].values())
+    latest = {identity(record): record for record in records}.values()
+    selected = sorted((item for item in latest if parameters.overlaps(*period(item)) and includes(item)), key=order)
+    meta = list_meta(selected, parameters.limit, is_incomplete=len(versions) >= MAX_VERSIONS)
+    return selected[: parameters.limit], meta
 
 
 def list_meta(items: Sequence[object], limit: int, *, is_incomplete: bool = False) -> ListMeta:

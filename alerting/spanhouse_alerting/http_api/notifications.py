@@ -8,7 +8,7 @@ from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import not_found
 
 from spanhouse_alerting.http_api.answers import AttemptAnswer, NotificationAnswer, NotificationsAnswer
-from spanhouse_alerting.http_api.listing import ListParameters, list_meta, read_records
+from spanhouse_alerting.http_api.listing import ListParameters, list_records
 from spanhouse_alerting.notification import Attempt, Notification, Outcome
 from spanhouse_alerting.service import Alerting
 
@@ -32,19 +32,21 @@ async def list_notifications(
     alerting: Alerting, context: RequestContext, parameters: NotificationsParameters
 ) -> NotificationsAnswer:
     tenant = context.reader.tenant
-    notifications, is_incomplete = await read_records(alerting, tenant, Notification, parameters)
-    selected = [
-        notification
-        for notification in notifications
-        if parameters.overlaps(notification.created_at, notification.finished_at)
-        and parameters.receiver in (None, notification.receiver)
-        and parameters.outcome in (None, notification.outcome)
-    ]
-    selected.sort(key=lambda notification: (not failed_attempts(notification), -notification.created_at))
+    notifications, meta = await list_records(
+        alerting,
+        tenant,
+        Notification,
+        parameters,
+        period=lambda item: (item.created_at, item.finished_at),
+        includes=lambda item: (
+            parameters.receiver in (None, item.receiver) and parameters.outcome in (None, item.outcome)
+        ),
+        order=lambda item: (not failed_attempts(item), -item.created_at),
+    )
     return NotificationsAnswer(
-        notifications=[notification_answer(notification) for notification in selected[: parameters.limit]],
+        notifications=[notification_answer(notification) for notification in notifications],
         receivers=list(alerting.config(tenant).alertmanager_file.receivers_by_name),
-        meta=list_meta(selected, parameters.limit, is_incomplete=is_incomplete),
+        meta=meta,
     )
 
 

@@ -61,6 +61,24 @@ def test_alerts_are_sorted_filtered_and_limited(api):
     assert replace(api, tenant="other").get("/api/v1/alerts")["alerts"] == []
 
 
+def test_time_range_has_each_episode_of_the_alerts_of_a_node(api):
+    start = api.now
+    for _ in range(2):
+        api.store(down := api.alert("Down", labels={"service": "cart"}), api.alert("Down", labels={"service": "web"}))
+        api.advance(MINUTE)
+        api.store(resolve(api, down))
+        forget(api)
+
+    def read_periods(since):
+        alerts = api.get("/api/v1/alerts", {"from": since, "node": "cart"})["alerts"]
+        return [(alert["fired"], alert["ended"]) for alert in alerts]
+
+    periods = [(nanoseconds(at), nanoseconds(at + MINUTE)) for at in (down.active_at, start)]
+    assert read_periods(start) == periods
+    assert read_periods(start + 2 * MINUTE) == periods[:1]
+    assert api.get("/api/v1/alerts", {"node": "cart"})["alerts"] == []
+
+
 def test_alert_is_acknowledged_and_its_earlier_states_are_kept(api):
     start, alert = api.now, api.alert("Down")
     path = f"/api/v1/alerts/{alert.key}/acknowledge"
@@ -246,6 +264,7 @@ def test_objective_without_requests_has_its_whole_budget(api):
         ("/api/v1/alerts", {"filter": "host"}, "is not a matcher"),
         ("/api/v1/alerts", {"state": "silenced"}, "'acknowledged'"),
         ("/api/v1/alerts", {"body": "1"}, "is not a parameter"),
+        ("/api/v1/alerts", {"at": "now", "from": "now-1h"}, "at cannot be combined with from"),
         ("/api/v1/incidents", {"to": "now"}, "to needs an earlier from"),
         ("/api/v1/notifications", {"limit": 10_001}, "less than or equal to 10000"),
     ],

@@ -1,0 +1,69 @@
+"""Endpoints that acknowledge alerts and incidents."""
+
+from __future__ import annotations
+
+from pydantic import Field
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.parameters import Instant, Parameters
+from spanhouse_query.http_api.problems import not_found
+
+from spanhouse_alerting.acknowledgement import Acknowledgement
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.http_api.alerts import conflict
+from spanhouse_alerting.http_api.answers import MILLISECOND, AcknowledgementAnswer
+from spanhouse_alerting.incidents.incident import Incident
+from spanhouse_alerting.service import Alerting
+
+_DEFAULT_ACKNOWLEDGEMENT = 86_400_000
+
+
+class AcknowledgeBody(Parameters):
+    """An acknowledgement, which replaces an earlier one."""
+
+    by: str = Field("", max_length=200, description="Name of the person.")
+    comment: str = Field("", max_length=10_000)
+    until: Instant | None = Field(None, description="The default is in 24 hours. `now` withdraws an acknowledgement.")
+
+
+class AcknowledgeAlertParameters(Parameters):
+    fingerprint: str
+    body: AcknowledgeBody
+
+
+class AcknowledgeIncidentParameters(Parameters):
+    id: str
+    body: AcknowledgeBody
+
+
+async def acknowledge_alert(
+    alerting: Alerting, context: RequestContext, parameters: AcknowledgeAlertParameters
+) -> AcknowledgementAnswer:
+    alert = alerting.state(context.reader.tenant)[Alert].get(parameters.fingerprint)
+    if alert is None:
+        raise not_found(f"there is no current alert with the fingerprint {parameters.fingerprint!r}")
+    if alert.state == "resolved":
+        raise conflict("the alert has resolved")
+    return await _acknowledge(alerting, context, alert.key, parameters.body)
+
+
+async def acknowledge_incident(
+    alerting: Alerting, context: RequestContext, parameters: AcknowledgeIncidentParameters
+) -> AcknowledgementAnswer:
+    incident = alerting.state(context.reader.tenant)[Incident].get(parameters.id)
+    if incident is None:
+        raise not_found(f"there is no current incident {parameters.id!r}")
+    if incident.merged_into:
+        raise conflict(f"the incident has become a part of {incident.merged_into}; acknowledge that one")
+    if incident.ended_at is not None:
+        raise conflict("the incident has ended")
+    return await _acknowledge(alerting, context, incident.id, parameters.body)
+
+
+async def _acknowledge(
+    alerting: Alerting, context: RequestContext, target: str, body: AcknowledgeBody
+) -> AcknowledgementAnswer:
+    now = alerting.clock()
+    until = now + _DEFAULT_ACKNOWLEDGEMENT if body.until is None else max(now, body.until // MILLISECOND)
+    acknowledgement = Acknowledgement(target=target, by=body.by, comment=body.comment, at=now, until=until)
+    await alerting.write(context.reader.tenant, [acknowledgement])
+    return AcknowledgementAnswer.model_validate(acknowledgement)
