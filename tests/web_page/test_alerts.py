@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import time
 from urllib.parse import quote
 
 import pytest
@@ -12,9 +13,11 @@ from playwright.sync_api import expect
 from tests.alerting.delivery.recipients import http_recipient
 from tests.alerting.service.files import write_files
 from tests.support.command import running_server
+from tests.support.metrics import gauge, metrics_request, number
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
+from tests.web_page.conftest import PROTOBUF
 from tests.web_page.test_accessibility import violations
 from tests.web_page.test_narrow_screens import fits
 
@@ -32,7 +35,10 @@ RULES = [
     {"alert": "Patient", "expr": "vector(1)", "for": "1w"},
     {"alert": "Near", "expr": "vector(8) > 10"},
 ]
-SETTINGS = {"slos": [{"name": "checkout", "service": "checkout", "objective": 99.9}]}
+SETTINGS = {
+    "slos": [{"name": "checkout", "service": "checkout", "objective": 99.9}],
+    "baselines": [{"name": "backlog", "expr": "sum(queue_size_ratio)"}],
+}
 
 
 @pytest.fixture(scope="module")
@@ -78,6 +84,37 @@ def test_services_and_map_lead_to_the_incident(session):
     page.get_by_role("main").get_by_role("link", name="critical").click()
 
     expect(cart_incident(page).get_by_role("list", name="Timeline")).to_contain_text("CartDown of cart fired")
+
+
+def test_charts_of_a_service_mark_its_alert_and_the_incident_shows_the_map(session):
+    page = session.open("/services/cart")
+    link = page.get_by_role("list", name="Alerts in this time range").get_by_role("link", name="CartDown")
+    expect(link).to_be_visible()
+    plot = page.get_by_role("region", name="Over time").locator(".u-over").first
+    plot.hover(position={"x": plot.bounding_box()["width"] - 1, "y": 40})
+    expect(plot.locator(".chart-tooltip")).to_contain_text("CartDown (critical)")
+
+    link.click()
+    nodes = page.get_by_role("group", name="Affected part of the map").locator(".node")
+    expect(nodes.filter(has_text="web")).to_be_visible()
+    nodes.filter(has_text="cart").click()
+
+    expect(page.locator('.canvas [data-id="service:cart"]')).to_have_attribute("aria-pressed", "true")
+
+
+def test_metric_with_a_baseline_shows_the_expected_range(session, server):
+    times = [time.time_ns() - minutes * 60 * 10**9 for minutes in range(0, 60, 2)]
+    values = {"queue.size": 5.0, "backlog:low": 2.0, "backlog:high": 9.0}
+    # Recorded series have no service.
+    metrics = [gauge(name, *(number(value, {}, at=at) for at in times)) for name, value in values.items()]
+    export = metrics_request({"cart": metrics})
+    export.resource_metrics[0].resource.attributes[0].key = "service.namespace"
+    assert server.post("/v1/metrics", export.SerializeToString(), PROTOBUF)[0] == 200
+
+    page = session.open("/metric?name=queue.size")
+    page.get_by_role("button", name="Baseline backlog as table").click()
+
+    expect(page.get_by_role("cell", name="5 (expected 2 to 9)").first).to_be_visible()
 
 
 def test_links_in_notifications_open_their_views_and_text_stays_text(session, webhook):

@@ -1,3 +1,5 @@
+import type { Severity } from "../api/alert-summary";
+
 /** A line of a chart. */
 export interface Series {
   name: string;
@@ -6,6 +8,16 @@ export interface Series {
   colourIndex?: number;
   /** Whether to draw it in grey, as a reference for the others. */
   isReference?: boolean;
+  /** The expected range at each time, which is drawn as a band. */
+  expected?: { low: readonly (number | null)[]; high: readonly (number | null)[] };
+}
+
+/** A period in which an alert fired, in seconds since 1970. */
+export interface Marker {
+  name: string;
+  severity: Severity;
+  from: number;
+  to: number;
 }
 
 export interface ChartProps {
@@ -21,6 +33,7 @@ export interface ChartProps {
   hasExternalLegend?: boolean;
   /** Additional text for the tooltip, one per time. */
   notes?: readonly string[];
+  markers?: readonly Marker[];
 }
 
 export const COLOURS = 8;
@@ -29,6 +42,12 @@ export const COLOURS = 8;
 export function axisRange(min: number | null, max: number | null): [from: number, to: number] {
   if (!min && !max) return [0, 1];
   return [Math.min(min ?? 0, 0) * 1.05, Math.max(max ?? 0, 0) * 1.05];
+}
+
+/** Return the expected range of a line at an index as text, or "" if it has none. */
+export function formatExpected({ expected }: Series, index: number, format: ChartProps["format"]): string {
+  const [low, high] = [expected?.low[index], expected?.high[index]];
+  return low == null || high == null ? "" : `expected ${format(low)} to ${format(high)}`;
 }
 
 /** Return the CSS colour of the line at an index. */

@@ -1,6 +1,6 @@
 import { formatUnixTime } from "../format";
 import { Name } from "./name";
-import type { ChartProps } from "./chart-series";
+import { type ChartProps, formatExpected } from "./chart-series";
 
 /** The values of a chart as a table, newest first. */
 export function ChartTable({ title, format, times, series }: ChartProps) {
@@ -25,9 +25,11 @@ export function ChartTable({ title, format, times, series }: ChartProps) {
                 <th scope="row">{formatUnixTime(time)}</th>
                 {series.map((line) => {
                   const value = line.values[index] ?? null;
+                  const expected = formatExpected(line, index, format);
                   return (
                     <td key={line.name} class="number">
                       {value === null ? "–" : format(value)}
+                      {expected && <span class="quiet"> ({expected})</span>}
                     </td>
                   );
                 })}

@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 
+import { drawBackground, resolveColour } from "./chart-background";
 import { ChartTable } from "./chart-table";
 import { createTimeFormatter } from "./axis-time";
 import { Icon } from "./icon";
@@ -72,7 +73,7 @@ function Plot(props: ChartProps) {
       plotRef.current = null;
     };
   }, [names]);
-  useEffect(() => plotRef.current?.setData(data(props)), [times, series]);
+  useEffect(() => plotRef.current?.setData(data(props)), [times, series, props.markers]);
   return <div ref={container} aria-hidden="true" />;
 }
 
@@ -109,7 +110,7 @@ function plotOptions(element: HTMLElement, latestProps: { readonly current: Char
       },
     ],
     series: [{}, ...series.map((line, index) => seriesOptions(element, line, index, series.length === 1))],
-    scales: { y: { range: (_, min, max) => axisRange(min, max) } },
+    scales: { y: { range: (_, min, max) => rangeWithBands(min, max, latestProps.current.series) } },
     cursor: {
       drag: { x: onSelect !== undefined, y: false, setScale: false },
       sync: { key: "time" },
@@ -117,6 +118,7 @@ function plotOptions(element: HTMLElement, latestProps: { readonly current: Char
     },
     plugins: [tooltipPlugin(latestProps)],
     hooks: {
+      drawAxes: [(plot) => drawBackground(plot, latestProps.current)],
       setSelect: [
         (plot) => {
           const { left, width } = plot.select;
@@ -129,6 +131,12 @@ function plotOptions(element: HTMLElement, latestProps: { readonly current: Char
   };
 }
 
+function rangeWithBands(min: number | null, max: number | null, series: readonly Series[]): [number, number] {
+  const lows = series.flatMap(({ expected }) => expected?.low ?? []).map(Number);
+  const highs = series.flatMap(({ expected }) => expected?.high ?? []).map(Number);
+  return axisRange(Math.min(min ?? 0, ...lows), Math.max(max ?? 0, ...highs));
+}
+
 function seriesOptions(element: HTMLElement, line: Series, index: number, isOnly: boolean): uPlot.Series {
   const colour = lineColour(line, index);
   const stroke = resolveColour(element, colour);
@@ -137,7 +145,7 @@ function seriesOptions(element: HTMLElement, line: Series, index: number, isOnly
     stroke,
     width: 1.5,
     dash: line.isReference || (line.colourIndex ?? index) >= COLOURS ? [4, 3] : [],
-    ...(isOnly ? { fill: resolveColour(element, `color-mix(in srgb, ${colour} 12%, transparent)`) } : {}),
+    ...(isOnly && !line.expected ? { fill: resolveColour(element, `color-mix(in srgb, ${colour} 12%, transparent)`) } : {}),
     // A value between two gaps has no line, so draw a point.
     points: {
       show: true,
@@ -153,14 +161,4 @@ function isolatedPoints(values: ArrayLike<number | null | undefined>): number[] 
   return Array.from(values, (value, index) =>
     value != null && values[index - 1] == null && values[index + 1] == null ? index : -1,
   ).filter((index) => index >= 0);
-}
-
-/** Return a colour without CSS variables, which a canvas cannot resolve. */
-function resolveColour(element: HTMLElement, colour: string): string {
-  const probe = document.createElement("i");
-  probe.style.color = colour;
-  element.append(probe);
-  const resolved = getComputedStyle(probe).color;
-  probe.remove();
-  return resolved;
 }

@@ -8,18 +8,25 @@ import { Legend } from "./legend";
 import { selectTimeRange } from "../state/range";
 import { ErrorNotice } from "./query-content";
 import { createRate, pointTimes, toChartSeries } from "./time-series";
-import type { ChartProps } from "./chart-series";
+import type { ChartProps, Marker } from "./chart-series";
 
 const TITLES = ["Requests per second", "Error rate", "Latency (p95)"];
 
+interface Props {
+  query: QueryResult<LatencyOverTime>;
+  markers?: readonly Marker[];
+}
+
+const NO_MARKERS: readonly Marker[] = [];
+
 /** Request rate, error rate and latency over time, with a line for each group. */
-export function RedCharts({ query: { data, error } }: { query: QueryResult<LatencyOverTime> }) {
+export function RedCharts({ query: { data, error }, markers = NO_MARKERS }: Props) {
   if (data || error) {
     return (
       <>
         {/* The rest of the page already shows that the service is unreachable. */}
         {error && error.status > 0 && <ErrorNotice error={error} />}
-        {data && data.series.length > 0 && <GroupCharts data={data} />}
+        {data && data.series.length > 0 && <GroupCharts data={data} markers={markers} />}
       </>
     );
   }
@@ -34,7 +41,7 @@ export function RedCharts({ query: { data, error } }: { query: QueryResult<Laten
   );
 }
 
-function GroupCharts({ data }: { data: LatencyOverTime }) {
+function GroupCharts({ data, markers }: { data: LatencyOverTime; markers: readonly Marker[] }) {
   const [selected, select] = useState("");
   const charts = useMemo(() => toCharts(data), [data]);
   const groups = charts[0]?.series ?? [];
@@ -48,6 +55,7 @@ function GroupCharts({ data }: { data: LatencyOverTime }) {
             {...chart}
             series={isSelectedPresent ? chart.series.filter((group) => group.name === selected) : chart.series}
             onSelect={selectTimeRange}
+            markers={markers}
             hasExternalLegend
           />
         ))}

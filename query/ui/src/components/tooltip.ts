@@ -2,7 +2,7 @@
 import type uPlot from "uplot";
 
 import { formatUnixTime } from "../format";
-import { type ChartProps, lineColour } from "./chart-series";
+import { type ChartProps, formatExpected, lineColour } from "./chart-series";
 
 const MAX_LINES = 8;
 const OFFSET = 14;
@@ -33,7 +33,8 @@ export function tooltipPlugin(latestProps: { readonly current: ChartProps }): uP
 }
 
 /** Sort the values in descending order, like the lines from top to bottom. */
-function tooltipContent({ series, format, notes }: ChartProps, index: number, time: number): HTMLElement[] {
+function tooltipContent(props: ChartProps, index: number, time: number): HTMLElement[] {
+  const { series, format, notes, times, markers = [] } = props;
   const values = series
     .map((line, seriesIndex) => ({ line, seriesIndex, value: line.values[index] ?? null }))
     .filter(({ value }) => value !== null)
@@ -48,10 +49,18 @@ function tooltipContent({ series, format, notes }: ChartProps, index: number, ti
     name.textContent = line.name;
     const number = document.createElement("b");
     number.textContent = value === null ? "–" : format(value);
-    row.append(colour, name, number);
+    const expected = document.createElement("small");
+    expected.textContent = formatExpected(line, index, format);
+    row.append(colour, name, number, ...(expected.textContent ? [expected] : []));
+    return row;
+  });
+  const firing = markers.filter(({ from, to }) => from < (times[index + 1] ?? Infinity) && to >= time);
+  const alerts = firing.slice(0, MAX_LINES).map(({ name, severity }) => {
+    const row = document.createElement("p");
+    row.textContent = `${name} (${severity})`;
     return row;
   });
   const foot = document.createElement("small");
   foot.textContent = notes?.[index] ?? "";
-  return [head, ...rows, foot];
+  return [head, ...rows, ...alerts, foot];
 }

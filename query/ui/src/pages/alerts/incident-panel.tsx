@@ -4,13 +4,12 @@ import { formatPercent, formatTime } from "../../format";
 import { link } from "../../state/location";
 import { AlertList } from "./alert-list";
 import { AcknowledgeForm, ActionError, SilenceForm, WriteButton, useForm } from "./forms";
+import { IncidentMap, incidentNodes, incidentRange } from "./incident-map";
 import { labelMatchers } from "./matchers";
 import { MessageList } from "./messages";
 import { useAction, useAlertQuery } from "./requests";
 import { LinkedText } from "./text";
 import type { Incident, IncidentDetails } from "./types";
-
-const MAP_MARGIN_NS = 600_000_000_000n;
 
 const incidentPath = (id: string) => `/api/v1/incidents/${encodeURIComponent(id)}`;
 export const useIncidentDetails = (id: string) => useAlertQuery<IncidentDetails>(incidentPath(id));
@@ -27,6 +26,7 @@ export function IncidentPanel({ incident }: { incident: Incident }) {
       )}
       {!incident.ended && <Actions incident={incident} />}
       <Evidence incident={incident} />
+      <IncidentMap incident={incident} />
       <QueryContent query={query}>
         {({ alerts, history, notifications, truncated }) => (
           <div class="incident-columns">
@@ -81,15 +81,15 @@ function Actions({ incident: { id, acknowledged } }: { incident: Incident }) {
   );
 }
 
-function Evidence({ incident: { cause, services, started, ended } }: { incident: Incident }) {
-  const period = ended ? { range: "", from: String(BigInt(started) - MAP_MARGIN_NS), to: ended } : {};
+function Evidence({ incident }: { incident: Incident }) {
+  const { cause } = incident;
   const onMap = (node: string) => (
-    <a href={link("/map", { service: node, ...period })}>
+    <a href={link("/map", { service: node, ...incidentRange(incident) })}>
       <Name value={node} />
     </a>
   );
   const facts = {
-    "On the map": [...new Set([...(cause ? [cause.node] : []), ...services])].map(onMap),
+    "On the map": incidentNodes(incident).map(onMap),
     Candidates: cause?.candidates.map(({ node, share }) => [<Name value={node} />, ` ${formatPercent(share)}`]),
     "Example traces": cause?.traces.map((id) => <a href={link(`/traces/${id}`)}>{id.slice(0, 8)}</a>),
     "New versions": cause?.changes.map(({ service, version, since }) => [

@@ -19,6 +19,7 @@ export interface Alert {
   value: number | null;
   labels: Labels;
   annotations: Labels;
+  incident: string | null;
   /** Key of the rule group; null if another program sent the alert. */
   group: string | null;
   generator_url: string;

@@ -1,6 +1,14 @@
 /** Texts about nodes and edges, for labels, tooltips and screen readers. */
 import type { MapEdge, MapNode, NodeType } from "../../api/types";
-import { displayName, formatCount, formatDuration, formatPercent, formatRate, formatTimeOrDate } from "../../format";
+import {
+  displayName,
+  formatCount,
+  formatDuration,
+  formatPercent,
+  formatPlural,
+  formatRate,
+  formatTimeOrDate,
+} from "../../format";
 
 export const NODE_TYPE_NAMES: Readonly<Record<NodeType, string>> = {
   service: "service",
@@ -50,7 +58,7 @@ export function nodeSummary(node: MapNode): string {
   if (node.type === "service") {
     return isFailing
       ? `${formatPercent(ratio)} of ${formatCount(node.requests)} failed`
-      : `${formatCount(node.requests)} requests`;
+      : formatPlural(node.requests, "request");
   }
   if (node.type === "user") return NODE_TYPE_NAMES.user;
   return `${NODE_TYPE_NAMES[node.type]} · ${isFailing ? `${formatPercent(ratio)} failed` : `${formatCount(node.requests)} calls`}`;

@@ -17,6 +17,16 @@ export function withoutIsolatedNodes(map: ServiceMap): ServiceMap {
   return { ...map, nodes: map.nodes.filter((node) => ends.has(nodeId(node))) };
 }
 
+/** Return the nodes with some names and all edges between them, with as many direct neighbours as `maxNodes` allows. */
+export function selectAround(map: Graph, names: readonly string[], maxNodes: number): Graph {
+  const named = new Set(names.flatMap((name) => map.nodes.filter((node) => node.name === name)).map(nodeId));
+  const neighbours = map.edges
+    .toSorted((first, second) => second.errors - first.errors || second.calls - first.calls)
+    .map((edge) => [clientId(edge), serverId(edge)])
+    .filter((ends) => ends.some((end) => named.has(end)));
+  return subgraph(map, new Set([...new Set([...named, ...neighbours.flat()])].slice(0, maxNodes)));
+}
+
 /** More nodes are too small to read on one screen. */
 export const MAX_READABLE_NODES = 60;
 
@@ -29,6 +39,10 @@ export function selectBusiest(map: ServiceMap, maxNodes: number = MAX_READABLE_N
     if (nodeIds.size + ends.length > maxNodes) break;
     ends.forEach((end) => nodeIds.add(end));
   }
+  return subgraph(map, nodeIds);
+}
+
+function subgraph(map: Graph, nodeIds: ReadonlySet<string>): Graph {
   return {
     nodes: map.nodes.filter((node) => nodeIds.has(nodeId(node))),
     edges: map.edges.filter((edge) => nodeIds.has(clientId(edge)) && nodeIds.has(serverId(edge))),

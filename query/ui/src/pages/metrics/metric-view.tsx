@@ -11,6 +11,7 @@ import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
 import { finiteOrNull, groupName, pointTimes } from "../../components/time-series";
 import { parameter, setParameters } from "../../state/location";
+import { BaselineCharts } from "./baseline-charts";
 
 const PERCENTILES = ["p50", "p90", "p95", "p99"];
 
@@ -40,6 +41,7 @@ export function MetricView({ name }: { name: string }) {
         <SeriesFilter metric={name} query={query} />
       </div>
       {!hasFilterError && <QueryContent query={query}>{(data) => <MetricChart data={data} />}</QueryContent>}
+      <BaselineCharts metric={name} />
     </section>
   );
 }

@@ -1,26 +1,20 @@
 import { useQuery } from "../../api/query";
-import type { LatencyOverTime, Operation, Operations } from "../../api/types";
+import type { Operation, Operations } from "../../api/types";
 import { spanFilter } from "../../filter/conditions";
 import { formatCount } from "../../format";
 import { ErrorRateLink, PercentileLink, TracesLink } from "../../components/traces-link";
 import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
 import { Rate } from "../../components/rate";
-import { RedCharts } from "../../components/red-charts";
 import { type Column, Table } from "../../components/table";
 import { link, pathSegments } from "../../state/location";
 import { range } from "../../state/range";
-import { ServiceLatency } from "./service-latency";
+import { ServiceCharts } from "./service-charts";
 
 /** The operations of the service that the URL names. */
 export function ServicePage() {
   const name = pathSegments.value.slice(1).join("/");
   const query = useQuery<Operations>(`/api/v1/services/${encodeURIComponent(name)}/operations`, range.value);
-  const latencyQuery = useQuery<LatencyOverTime>("/api/v1/latency", {
-    ...range.value,
-    service: name,
-    group_by: "operation",
-  });
   return (
     <>
       <p>
@@ -29,8 +23,7 @@ export function ServicePage() {
         <a href={link("/errors", { q: spanFilter(name) })}>Exceptions</a> ·{" "}
         <a href={link("/map", { service: name })}>Service map</a>
       </p>
-      <RedCharts query={latencyQuery} />
-      <ServiceLatency service={name} />
+      <ServiceCharts service={name} />
       <QueryContent query={query}>
         {({ operations }) =>
           operations.length === 0 ? (

@@ -3,11 +3,11 @@ import { useMemo } from "preact/hooks";
 import { useQuery } from "../../api/query";
 import type { LatencyOverTime, LatencyPoint } from "../../api/types";
 import { spanFilter } from "../../filter/conditions";
-import { formatCount, formatDuration, formatPercent } from "../../format";
+import { formatDuration, formatPercent, formatPlural } from "../../format";
 import { Chart } from "../../components/chart";
 import { previousRange, range, rangeSeconds, selectTimeRange } from "../../state/range";
 import { pointTimes } from "../../components/time-series";
-import type { ChartProps, Series } from "../../components/chart-series";
+import type { ChartProps, Marker, Series } from "../../components/chart-series";
 import { useHeatMap } from "../traces/heat-map-query";
 import { HeatMapView } from "../traces/heat-map-view";
 import { alignPreviousP95 } from "./previous-p95";
@@ -16,7 +16,7 @@ const PERCENTILES = ["p50", "p95", "p99"] as const;
 const PATH = "/api/v1/latency";
 
 /** Latency percentiles of a service compared with the previous period, and a heat map of its requests. */
-export function ServiceLatency({ service }: { service: string }) {
+export function ServiceLatency({ service, markers }: { service: string; markers: readonly Marker[] }) {
   const { data: current } = useQuery<LatencyOverTime>(PATH, { ...range.value, service });
   const { data: previous } = useQuery<LatencyOverTime>(PATH, { ...previousRange.value, service });
   const offset = rangeSeconds.value;
@@ -28,7 +28,7 @@ export function ServiceLatency({ service }: { service: string }) {
   if (!chart?.times.length) return null;
   return (
     <section class="charts" aria-label="Latency">
-      <Chart {...chart} />
+      <Chart {...chart} markers={markers} />
       {heatMap.data && heatMap.data.rows.length > 0 && (
         <section class="card chart-beside latency">
           <h2>Requests by duration</h2>
@@ -61,5 +61,5 @@ function latencyChart(current: LatencyOverTime, previousP95: Series["values"] | 
 }
 
 function pointNote({ n }: LatencyPoint, error: number): string {
-  return `${formatCount(n)} requests${error ? `, ± ${formatPercent(error)}` : ""}`;
+  return `${formatPlural(n, "request")}${error ? `, ± ${formatPercent(error)}` : ""}`;
 }

@@ -1,0 +1,56 @@
+/** What a chart draws behind its lines: expected ranges, and markers for alerts. */
+import uPlot from "uplot";
+
+import { type ChartProps, type Marker, type Series, lineColour } from "./chart-series";
+import "./severity.css";
+
+const MARKER_HEIGHT = 4;
+
+export function drawBackground(plot: uPlot, { series, markers = [] }: ChartProps): void {
+  plot.ctx.save();
+  series.forEach((line, index) => line.expected && drawBand(plot, line.expected, lineColour(line, index)));
+  plot.ctx.globalAlpha = 1;
+  markers.forEach((marker) => drawMarker(plot, marker));
+  plot.ctx.restore();
+}
+
+function drawBand(plot: uPlot, { low, high }: NonNullable<Series["expected"]>, colour: string): void {
+  const { ctx } = plot;
+  const corners = (index: number) =>
+    [low[index], high[index]].map((value) => {
+      const x = plot.valToPos(plot.data[0][index]!, "x", true);
+      return value == null ? null : ([x, plot.valToPos(value, "y", true)] as const);
+    });
+  ctx.beginPath();
+  for (let index = 1; index < low.length; index++) {
+    const outline = [...corners(index - 1), ...corners(index).reverse()];
+    if (!outline.every((corner) => corner !== null)) continue;
+    outline.forEach(([x, y], position) => (position ? ctx.lineTo(x, y) : ctx.moveTo(x, y)));
+  }
+  ctx.fillStyle = resolveColour(plot.root, colour);
+  ctx.globalAlpha = 0.16;
+  ctx.fill();
+}
+
+/** Draw a bar above the lines for the duration of an alert, and a vertical line at its start. */
+function drawMarker(plot: uPlot, { severity, from, to }: Marker): void {
+  if (to < (plot.data[0][0] ?? Infinity)) return;
+  const { left, top, width, height } = plot.bbox;
+  // The axis ends at the start of the last step, in which an alert may have begun.
+  const position = (time: number) => Math.max(left, Math.min(left + width, plot.valToPos(time, "x", true)));
+  const [start, bar] = [position(from), MARKER_HEIGHT * uPlot.pxRatio];
+  plot.ctx.fillStyle = resolveColour(plot.root, "var(--severity)", `severity-${severity}`);
+  plot.ctx.fillRect(start, top - bar, Math.max(bar, position(to) - start), bar);
+  if (start > left) plot.ctx.fillRect(start, top, uPlot.pxRatio, height);
+}
+
+/** Return a colour without CSS variables, which a canvas cannot resolve. */
+export function resolveColour(element: HTMLElement, colour: string, className = ""): string {
+  const probe = document.createElement("i");
+  probe.className = className;
+  probe.style.color = colour;
+  element.append(probe);
+  const resolved = getComputedStyle(probe).color;
+  probe.remove();
+  return resolved;
+}

@@ -1,0 +1,66 @@
+import { useMemo } from "preact/hooks";
+
+import { alertSummary } from "../../api/alert-summary";
+import { useQuery } from "../../api/query";
+import type { LatencyOverTime } from "../../api/types";
+import type { Marker } from "../../components/chart-series";
+import { Name } from "../../components/name";
+import { RedCharts } from "../../components/red-charts";
+import { SeverityBadge } from "../../components/severity";
+import { formatTime } from "../../format";
+import { link } from "../../state/location";
+import { range } from "../../state/range";
+import { useAlertQuery } from "../alerts/requests";
+import type { Alert, ListMeta } from "../alerts/types";
+import { ServiceLatency } from "./service-latency";
+
+const MAX_MARKERS = 100;
+const MAX_LISTED = 5;
+
+/** Request rate, errors and latency of a service, with markers for the alerts that fired in the time range. */
+export function ServiceCharts({ service }: { service: string }) {
+  const query = useQuery<LatencyOverTime>("/api/v1/latency", { ...range.value, service, group_by: "operation" });
+  const { data, isLoading } = useAlertQuery<{ alerts: Alert[]; meta: ListMeta }>(
+    alertSummary.value ? "/api/v1/alerts" : "",
+    { ...range.value, node: service, limit: MAX_MARKERS },
+  );
+  const alerts = isLoading ? undefined : data?.alerts;
+  const fired = useMemo(() => alerts?.filter((alert) => alert.fired) ?? [], [alerts]);
+  // The most severe alerts that still fire come first, and must be drawn last.
+  const markers = useMemo(() => fired.map(toMarker).reverse(), [fired]);
+  return (
+    <>
+      <RedCharts query={query} markers={markers} />
+      {fired.length > 0 && (
+        <ul class="legend-names" aria-label="Alerts in this time range">
+          {fired.slice(0, MAX_LISTED).map((alert) => (
+            <AlertLink alert={alert} />
+          ))}
+          {fired.length > MAX_LISTED && (
+            <li>
+              <a href={link("/alerts", { node: service })}>All incidents</a>
+            </li>
+          )}
+        </ul>
+      )}
+      <ServiceLatency service={service} markers={markers} />
+    </>
+  );
+}
+
+function AlertLink({ alert: { name, severity, incident, started, fired, ended } }: { alert: Alert }) {
+  const start = formatTime(fired ?? started);
+  return (
+    <li>
+      <SeverityBadge severity={severity} />
+      <a href={link("/alerts", { incident: incident ?? "" })}>
+        <Name value={name} />
+      </a>
+      <span class="quiet">{ended ? `${start} to ${formatTime(ended)}` : `since ${start}`}</span>
+    </li>
+  );
+}
+
+function toMarker({ name, severity, fired, ended }: Alert): Marker {
+  return { name, severity, from: Number(fired) / 1e9, to: ended ? Number(ended) / 1e9 : Number.MAX_SAFE_INTEGER };
+}
