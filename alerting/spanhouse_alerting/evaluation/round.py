@@ -59,7 +59,7 @@ class Round:
         # Neighbours read the same metrics.
         ordered = sorted(jobs, key=lambda job: (job.rule.stage, job.rule.names or ()))
         for _, of_stage in groupby(ordered, key=lambda job: job.rule.stage):
-            reader = reader or await self._open_reader()
+            reader = reader or await self._open_reader(jobs)
             stage = list(of_stage)
             recorded: dict[Job, RuleResult] = {}
             for first in range(0, len(stage), _BATCH_SIZE):
@@ -77,9 +77,13 @@ class Round:
             ):
                 reader = None
 
-    async def _open_reader(self) -> SharedReader:
+    async def _open_reader(self, jobs: Sequence[Job]) -> SharedReader:
+        names = {name for job in jobs for name in job.rule.names or ()}
+        names |= {record for job in jobs if (record := job.rule.definition.record)}
+        has_patterns = any(job.rule.names is None for job in jobs)
         with self.queries.context(self.now) as context, anyio.fail_after(self._max_seconds):
-            return SharedReader(self.queries, await Catalogue.read(context), self.now, self.failing)
+            catalogue = await Catalogue.read(context, None if has_patterns else names)
+            return SharedReader(self.queries, catalogue, self.now, self.failing)
 
     @property
     def _max_seconds(self) -> float:

@@ -25,7 +25,7 @@ FROM
     FROM (
         SELECT series, toUnixTimestamp64Milli(ts) AS at, toUnixTimestamp64Milli(started) AS start, toFloat64(count) AS amount, scale, zero_threshold, zero_count, positive_offset, positive_counts, negative_offset, negative_counts
         FROM metric_exponential_histograms
-        WHERE tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND ts > fromUnixTimestamp64Milli({after:Int64}, 'UTC') AND ts <= fromUnixTimestamp64Milli({until:Int64}, 'UTC') AND toStartOfHour(ts) >= toDateTime({first_hour:UInt32}, 'UTC') AND toStartOfHour(ts) <= toDateTime({last_hour:UInt32}, 'UTC') AND series IN {ids:Array(UInt64)} AND NOT bitTest(flags, 0) AND NOT isNaN(amount) LIMIT 1 BY series, at)
+        WHERE tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND ts > fromUnixTimestamp64Milli({after:Int64}, 'UTC') AND ts <= fromUnixTimestamp64Milli({until:Int64}, 'UTC') AND indexHint(toStartOfHour(ts) >= toDateTime({first_hour:UInt32}, 'UTC') AND toStartOfHour(ts) <= toDateTime({last_hour:UInt32}, 'UTC')) AND series IN {ids:Array(UInt64)} AND NOT bitTest(flags, 0) AND NOT isNaN(amount) LIMIT 1 BY series, at)
     WINDOW neighbours AS (PARTITION BY series ORDER BY at ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING)
 )
 ARRAY JOIN arrayFilter(

@@ -26,7 +26,7 @@ FROM
     FROM (
         SELECT series, toUnixTimestamp64Milli(ts) AS at, toUnixTimestamp64Milli(started) AS start, toFloat64(count) AS amount, ifNull(sum, nan) AS total, min, max
         FROM metric_histograms
-        WHERE tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND ts > fromUnixTimestamp64Milli({after:Int64}, 'UTC') AND ts <= fromUnixTimestamp64Milli({until:Int64}, 'UTC') AND toStartOfHour(ts) >= toDateTime({first_hour:UInt32}, 'UTC') AND toStartOfHour(ts) <= toDateTime({last_hour:UInt32}, 'UTC') AND series IN {ids:Array(UInt64)} AND NOT bitTest(flags, 0) AND NOT isNaN(amount))
+        WHERE tenant = {tenant:String} AND metric IN {metrics:Array(String)} AND ts > fromUnixTimestamp64Milli({after:Int64}, 'UTC') AND ts <= fromUnixTimestamp64Milli({until:Int64}, 'UTC') AND indexHint(toStartOfHour(ts) >= toDateTime({first_hour:UInt32}, 'UTC') AND toStartOfHour(ts) <= toDateTime({last_hour:UInt32}, 'UTC')) AND series IN {ids:Array(UInt64)} AND NOT bitTest(flags, 0) AND NOT isNaN(amount))
     WINDOW neighbours AS (PARTITION BY series ORDER BY at, amount ROWS BETWEEN 1 PRECEDING AND CURRENT ROW)
 )
 WHERE is_known

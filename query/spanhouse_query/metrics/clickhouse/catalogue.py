@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+import re
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -23,10 +24,23 @@ SELECT
     toUnixTimestamp64Milli(min(first_seen)) AS first,
     toUnixTimestamp64Milli(max(last_seen)) AS last
 FROM metric_series
-WHERE tenant = {tenant:String} AND last_seen >= fromUnixTimestamp64Milli({seen_from:Int64}, 'UTC')
+WHERE tenant = {tenant:String}%s
 GROUP BY metric, type, unit, temporality, monotonic
 ORDER BY metric, metric_type, unit
 """
+_VERSIONS = """
+SELECT metric, type AS metric_type, unit, temporality AS metric_temporality, monotonic, sumDistinct(series) AS version
+FROM metric_series
+WHERE tenant = {tenant:String} AND last_seen >= fromUnixTimestamp64Milli({seen_from:Int64}, 'UTC')%s
+GROUP BY ALL
+"""
+# Translation replaces separators, moves these words and adds suffixes. So without the separators and the words, the
+# stored name of a metric is the beginning of each of its names in PromQL.
+_CHANGED_BY_TRANSLATION = "[^a-zA-Z0-9]|total|ratio"
+_MAY_HAVE_NAME = (
+    f" AND position({{stems:String}}, ' ' || replaceRegexpAll(metric, '{_CHANGED_BY_TRANSLATION}', '')) > 0"
+)
+_MAX_STEMS_LENGTH = 10_000
 
 # The suffix that PromQL adds to the metric name for each part of a data point.
 _PARTS: Mapping[str, tuple[tuple[str, PointPart], ...]] = {
@@ -53,17 +67,28 @@ class NamedPart:
     part: PointPart
 
 
-async def read_catalogue(reader: Reader, seen_from: int = 0) -> list[CatalogueEntry]:
-    """Return the metrics that received data points since `seen_from` (unix milliseconds), sorted by name."""
-    return [_entry(row) for row in await reader.rows(_CATALOGUE, seen_from=max(0, seen_from))]
+async def read_catalogue(reader: Reader, names: Collection[str] | None = None) -> list[CatalogueEntry]:
+    """Return the metrics, sorted by name. names: names in PromQL, if other metrics may be left out."""
+    return [_entry(row) for row in await _read_rows(reader, _CATALOGUE, names)]
 
 
-def named_parts(entries: Sequence[CatalogueEntry]) -> Iterator[NamedPart]:
+async def read_versions(reader: Reader, names: Collection[str] | None, seen_from: int) -> dict[Metric, int]:
+    """Return the metrics, each with the version of its series. names: see `read_catalogue`.
+
+    The version is the sum of the IDs of the series that received data points since `seen_from` (unix milliseconds).
+    IDs are hashes, so it changes when a series appears or disappears, but not with each data point.
+    """
+    rows = await _read_rows(reader, _VERSIONS, names, seen_from=max(0, seen_from))
+    return {metric_of(row): row["version"] for row in sorted(rows, key=lambda row: tuple(row.values()))}
+
+
+def named_parts(metrics: Collection[Metric]) -> Iterator[NamedPart]:
     """Yield each metric name that PromQL queries can use, with the metric behind it; `target_info` comes last."""
-    for entry in entries:
-        for suffix, part in _PARTS[entry.metric.type]:
-            yield NamedPart(entry.prometheus + suffix, entry.metric.name + suffix, entry.metric, part)
-    if entries:
+    for metric in metrics:
+        name = prometheus_name(metric)
+        for suffix, part in _PARTS[metric.type]:
+            yield NamedPart(name + suffix, metric.name + suffix, metric, part)
+    if metrics:
         yield NamedPart(TARGET_INFO.name, TARGET_INFO.name, TARGET_INFO, "info")
 
 
@@ -75,6 +100,16 @@ def metric_of(row: Mapping[str, Any]) -> Metric:
         temporality=row["metric_temporality"],
         monotonic=bool(row["monotonic"]),
     )
+
+
+async def _read_rows(
+    reader: Reader, sql: str, names: Collection[str] | None, **parameters: int
+) -> list[dict[str, Any]]:
+    """Run a query for at least the metrics that have one of some names in PromQL."""
+    stems = "".join(f" {re.sub(_CHANGED_BY_TRANSLATION, '', name)}" for name in names or ())
+    if names is None or TARGET_INFO.name in names or len(stems) > _MAX_STEMS_LENGTH:
+        return await reader.rows(sql % "", parameters)
+    return await reader.rows(sql % _MAY_HAVE_NAME, parameters, stems=stems)
 
 
 def _entry(row: Mapping[str, Any]) -> CatalogueEntry:

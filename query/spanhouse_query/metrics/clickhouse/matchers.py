@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
 
 from spanhouse_query.metrics.clickhouse.target_labels import INSTANCE, JOB, REPLICA_INSTANCE
@@ -12,6 +12,7 @@ from spanhouse_query.store_access.reader import Reader
 
 _RESOURCE_LABELS = {"job": JOB, "instance": INSTANCE}
 _RESOURCES = "resource_id IN (SELECT id FROM resources WHERE tenant = {{tenant:String}} AND {condition})"
+HAS_RESOURCE = _RESOURCES.format(condition="true")
 # The labels of StoredSeries.distinguishing_labels.
 _SERIES_LABELS = {
     "otel_scope_name": "scope_name",
@@ -41,20 +42,26 @@ class SeriesConditions:
     """SQL conditions that select rows of the table `metric_series` by PromQL label matchers.
 
     parameters: values of the placeholders in the conditions. replicated_jobs: jobs with several parallel processes that
-    have no instance ID.
+    have no instance ID. uses_resources: whether a condition reads the table `resources`.
     """
 
     replicated_jobs: frozenset[str] = frozenset()
     conditions: list[str] = field(default_factory=list)
     parameters: dict[str, object] = field(default_factory=dict)
+    uses_resources: bool = False
 
     def add(self, matchers: Iterable[Matcher]) -> None:
         self.conditions += [self._condition(matcher) for matcher in matchers]
 
     @property
     def sql(self) -> str:
-        """All SQL conditions as one text, each with AND before it."""
-        return "".join(f"\n    AND {condition}" for condition in self.conditions)
+        """All conditions as one SQL expression."""
+        return " AND ".join(self.conditions) or "true"
+
+    @property
+    def key(self) -> Hashable:
+        """A value that is equal only for equal conditions."""
+        return self.sql, repr(self.parameters)
 
     def _condition(self, matcher: Matcher) -> str:
         if matcher.name in _RESOURCE_LABELS:
@@ -67,6 +74,7 @@ class SeriesConditions:
         The label comes from the resource that sends a series, or from the data points if the resource does not define
         it. value: SQL expression for the label's value in the resource.
         """
+        self.uses_resources = True
         has_value = _RESOURCES.format(condition=f"{value} != '' AND {self._compare(value, matcher)}")
         has_none = _RESOURCES.format(condition=f"{value} = ''")
         attribute = self._attribute(matcher.name)

@@ -3,75 +3,31 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Sequence
-from dataclasses import dataclass, replace
-from hashlib import blake2b
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
-import numpy as np
-from spanhouse_storage.concurrently import both
-
-from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, named_parts, read_catalogue
+from spanhouse_query.metrics.clickhouse.catalogue import NamedPart
 from spanhouse_query.metrics.clickhouse.matchers import SeriesConditions, filter_values
+from spanhouse_query.metrics.clickhouse.series_ids import SeriesIds, SeriesSearch
 from spanhouse_query.metrics.clickhouse.series_metadata import CandidateSeries, read_stored_series
 from spanhouse_query.metrics.clickhouse.target_info import select_target_info
 from spanhouse_query.metrics.clickhouse.target_labels import find_replicated_jobs
 from spanhouse_query.metrics.series.labels import METRIC_NAME, Identity, identity
 from spanhouse_query.metrics.series.selector import Matcher, Selector
 from spanhouse_query.metrics.series.source import Selection, Series
-from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.store_access.reader import Reader
 
 MAX_CLOCK_SKEW = 3_600_000
 """How long before its own timestamp a data point may arrive, milliseconds."""
 
-_IDS = """
-SELECT series
-FROM metric_series
-WHERE tenant = {{tenant:String}}
-    AND metric IN {{metrics:Array(String)}}
-    AND last_seen >= fromUnixTimestamp64Milli({{seen_from:Int64}}, 'UTC'){conditions}
-GROUP BY metric, series
-ORDER BY metric, series
-LIMIT {{limit:UInt64}}
-"""
-
 _POINT_LABELS = {"bucket": "le", "quantile": "quantile"}
 
 
-@dataclass(frozen=True, slots=True)
-class _SeriesIds:
-    """The IDs of all selected series of some metrics, in ClickHouse's binary format RowBinary."""
-
-    parts: Sequence[NamedPart]
-    ids: bytes
-
-    @property
-    def fingerprint(self) -> Hashable:
-        return hash(tuple(self.parts)), blake2b(self.ids, digest_size=16).digest()
-
-
-async def select_series(
-    reader: Reader,
-    selector: Selector,
-    start: int,
-    end: int,
-    *,
-    limit: int,
-    cache: QueryCache | None = None,
-    parts: Sequence[NamedPart] | None = None,
-) -> Selection:
-    """Return the stored series that match a PromQL selector.
-
-    If there are more than `limit` stored series, return one more than the limit. start, end: time range in unix
-    milliseconds. parts: the metrics to search, by default those of the catalogue.
-    """
-    seen_from = start - MAX_CLOCK_SKEW
-    if parts is None:
-        entries, replicated_jobs = await both(read_catalogue(reader, seen_from), find_replicated_jobs(reader, cache))
-        parts = list(named_parts(entries))
-    else:
-        replicated_jobs = await find_replicated_jobs(reader, cache)
-    series_ids: list[_SeriesIds] = []
+async def select_series(search: SeriesSearch, selector: Selector, parts: Sequence[NamedPart]) -> Selection:
+    """Return the stored series that match a PromQL selector. parts: the metrics to search."""
+    reader, cache = search.reader, search.cache
+    replicated_jobs = await find_replicated_jobs(reader, cache) if parts else frozenset()
+    series_ids: list[tuple[Sequence[NamedPart], SeriesIds]] = []
     target_infos: list[Series] = []
     is_complete = True
     for matchers in selector.alternatives:
@@ -82,21 +38,24 @@ async def select_series(
             series_matchers = [matcher for matcher in label_matchers if matcher.name != _POINT_LABELS.get(part)]
             is_complete = is_complete and not series_matchers
             if part == "info":
-                target_infos += await select_target_info(reader, series_matchers, seen_from, replicated_jobs)
+                target_infos += await select_target_info(reader, series_matchers, search.seen_from, replicated_jobs)
             else:
                 conditions = SeriesConditions(replicated_jobs)
                 conditions.add(series_matchers)
-                series_ids.append(_SeriesIds(group, await _read_ids(reader, group, conditions, seen_from, limit)))
-    key = reader.tenant, selector, replicated_jobs, tuple(ids.fingerprint for ids in series_ids)
-    if cache is not None and not target_infos and (cached := cache.get(key, Selection)) is not None:
+                metrics = sorted({part.metric.name for part in group})
+                series_ids.append((group, await search.find(metrics, conditions)))
+    key = reader.tenant, selector, replicated_jobs, tuple((hash(tuple(group)), ids.digest) for group, ids in series_ids)
+    if not target_infos and (cached := cache.get(key, Selection)) is not None:
         return cached
     candidates = [
-        candidate for ids in series_ids for candidate in await _read_candidates(reader, ids, selector, replicated_jobs)
+        candidate
+        for group, ids in series_ids
+        for candidate in await _read_candidates(reader, group, ids, selector, replicated_jobs)
     ]
     infos = [CandidateSeries(info, {}, identity(info.labels)) for info in target_infos]
     series = _merge_duplicates([*candidates, *infos])
     selection = Selection(series, selector.point_matchers, is_complete and not infos)
-    if cache is not None and not infos and all(candidate.series.resource for candidate in candidates):
+    if not infos and all(candidate.series.resource for candidate in candidates):
         cache.put(key, selection)
     return selection
 
@@ -120,33 +79,19 @@ def _group_by_point_label(parts: Iterable[NamedPart]) -> list[list[NamedPart]]:
     return list(groups.values())
 
 
-async def _read_ids(
-    reader: Reader, parts: Sequence[NamedPart], conditions: SeriesConditions, seen_from: int, limit: int
-) -> bytes:
-    return await reader.raw(
-        _IDS.format(conditions=conditions.sql),
-        output="RowBinary",
-        settings={},
-        **conditions.parameters,
-        metrics=sorted({part.metric.name for part in parts}),
-        seen_from=seen_from,
-        limit=limit + 1,
-    )
-
-
 async def _read_candidates(
-    reader: Reader, ids: _SeriesIds, selector: Selector, replicated_jobs: frozenset[str]
+    reader: Reader, parts: Sequence[NamedPart], ids: SeriesIds, selector: Selector, replicated_jobs: frozenset[str]
 ) -> list[CandidateSeries]:
     parts_by_metric = defaultdict(list)
-    for part in ids.parts:
+    for part in parts:
         parts_by_metric[part.metric].append(part)
     names = {matcher.value for matchers in selector.alternatives for matcher in matchers if matcher.name == METRIC_NAME}
-    stored_series = await read_stored_series(reader, np.frombuffer(ids.ids, "<u8").tolist())
+    stored_series = await read_stored_series(reader, ids.ids.tolist())
     return [
         series.candidate(
             part, prometheus_names=_uses_prometheus_names(part, selector, names), replicated_jobs=replicated_jobs
         )
-        for series in stored_series
+        for series in sorted(stored_series, key=lambda series: series.metric.name)
         for part in parts_by_metric.get(series.metric, ())
     ]
 

@@ -2,21 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from anyio import to_thread
 
-from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, read_catalogue
+from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, named_parts, read_catalogue, read_versions
 from spanhouse_query.metrics.clickhouse.evaluation import Evaluation, split_into_batches
 from spanhouse_query.metrics.clickhouse.exemplars import read_exemplars
 from spanhouse_query.metrics.clickhouse.hour_cache import HourCache, is_cacheable
 from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
-from spanhouse_query.metrics.clickhouse.selection import select_series
+from spanhouse_query.metrics.clickhouse.selection import MAX_CLOCK_SKEW, select_series
+from spanhouse_query.metrics.clickhouse.series_ids import SeriesSearch
 from spanhouse_query.metrics.clickhouse.tier_coverage import points_per_series
 from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
-from spanhouse_query.metrics.series.metric import CatalogueEntry
+from spanhouse_query.metrics.series.metric import CatalogueEntry, Metric
 from spanhouse_query.metrics.series.raw_samples import split_histogram_series, split_series
 from spanhouse_query.metrics.series.selector import Selector
 from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series, WindowQuery
@@ -32,8 +33,8 @@ _POINT_LABELS = {"le": "1", "quantile": "1"}
 class StoredMetrics:
     """A source of PromQL series that reads the received metrics of a tenant from ClickHouse.
 
-    budget: limits what all evaluations together may read. cache: holds results of past hours. parts: the metrics
-    that selectors can match, if the caller has read the catalogue already.
+    budget: limits what all evaluations together may read. cache: holds selected series and results of past hours.
+    parts: the metrics that selectors can match, if the caller knows them already.
     """
 
     def __init__(
@@ -47,14 +48,20 @@ class StoredMetrics:
         self._reader = reader
         self._budget = budget or Budget()
         self._cache = cache
+        self._versions: dict[tuple[str, int], Mapping[Metric, int]] = {}
 
     async def catalogue(self) -> Sequence[CatalogueEntry]:
         return await read_catalogue(self._reader)
 
     async def select(self, selector: Selector, start: int, end: int) -> Selection:
-        return await select_series(
-            self._reader, selector, start, end, limit=_MAX_SERIES, cache=self._cache, parts=self._parts
-        )
+        seen_from = start - MAX_CLOCK_SKEW
+        versions = await self._read_versions(selector, seen_from) if self._parts is None else {}
+        search = SeriesSearch(self._reader, self._cache or QueryCache(), seen_from, _MAX_SERIES, versions)
+        return await select_series(search, selector, self._parts or list(named_parts(versions)))
+
+    async def names(self, selector: Selector) -> set[str]:
+        """Return Prometheus names of stored metrics, which include all that a selector matches at any time."""
+        return {part.prometheus for part in named_parts(await self._read_versions(selector, 0))}
 
     async def evaluate(self, selection: Selection, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
         layout = await to_thread.run_sync(selection.layout, None if grouping is None else grouping.key)
@@ -88,3 +95,9 @@ class StoredMetrics:
         self, selection: Selection, after: int, until: int
     ) -> Sequence[tuple[Series, Sequence[Exemplar]]]:
         return await read_exemplars(self._reader, selection.series, after, until, limit=_MAX_EXEMPLARS)
+
+    async def _read_versions(self, selector: Selector, seen_from: int) -> Mapping[Metric, int]:
+        name = selector.metric_name
+        if (name, seen_from) not in self._versions:
+            self._versions[name, seen_from] = await read_versions(self._reader, [name] if name else None, seen_from)
+        return self._versions[name, seen_from]

@@ -68,7 +68,7 @@ class _Jobs:
         return sum(map(len, self.names)) + 100 * len(self.names)
 
 
-async def find_replicated_jobs(reader: Reader, cache: QueryCache | None) -> frozenset[str]:
+async def find_replicated_jobs(reader: Reader, cache: QueryCache) -> frozenset[str]:
     """Return the jobs that have ever had several active processes without an instance ID at the same time.
 
     Processes that follow one another are one instance that was restarted. The result does not depend on the time range
@@ -78,8 +78,6 @@ async def find_replicated_jobs(reader: Reader, cache: QueryCache | None) -> froz
     async def read() -> _Jobs:
         return _Jobs(frozenset(row["job"] for row in await reader.rows(_REPLICATED_JOBS)))
 
-    if cache is None:
-        return (await read()).names
     key = "replicated jobs", reader.tenant, reader.now // _CACHE_NANOSECONDS
     return (await cache.get_or_load(key, _Jobs, read)).names
 

@@ -7,8 +7,6 @@ from dataclasses import replace
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.clickhouse import StoredMetrics
-from spanhouse_query.metrics.clickhouse.catalogue import named_parts
-from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS
 from spanhouse_query.metrics.from_spans.source import SpanMetrics, SpanSeries
 from spanhouse_query.metrics.series.aggregation import aggregate
 from spanhouse_query.metrics.series.labels import METRIC_NAME
@@ -32,10 +30,9 @@ class AllMetrics:
     If another program sends metrics with the names of the computed ones, only the received metrics are returned.
     """
 
-    def __init__(self, received_metrics: SeriesSource, from_spans: SeriesSource) -> None:
+    def __init__(self, received_metrics: StoredMetrics, from_spans: SeriesSource) -> None:
         self._received_metrics = received_metrics
         self._from_spans = from_spans
-        self._received_names: frozenset[str] | None = None
 
     async def catalogue(self) -> Sequence[CatalogueEntry]:
         received_metrics = await self._received_metrics.catalogue()
@@ -49,8 +46,8 @@ class AllMetrics:
         from_spans = await self._from_spans.select(selector, start, end)
         if not from_spans.series:
             return await self._received_metrics.select(selector, start, end)
-        received_names = await self._fetch_received_names()
-        if _names_only_span_metrics(selector) and received_names.isdisjoint(SPAN_METRICS):
+        received_names = await self._received_metrics.names(selector)
+        if selector.metric_name and selector.metric_name not in received_names:
             return from_spans
         received_metrics = await self._received_metrics.select(selector, start, end)
         others = [series for series in from_spans.series if series.labels[METRIC_NAME] not in received_names]
@@ -89,20 +86,6 @@ class AllMetrics:
             if received_metrics
             else parts
         )
-
-    async def _fetch_received_names(self) -> frozenset[str]:
-        if self._received_names is None:
-            catalogue = await self._received_metrics.catalogue()
-            self._received_names = frozenset(part.prometheus for part in named_parts(catalogue))
-        return self._received_names
-
-
-def _names_only_span_metrics(selector: Selector) -> bool:
-    names = [
-        {matcher.value for matcher in matchers if matcher.name == METRIC_NAME and matcher.operator == "="}
-        for matchers in selector.alternatives
-    ]
-    return all(not values.isdisjoint(SPAN_METRICS) for values in names)
 
 
 def metrics_of(context: RequestContext, *, listing: bool = False) -> AllMetrics:

@@ -15,7 +15,7 @@ from spanhouse_calls import EdgeTable
 from spanhouse_calls.calls import CONNECTIONS
 from spanhouse_calls.groups import group_rows
 from spanhouse_calls.sketches import Sketches
-from spanhouse_calls.spans import SERVICE, USER
+from spanhouse_calls.spans import DATABASE, SERVICE, USER
 from spanhouse_storage.columns import Columns, Names, columns_of
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -89,16 +89,30 @@ _NOTHING = np.zeros(0, np.int64)
 NO_COUNTS = Counts([], _NOTHING, _NOTHING, np.zeros(0), None)
 
 
-async def read_counts(
-    context: RequestContext, metric: SpanMetric, alternatives: Alternatives, timeline: Timeline
-) -> Counts:
-    """Read the counts of all series of a metric that match a PromQL selector.
+class CountReader:
+    """Reads the counts of one request. The two sides of a ratio, such as errors and all spans, share one query."""
 
-    alternatives: lists of label matchers. A series has to satisfy all matchers of at least one list.
-    """
-    read = _read_calls if metric.is_of_calls else _read_spans
-    counts = await read(context, metric, alternatives, timeline)
-    is_selected = await select_labels(context.reader, counts.labels, alternatives)
+    def __init__(self, context: RequestContext) -> None:
+        self._context = context
+        self._last: tuple[object, Counts] = None, NO_COUNTS
+
+    async def read(self, metric: SpanMetric, alternatives: Alternatives, timeline: Timeline) -> Counts:
+        """Read the counts of all series of a metric that match a PromQL selector.
+
+        alternatives: lists of label matchers. A series has to satisfy all matchers of at least one list.
+        """
+        condition = edge_condition(alternatives) if metric.is_of_calls else build_condition(_SPAN_COLUMNS, alternatives)
+        key = metric, condition, timeline.nodes.tobytes()
+        last_key, counts = self._last
+        if key != last_key:
+            read = _read_calls if metric.is_of_calls else _read_spans
+            counts = await read(self._context, metric, alternatives, timeline)
+            self._last = key, counts
+        return await _select_series(self._context.reader, counts, alternatives)
+
+
+async def _select_series(reader: Reader, counts: Counts, alternatives: Alternatives) -> Counts:
+    is_selected = await select_labels(reader, counts.labels, alternatives)
     if is_selected.all():
         return counts
     indexes = np.flatnonzero(is_selected)
@@ -171,8 +185,10 @@ async def _read_calls(
 ) -> Counts:
     query = build_edge_query(metric, alternatives, timeline.nodes[:-1].tolist())
     map_edges = await read_edges(context, timeline.range, query, can_use=timeline.fits, use_cache=False)
-    node_names = await context.reader.fetch_node_names()
-    return await to_thread.run_sync(_count_calls, map_edges.table, node_names, metric, timeline)
+    edges = map_edges.table
+    needs_names = metric.measure == "server_ns" or (edges.server_type == DATABASE).any()
+    node_names = await context.reader.fetch_node_names() if needs_names else NodeNames(frozenset(), frozenset())
+    return await to_thread.run_sync(_count_calls, edges, node_names, metric, timeline)
 
 
 def _measures(metric: SpanMetric) -> tuple[str, ...]:

@@ -12,7 +12,7 @@ from anyio import to_thread
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.clickhouse.matchers import filter_label_values, filter_values
 from spanhouse_query.metrics.from_spans.counters import GROWTH_FUNCTIONS, RATES, windows_of
-from spanhouse_query.metrics.from_spans.counts import Counts, read_counts
+from spanhouse_query.metrics.from_spans.counts import CountReader, Counts
 from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS, SpanMetric
 from spanhouse_query.metrics.from_spans.exemplars import read_exemplars
 from spanhouse_query.metrics.from_spans.series import LE_VALUES, SeriesBuilder, divide_series
@@ -56,6 +56,7 @@ class SpanMetrics:
         self._lists_series = lists_series
         self._budget = budget or Budget()
         self._timelines = TimelineBuilder.at(context.reader.now, context.settings.retention)
+        self._counts = CountReader(context)
         self._label_lists: dict[tuple[object, ...], Sequence[Labels]] = {}
 
     async def catalogue(self) -> Sequence[CatalogueEntry]:
@@ -138,7 +139,7 @@ class SpanMetrics:
         ]
 
     async def _read(self, metric: SpanMetric, alternatives: Alternatives, timeline: Timeline) -> Counts:
-        counts = await read_counts(self._context, metric, alternatives, timeline)
+        counts = await self._counts.read(metric, alternatives, timeline)
         self._budget.count_samples(counts.cell.size + (counts.durations.row.size if counts.durations else 0))
         return counts
 
@@ -156,7 +157,7 @@ class SpanMetrics:
         key = (counted_metric.measure, alternatives, start, end)
         if key not in self._label_lists:
             timeline = self._timelines.for_windows(Steps.at(end), [max(end - start, 1)])
-            counts = await read_counts(self._context, counted_metric, alternatives, timeline) if timeline else None
+            counts = await self._counts.read(counted_metric, alternatives, timeline) if timeline else None
             self._label_lists[key] = counts.labels if counts else []
         return self._label_lists[key]
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
 
+from spanhouse_query.metrics.series.labels import METRIC_NAME
+
 MatchOperator: TypeAlias = Literal["=", "!=", "=~", "!~"]
 POINT_LABELS = ("le", "quantile")
 """Labels that come from data points, not from the stored series."""
@@ -34,6 +36,15 @@ class Selector:
 
     alternatives: Alternatives = field(default=((),))
     names: Literal["prometheus", "opentelemetry"] | None = None
+
+    @property
+    def metric_name(self) -> str:
+        """The only metric name that the selector can match, or an empty text."""
+        names = {
+            next((matcher.value for matcher in matchers if (matcher.name, matcher.operator) == (METRIC_NAME, "=")), "")
+            for matchers in self.alternatives
+        }
+        return names.pop() if len(names) == 1 else ""
 
     @property
     def point_matchers(self) -> Alternatives:

@@ -1,4 +1,5 @@
 import pytest
+from spanhouse_query.metrics.from_spans import counts
 
 from tests.query.edge_rollup import roll_up
 from tests.query.metrics.from_spans.asking import MINUTE, START, query_instant, query_number, query_numbers, query_range
@@ -32,6 +33,20 @@ def test_increase_over_whole_minutes_is_exact(service, tenant):
             assert increases[WEB_CART] == sum(CALLS[first:last])
     assert query_number(service, tenant, f'rate({TOTAL}{{server="cart"}}[6m])', 6) == pytest.approx(sum(CALLS) / 360)
     assert query_number(service, tenant, f'increase({FAILED}{{server="cart"}}[6m])', 6) == len(CALLS)
+
+
+def test_sides_of_a_ratio_share_a_read_only_if_their_rows_are_the_same(service, tenant, monkeypatch):
+    reads, read = [], counts._read_calls
+    monkeypatch.setattr(counts, "_read_calls", lambda *arguments: reads.append(1) or read(*arguments))
+
+    def ratio(left, right):
+        reads.clear()
+        return query_number(service, tenant, f"sum(increase({left})) / sum(increase({right}))", 6), len(reads)
+
+    assert ratio(f'{TOTAL}{{connection_type=""}}[6m]', f'{TOTAL}{{connection_type="database"}}[6m]') == (23 / 4, 1)
+    assert ratio(f'{TOTAL}{{server="cart"}}[6m]', f'{TOTAL}{{server="mail"}}[6m]') == (23 / 2, 2)
+    assert ratio(f'{TOTAL}{{server="cart"}}[6m]', f'{TOTAL}{{server="cart"}}[1m]') == (23 / 9, 2)
+    assert ratio(f'{TOTAL}{{server="cart"}}[6m]', f'{FAILED}{{server="cart"}}[6m]') == (23 / 6, 2)
 
 
 def test_calls_are_spread_evenly_over_their_minute(service, tenant):

@@ -206,6 +206,15 @@ def test_histogram_point_without_recorded_value_ends_all_buckets(service, tenant
     assert query_instant(service, tenant, "latency_seconds_count", 61) == []
 
 
+def test_summary_point_without_recorded_value_ends_all_quantiles(service, tenant):
+    point = SummaryDataPoint(time_unix_nano=at(0), quantile_values=[Quantile(quantile=0.5), Quantile(quantile=0.9)])
+    not_recorded = SummaryDataPoint(time_unix_nano=at(60), flags=NOT_RECORDED)
+    feed(service, tenant, {"web": [summary("size", point, not_recorded, unit="By")]})
+
+    assert len(query_instant(service, tenant, "size_bytes", 30)) == 2
+    assert query_instant(service, tenant, "size_bytes", 61) == []
+
+
 def test_histogram_without_buckets_has_infinite_bucket(service, tenant):
     feed(service, tenant, {"web": [histogram_metric(HistogramDataPoint(time_unix_nano=at(0), count=3, sum=1.5))]})
 

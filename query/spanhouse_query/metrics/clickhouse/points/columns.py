@@ -71,14 +71,14 @@ class PointRange:
         """The SQL condition for the data points of all series of the metrics.
 
         It also limits the hour of the timestamp, because the table is sorted by hour and ClickHouse does not derive
-        this condition.
+        this condition. As a hint, it selects granules and is not computed for each row.
         """
         return (
             "tenant = {tenant:String} AND metric IN {metrics:Array(String)}"
             " AND ts > fromUnixTimestamp64Milli({after:Int64}, 'UTC')"
             " AND ts <= fromUnixTimestamp64Milli({until:Int64}, 'UTC')"
-            " AND toStartOfHour(ts) >= toDateTime({first_hour:UInt32}, 'UTC')"
-            " AND toStartOfHour(ts) <= toDateTime({last_hour:UInt32}, 'UTC')"
+            " AND indexHint(toStartOfHour(ts) >= toDateTime({first_hour:UInt32}, 'UTC')"
+            " AND toStartOfHour(ts) <= toDateTime({last_hour:UInt32}, 'UTC'))"
         )
 
 

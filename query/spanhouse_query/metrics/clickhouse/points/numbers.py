@@ -33,6 +33,7 @@ from spanhouse_query.store_access.reader import Reader
 # Columns that `Samples` takes after the value, in this order.
 _OPTIONAL_COLUMNS = ("start_ts", "point_counts")
 _PARTS = {"value": VALUE, "sum": SUM, "count": COUNT}
+_IS_STALE = Column("is_stale", "bitTest(flags, 0)", "?")
 _TABLES_WITH_OPTIONAL_SUM = ("metric_histograms", "metric_exponential_histograms")
 
 
@@ -41,7 +42,7 @@ class _SplitPart:
     """A list in a data point, such as histogram buckets, whose elements belong to separate PromQL series.
 
     label: the label that distinguishes these series. key: the column with the label's value. value: the column with the
-    sample's value.
+    sample's value. array_join: gives a row for each element, and one row for a data point without a recorded value.
     """
 
     label: str
@@ -53,14 +54,14 @@ class _SplitPart:
 _SPLIT_PARTS = {
     "bucket": _SplitPart(
         "le",
-        "ARRAY JOIN arrayPushBack(if(empty(counts), [], bounds), inf) AS bound,"
-        " if(empty(counts), [count], arrayCumSum(counts)) AS bucket_count",
+        f"ARRAY JOIN arrayPushBack(if(empty(counts) OR {_IS_STALE.sql}, [], bounds), inf) AS bound,"
+        f" if(empty(counts) OR {_IS_STALE.sql}, [count], arrayCumSum(counts)) AS bucket_count",
         Column("key", "bound", "<f8"),
         Column("value", "bucket_count::Float64", "<f8"),
     ),
     "quantile": _SplitPart(
         "quantile",
-        "ARRAY JOIN quantiles AS q",
+        f"ARRAY JOIN if({_IS_STALE.sql}, arrayResize(quantiles, 1), quantiles) AS q",
         Column("key", "q.quantile", "<f8"),
         Column("value", "q.value", "<f8"),
     ),
@@ -113,14 +114,11 @@ async def _read_split_part(
     """
     split = _SPLIT_PARTS[series[0].part]
     rows = await read_columns(
-        reader,
-        points,
-        [*columns, split.key, split.value],
-        budget,
-        array_join=split.array_join,
-        condition="NOT bitTest(flags, 0)",
+        reader, points, [*columns, split.key, split.value, _IS_STALE], budget, array_join=split.array_join
     )
-    stale_rows = await read_columns(reader, points, columns, budget, condition="bitTest(flags, 0)")
+    stale_rows = rows[rows["is_stale"]]
+    if stale_rows.size:
+        rows = rows[~rows["is_stale"]]
     index = RowIndex([s.ids for s in series])
     keys, key = np.unique(rows["key"], return_inverse=True)
     names = [number_label(value) for value in keys.tolist()]
