@@ -8,13 +8,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Annotated, Any, ClassVar, Protocol, Self, TypeAlias
 
-import promql_parser as nodes
 import xxhash
 from pydantic import AfterValidator, Field, ValidationError, model_validator
 from spanhouse_query.metrics.promql import BadExpression, parse
-from spanhouse_query.metrics.promql.parser import is_range_vector, selectors_in, strip_parentheses
-from spanhouse_query.metrics.series import METRIC_NAME, Matrix
-from spanhouse_query.metrics.series.labels import drop_name, identity
+from spanhouse_query.metrics.promql.parser import selectors_in, strip_parentheses
+from spanhouse_query.metrics.series import METRIC_NAME
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.insight import Finding
@@ -31,7 +29,6 @@ STEP = 5 * MINUTE
 """Time between the runs of an analysis, and the window of the finest rollup of metrics."""
 DELAY = 30_000
 """How long after a step it is analysed, so that its data has arrived."""
-MAX_SERIES = 200
 
 Sample: TypeAlias = tuple[Labels, int, float]
 
@@ -112,20 +109,12 @@ def parse_expression(text: str) -> Any:
     return strip_parentheses(tree)
 
 
-def _check_expression(text: str) -> str:
-    tree = parse_expression(text)
-    if is_range_vector(tree) or isinstance(tree, nodes.StringLiteral):
-        raise ValueError("the expression must return one number per series, as rate(orders_total[5m]) does")
-    return text
-
-
 def check_series_name(name: str) -> str:
     if not re.fullmatch(r"[a-zA-Z][a-zA-Z0-9]*([_:][a-zA-Z0-9]+)*", name):
         raise ValueError(f"{name!r} cannot name a series; use letters, digits and single underscores, as in disk_usage")
     return name
 
 
-Expression = Annotated[str, AfterValidator(_check_expression)]
 SeriesName = Annotated[str, AfterValidator(check_series_name)]
 
 
@@ -140,15 +129,3 @@ def step_samples(name: str, labels: Labels, step: int, value: float) -> Iterable
     PromQL sees a sample for five minutes, and the next one is stored later than that. So the value is repeated ahead.
     """
     return [({**labels, METRIC_NAME: name}, at, float(value)) for at in (step, step + STEP - MINUTE)]
-
-
-def series_labels(matrix: Matrix) -> list[Labels]:
-    """Return the labels that the series derived from a query result have. Raises ValueError if they cannot be used."""
-    labels = [drop_name(own) for own in matrix.labels]
-    if len(labels) > MAX_SERIES:
-        raise ValueError(f"expr returns {len(labels)} series, more than {MAX_SERIES}; aggregate them or select fewer")
-    if len(set(map(identity, labels))) < len(labels):
-        raise ValueError("expr returns series that differ only in their metric name")
-    if matrix.histograms is not None and matrix.histograms.present.any():
-        raise ValueError("expr returns histograms; apply a function such as histogram_quantile")
-    return labels

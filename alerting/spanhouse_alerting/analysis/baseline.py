@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import re
-from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -18,19 +17,7 @@ from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.arrays import Integers
 
 from spanhouse_alerting.alert import fingerprint
-from spanhouse_alerting.analysis.base import (
-    DAY,
-    HOUR,
-    STEP,
-    AlertingAnalysis,
-    Expression,
-    Result,
-    Sample,
-    SeriesName,
-    latest_step,
-    series_labels,
-    step_samples,
-)
+from spanhouse_alerting.analysis.base import DAY, HOUR, STEP, Result, Sample, latest_step
 from spanhouse_alerting.analysis.expected_range import (
     CONSECUTIVE_STEPS,
     HISTORY_STEPS,
@@ -39,6 +26,7 @@ from spanhouse_alerting.analysis.expected_range import (
     lasting_deviation,
 )
 from spanhouse_alerting.analysis.insight import Finding
+from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.files.documents import parse_duration
 from spanhouse_alerting.files.rule_file import RuleGroup
@@ -75,7 +63,7 @@ class BaselineModel(Record):
         return self.start + _MODEL_STEPS * STEP
 
 
-class Baseline(AlertingAnalysis):
+class Baseline(SeriesAnalysis):
     """A comparison of each series of `expr` with the same time of the week in the last four weeks.
 
     The series are `NAME:expected`, `NAME:low`, `NAME:high` and `NAME:anomaly`, which is beyond 1 or -1 if the last
@@ -88,8 +76,6 @@ class Baseline(AlertingAnalysis):
 
     type: ClassVar[str] = "baseline"
 
-    name: SeriesName
-    expr: Expression
     false_alarms: int = 30 * DAY
     location: ZoneInfo | None = None
 
@@ -107,7 +93,7 @@ class Baseline(AlertingAnalysis):
     def rule_group(self) -> RuleGroup:
         summary = f"{self.name} is {{{{ if gt $value 0.0 }}}}higher{{{{ else }}}}lower{{{{ end }}}} than usual"
         expr = f"{self.name}:anomaly > 1 or {self.name}:anomaly < -1"
-        return self._group([self._alert("Anomaly", expr, "warning", summary, baseline=self.name)])
+        return self._warning("Anomaly", expr, summary)
 
     async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
         if queries.config.retention.minutes * 1000 < _HISTORY:
@@ -130,7 +116,7 @@ class Baseline(AlertingAnalysis):
         positions = (history.instants + self._offsets(history) - start - self._offset(start)) // STEP + HISTORY_STEPS
         is_used = (positions >= 0) & (positions < HISTORY_STEPS)
         expected, margins = {}, {}
-        for labels, values in zip(series_labels(matrix), matrix.nan_filled, strict=True):
+        for labels, values in split_series(matrix):
             local = np.full(HISTORY_STEPS, np.nan)
             local[positions[is_used]] = values[is_used]
             expected[fingerprint(labels)], margins[fingerprint(labels)] = (
@@ -150,11 +136,11 @@ class Baseline(AlertingAnalysis):
         first = (steps.start - model.start) // STEP
         findings: list[Finding] = []
         samples: list[Sample] = []
-        counts: Counter[str] = Counter()
-        for labels, values in zip(series_labels(recent), recent.nan_filled, strict=True):
+        learning = 0
+        for labels, values in split_series(recent):
             key = fingerprint(labels)
-            counts["compared" if key in model.expected else "learning"] += 1
             if key not in model.expected:
+                learning += 1
                 continue
             expected, margin = (
                 np.array(ranges[key][first : first + CONSECUTIVE_STEPS], np.float64)
@@ -163,21 +149,18 @@ class Baseline(AlertingAnalysis):
             (anomaly,) = lasting_deviation((values - expected) / margin)
             series = {"expected": expected[-1], "low": (expected - margin)[-1], "high": (expected + margin)[-1]}
             numbers = {name: float(value) for name, value in series.items() if math.isfinite(value)}
-            for name, value in (numbers if math.isnan(anomaly) else {**numbers, "anomaly": anomaly}).items():
-                samples += step_samples(f"{self.name}:{name}", labels, steps.last, value)
+            samples += self._samples(
+                labels, steps.last, numbers if math.isnan(anomaly) else numbers | {"anomaly": anomaly}
+            )
             if abs(anomaly) > 1:
                 summary = f"{self.name} is {'higher' if anomaly > 0 else 'lower'} than usual"
                 findings.append(
                     Finding(type=self.type, category="anomaly", summary=summary, labels=labels, values=numbers)
                 )
-        return [self._overview(counts["compared"], counts["learning"]), *findings], samples
+        return [self._overview(len(recent.labels), learning), *findings], samples
 
-    def _overview(self, compared: int, learning: int) -> Finding:
-        category, summary = "active", f"{self.name} compares {compared} series with the last four weeks"
+    def _overview(self, series: int, learning: int) -> Finding:
+        summary = f"{self.name} compares {series} series with the last four weeks"
         if learning:
-            category = "learning"
-            summary = f"{self.name} is learning: {learning} of {compared + learning} series are under four weeks old"
-        elif not compared:
-            category, summary = "no data", f"{self.name} has no series"
-        values = {"compared": compared, "learning": learning}
-        return Finding(type="baseline status", category=category, summary=summary, values=values)
+            summary = f"{self.name} is learning: {learning} of {series} series are under four weeks old"
+        return self._status(series, learning, summary, {"compared": series - learning})

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import ClassVar, Literal, Self
 
 import numpy as np
@@ -14,21 +14,9 @@ from spanhouse_query.metrics.series.arrays import Floats
 from spanhouse_query.metrics.trends import fit_trend
 
 from spanhouse_alerting.alert import Labels
-from spanhouse_alerting.analysis.base import (
-    DAY,
-    HOUR,
-    MINUTE,
-    STEP,
-    AlertingAnalysis,
-    Expression,
-    Result,
-    Sample,
-    SeriesName,
-    latest_step,
-    series_labels,
-    step_samples,
-)
+from spanhouse_alerting.analysis.base import DAY, HOUR, MINUTE, STEP, Result, Sample, latest_step
 from spanhouse_alerting.analysis.insight import Finding, Insight
+from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.files.documents import Duration, format_duration
 from spanhouse_alerting.files.rule_file import RuleGroup
@@ -67,7 +55,7 @@ def find_crossing(values: Floats, limit: float, steps: int) -> Crossing:
     return Crossing(*(float(numbers[0] + 1) if numbers.size else math.inf for numbers in reached))
 
 
-class Capacity(AlertingAnalysis):
+class Capacity(SeriesAnalysis):
     """A forecast of when each series of `expr` reaches `limit`, with an alert if that is likely within `horizon`.
 
     The series are `NAME:seconds_to_limit` and `NAME:earliest_seconds_to_limit` (95 % prediction interval). They are
@@ -80,8 +68,6 @@ class Capacity(AlertingAnalysis):
 
     type: ClassVar[str] = "capacity"
 
-    name: SeriesName
-    expr: Expression
     limit: FiniteFloat
     horizon: Duration = 7 * DAY
     history: Duration | None = None
@@ -98,7 +84,7 @@ class Capacity(AlertingAnalysis):
     def rule_group(self) -> RuleGroup:
         expr = f"{self.name}:seconds_to_limit <= {self.horizon // 1000}"
         summary = f"{self.name} will probably reach {self.limit:g} in {{{{ $value | humanizeDuration }}}}"
-        return self._group([self._alert("CapacityLimit", expr, "warning", summary, capacity=self.name)])
+        return self._warning("CapacityLimit", expr, summary)
 
     async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
         history = self.history or max(HOUR, min(4 * self.horizon, _MAX_DEFAULT_HISTORY))
@@ -113,15 +99,15 @@ class Capacity(AlertingAnalysis):
         findings: list[Finding] = []
         samples: list[Sample] = []
         learning = 0
-        for labels, values in zip(series_labels(matrix), matrix.nan_filled, strict=True):
+        for labels, values in split_series(matrix):
             present = np.flatnonzero(np.isfinite(values))
             if present.size < _MIN_VALUES or (present[-1] - present[0]) * steps.step < min_age:
                 learning += 1
                 continue
             crossing = find_crossing(sign * values, sign * self.limit, 2 * self.horizon // steps.step + 1)
             earliest, likely = crossing.earliest * steps.step, crossing.likely * steps.step
-            samples += step_samples(f"{self.name}:seconds_to_limit", labels, steps.last, likely / 1000)
-            samples += step_samples(f"{self.name}:earliest_seconds_to_limit", labels, steps.last, earliest / 1000)
+            seconds = {"seconds_to_limit": likely / 1000, "earliest_seconds_to_limit": earliest / 1000}
+            samples += self._samples(labels, steps.last, seconds)
             if earliest <= self.horizon:
                 findings.append(self._finding(labels, earliest, likely, steps.last))
         return Result([self._overview(len(matrix.labels), learning, len(findings), steps), *findings], samples)
@@ -143,18 +129,11 @@ class Capacity(AlertingAnalysis):
         )
 
     def _overview(self, series: int, learning: int, at_risk: int, steps: Steps) -> Finding:
-        category = "learning" if learning else "active" if series else "no data"
         summary = f"{self.name}: {at_risk} of {series} series may reach {self.limit:g}"
         summary += f" within {format_duration(self.horizon)}"
         summary += f"; {learning} have too little history for a forecast" if learning else ""
-        return Finding(
-            type="capacity status",
-            category=category,
-            summary=summary if series else f"{self.name} has no series",
-            start=steps.start,
-            end=steps.last,
-            values={"series": series, "learning": learning, "at_risk": at_risk},
-        )
+        status = self._status(series, learning, summary, {"series": series, "at_risk": at_risk})
+        return replace(status, start=steps.start, end=steps.last)
 
 
 async def forecast_capacity(queries: TenantQueries, capacity: Capacity, now: int) -> list[Insight]:
