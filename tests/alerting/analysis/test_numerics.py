@@ -6,6 +6,7 @@ from spanhouse_alerting.analysis.capacity import Crossing, find_crossing
 from spanhouse_alerting.analysis.expected_range import HISTORY_STEPS, STEPS_PER_DAY, fit_range, lasting_deviation
 
 WEEK = 7 * STEPS_PER_DAY
+MAX_FALSE_ALARMS = 100 * 7 / 20  # one in 20 days
 TIMES = np.arange(HISTORY_STEPS + WEEK)
 LEVEL = 500 * (1 + 0.6 * np.sin(2 * np.pi * TIMES / STEPS_PER_DAY)) * np.where(TIMES // STEPS_PER_DAY % 7 < 5, 1, 0.6)
 
@@ -14,9 +15,17 @@ def correlated(noise, correlation):
     return np.convolve(noise, correlation ** np.arange(40))[: noise.size] * math.sqrt(1 - correlation**2)
 
 
+def noisy(share, correlation=0.0):
+    return lambda random: LEVEL * (1 + share * correlated(random.standard_normal(TIMES.size), correlation))
+
+
+def counts(mean):
+    return lambda random: random.poisson(LEVEL * mean / LEVEL.mean()).astype(float)
+
+
 TRAFFIC = {
     "counts": lambda random: random.poisson(LEVEL).astype(float),
-    "correlated": lambda random: LEVEL * (1 + 0.05 * correlated(random.standard_normal(TIMES.size), 0.8)),
+    "correlated": noisy(0.05, correlation=0.8),
     "spiky": lambda random: LEVEL * (1 + 0.03 * correlated(random.standard_t(3, TIMES.size), 0.5)),
     "growing": lambda random: random.poisson(LEVEL * 1.03 ** (TIMES / WEEK)).astype(float),
 }
@@ -26,19 +35,43 @@ def anomalies(values, expected, margin):
     return np.abs(lasting_deviation((values - expected) / margin)) > 1
 
 
-@pytest.mark.parametrize("traffic", TRAFFIC)
-def test_false_alarms_are_rare_and_drop_by_half_is_detected(traffic):
+def simulate(traffic):
+    """Return for 100 series the false alarms in a week, and how often a drop by half for 30 minutes is detected."""
     random = np.random.default_rng(1)
     false_alarms = detected = 0
     for _ in range(100):
-        history, week = np.split(TRAFFIC[traffic](random), [HISTORY_STEPS])
+        history, week = np.split(traffic(random), [HISTORY_STEPS])
         expected, margin = fit_range(history, 30)
         false_alarms += np.count_nonzero(np.diff(anomalies(week, expected, margin).astype(int), prepend=0) == 1)
         half_hour = random.integers(WEEK - 6) + np.arange(6)
         detected += anomalies(week[half_hour] / 2, expected[half_hour], margin[half_hour]).any()
+    return false_alarms, detected
 
-    assert false_alarms <= 100 * 7 / 20
+
+@pytest.mark.parametrize("traffic", TRAFFIC)
+def test_false_alarms_are_rare_and_drop_by_half_is_detected(traffic):
+    false_alarms, detected = simulate(TRAFFIC[traffic])
+
+    assert false_alarms <= MAX_FALSE_ALARMS
     assert detected >= 90
+
+
+@pytest.mark.parametrize(
+    ("traffic", "documented"),
+    [
+        (noisy(0.1), 97),
+        (noisy(0.15), 52),
+        (noisy(0.2), 19),
+        (noisy(0.1, correlation=0.8), 39),
+        (counts(100), 86),
+        (counts(20), 16),
+    ],
+)
+def test_noise_hides_drops_but_causes_no_more_false_alarms(traffic, documented):
+    false_alarms, detected = simulate(traffic)
+
+    assert false_alarms <= MAX_FALSE_ALARMS
+    assert detected == pytest.approx(documented, abs=2)
 
 
 def test_outages_and_gaps_in_history_do_not_hide_next_outage():
