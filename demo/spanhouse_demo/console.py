@@ -23,7 +23,7 @@ def print_address(options: DemoOptions) -> None:
     limit = f", {options.journeys} in total" if options.journeys else ""
     click.echo(f"The shop is open: {options.rate:g} customer journeys per second{limit}. Ctrl-C stops it.")
     if options.fault:
-        click.echo(f"{options.fault} fails all its requests. Spanhouse reports an incident within a minute.")
+        click.echo(f"{options.fault} fails all its requests. At the default rate, an incident follows within a minute.")
     click.echo(f"Look at {click.style(options.ui_url, bold=True)}\n")
 
 
