@@ -91,7 +91,7 @@ def selector_of(node: nodes.VectorSelector) -> Selector:
     alternatives: list[Any] = node.matchers.or_matchers or [node.matchers.matchers]
     _check_count(sum(map(len, alternatives)), "matchers in a selector", _MAX_MATCHERS)
     selector = Selector(tuple(name_matcher + tuple(map(_matcher, matchers)) for matchers in alternatives))
-    for label in POINT_LABELS:
+    for label in POINT_LABELS if len(alternatives) > 1 else ():
         if not selector.is_independent(label):
             problem = f"if matchers on {label} differ between the sides of `or`, all other matchers must be equal"
             raise BadExpression(f'invalid parameter "query": {problem}')

@@ -120,5 +120,7 @@ class Matrix:
 
     def drop_empty(self) -> Matrix:
         """Return the matrix without series that have no samples."""
+        if not len(self.labels):
+            return self
         has_sample = self.has_sample.any(axis=1)
         return self if has_sample.all() else self.take(np.flatnonzero(has_sample))
