@@ -4,7 +4,7 @@ The rules are in groups of 100 with an interval of 30 seconds, and read counters
 hundred fires. CPU times include the embedded engine.
 
 By default, this measures single rounds, and the replay of one rule over a week. With `--minutes`, it compares
-`spanhouse up` with a second one that gets the same samples but lacks the rules, and fails if a goal is not met.
+`spanhouse up` with a second one that gets the same samples but lacks the rules. It fails if a goal is not met.
 
     python -m benchmarks.bench_alerting --rules 10000 --metrics 500
     python -m benchmarks.bench_alerting --minutes 60
@@ -35,7 +35,7 @@ def main() -> None:
     else:
         parser.error("--minutes must be at least 1")
     print(json.dumps({**environment(), "rules": options.rules, "metrics": options.metrics, **result}, indent=2))
-    if unmet := [name for name, goal in result.get("goals", {}).items() if not goal["is_met"]]:
+    if unmet := [name for name, goal in result["goals"].items() if not goal["is_met"]]:
         raise SystemExit(f"goals that are not met: {', '.join(unmet)}")
 
 

@@ -79,3 +79,12 @@ def _format_cell(cell: Cell) -> str:
     if isinstance(cell, str):
         return cell
     return f"{cell:,.0f}" if isinstance(cell, int) or abs(cell) >= 1000 else f"{cell:g}"
+
+
+def compare_with_goals(result: dict[str, Any], limits: dict[str, Any]) -> dict[str, Any]:
+    """Return a result in which the figures that have an upper limit are under `goals`."""
+    goals = {
+        name: {"measured": result[name], "at_most": limit, "is_met": result[name] <= limit}
+        for name, limit in limits.items()
+    }
+    return {**{name: value for name, value in result.items() if name not in limits}, "goals": goals}

@@ -20,7 +20,7 @@ from urllib.parse import urlencode
 from benchmarks.alerting.rules import INTERVAL, JOBS, rule_groups
 from benchmarks.alerting.traffic import PROBE, Sender, run_webhook
 from benchmarks.processes import data_directory, wait_for
-from benchmarks.reporting import log_progress
+from benchmarks.reporting import compare_with_goals, log_progress
 from benchmarks.spanhouse_process import Spanhouse, run_spanhouse
 
 _GOALS = {"added_cores": 0.6, "added_megabytes": 300, "missed_instants": 0, "slowest_webhook_seconds": 50}
@@ -68,11 +68,7 @@ def measure_live(rules: int, metrics: int, minutes: int) -> dict[str, Any]:
         "median_webhook_seconds": round(median(delays), 1),
         "slowest_webhook_seconds": max(delays),
     }
-    goals = {
-        name: {"measured": (value := result.pop(name)), "at_most": limit, "is_met": value <= limit}
-        for name, limit in _GOALS.items()
-    }
-    return {**result, "goals": goals}
+    return compare_with_goals(result, _GOALS)
 
 
 def _write_files(directory: Path, groups: Sequence[Mapping[str, Any]], url: str) -> Path:

@@ -22,11 +22,12 @@ from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, m
 
 from benchmarks.alerting.rules import INTERVAL, JOBS, rule_groups
 from benchmarks.processes import ProcessTree, data_directory
-from benchmarks.reporting import log_progress
+from benchmarks.reporting import compare_with_goals, log_progress
 
 T = TypeVar("T")
 
 _DAY = 86_400_000
+_REPLAY_SECONDS_PER_WEEK = 5
 
 
 def measure_rounds(rules: int, metrics: int, rounds: int, days: int) -> dict[str, Any]:
@@ -37,7 +38,8 @@ def measure_rounds(rules: int, metrics: int, rounds: int, days: int) -> dict[str
             migrate(store)
             store.command("SYSTEM STOP MERGES")  # their CPU time would count for whichever step runs at the time
             result = anyio.run(_measure_rounds, store, rules, metrics, rounds, now)
-            return result | anyio.run(_measure_replay, store, days, now)
+            result |= anyio.run(_measure_replay, store, days, now)
+    return compare_with_goals(result, {"replay_cpu_seconds": _REPLAY_SECONDS_PER_WEEK * max(1, days / 7)})
 
 
 async def _measure_rounds(store: Store, rules: int, metrics: int, rounds: int, now: int) -> dict[str, float]:
