@@ -13,8 +13,9 @@ from spanhouse_query.metrics.promql.parser import selectors_in
 from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Steps
 
 from spanhouse_alerting.alert import fingerprint
-from spanhouse_alerting.analysis.base import STEP, parse_expression, series_labels
+from spanhouse_alerting.analysis.base import STEP, parse_expression
 from spanhouse_alerting.analysis.baseline import Baseline
+from spanhouse_alerting.analysis.series_analysis import split_series
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error, evaluate_expression
 from spanhouse_alerting.http_api.answers import MILLISECOND, BaselineAnswer, BaselinesAnswer, BaselineSeries
 from spanhouse_alerting.http_api.listing import Limit, list_meta
@@ -67,15 +68,13 @@ async def _answer(queries: TenantQueries, baseline: Baseline, steps: Steps, now:
 
 async def _read_series(queries: TenantQueries, baseline: Baseline, steps: Steps, now: int) -> list[BaselineSeries]:
     expressions = baseline.expr, f"{baseline.name}:low", f"{baseline.name}:high"
-    matrices = [await evaluate_expression(queries, expr, steps, now) for expr in expressions]
-    values, lows, highs = (
-        dict(zip(map(fingerprint, series_labels(matrix)), matrix.nan_filled, strict=True)) for matrix in matrices
-    )
+    observed, *bounds = [split_series(await evaluate_expression(queries, expr, steps, now)) for expr in expressions]
+    lows, highs = ({fingerprint(labels): values for labels, values in bound} for bound in bounds)
     no_range = np.full(steps.count, np.nan)
     ranked = []
-    for labels in series_labels(matrices[0]):
+    for labels, own in observed:
         key = fingerprint(labels)
-        own, low, high = values[key], lows.get(key, no_range), highs.get(key, no_range)
+        low, high = lows.get(key, no_range), highs.get(key, no_range)
         series = BaselineSeries(labels=dict(labels), values=own.tolist(), low=low.tolist(), high=high.tolist())
         ranked.append((-np.count_nonzero((own < low) | (own > high)), sorted(labels.items()), series))
     return [series for *_, series in sorted(ranked, key=lambda item: item[:2])]
