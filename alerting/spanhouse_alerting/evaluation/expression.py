@@ -16,7 +16,7 @@ from spanhouse_query.metrics.promql.operators.elementwise import COMPARISON
 from spanhouse_query.metrics.promql.parser import selector_of, strip_parentheses
 from spanhouse_query.metrics.promql.selectors import SelectorReader
 from spanhouse_query.metrics.promql.values import Scalar, Value
-from spanhouse_query.metrics.series import METRIC_NAME, Matrix, Selector, Steps
+from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.store_access import compute_budget
 
 from spanhouse_alerting.evaluation.promql import as_matrix
@@ -55,7 +55,7 @@ class Expression:
         """Parse an expression. Raises BadExpression."""
         tree = parse(text)
         parts = list(_walk(tree))
-        names = [metric_name(selector_of(node)) for node in parts if isinstance(node, nodes.VectorSelector)]
+        names = [selector_of(node).metric_name for node in parts if isinstance(node, nodes.VectorSelector)]
         calls = [(node.func.name, node.args) for node in parts if isinstance(node, nodes.Call)]
         # Without arguments, functions such as `hour` return a vector too.
         creates_series = any(name in _FUNCTIONS_OF_NOTHING or (not args and name != "time") for name, args in calls)
@@ -74,15 +74,6 @@ class Expression:
         with np.errstate(all="ignore"):
             value, readings = _evaluate(Evaluator(selectors, FUNCTIONS, steps), self.tree, steps)
         return as_matrix(value), max(readings, default=None)
-
-
-def metric_name(selector: Selector) -> str:
-    """Return the only metric name that a selector can match, or an empty text."""
-    names = {
-        next((matcher.value for matcher in matchers if (matcher.name, matcher.operator) == (METRIC_NAME, "=")), "")
-        for matchers in selector.alternatives
-    }
-    return names.pop() if len(names) == 1 else ""
 
 
 def _walk(tree: Any) -> Iterator[Any]:

@@ -21,7 +21,6 @@ from spanhouse_storage import QueryTimeout, StoreError, StoreUnavailable
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker, Observation
 from spanhouse_alerting.evaluation.catalogue import Catalogue
-from spanhouse_alerting.evaluation.expression import metric_name
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.label_index import LabelIndex, filter_in_worker
 from spanhouse_alerting.evaluation.memory_series import apply_to_alerts
@@ -105,7 +104,7 @@ class Round:
                 continue
             remaining.append(job)
             with compute_budget.limit_computation(self.queries.tenant, self._max_seconds):
-                reads |= {read: None for read in job.plan() if not self._is_in_memory(metric_name(read.selector))}
+                reads |= {read: None for read in job.plan() if not self._is_in_memory(read.selector.metric_name)}
         return remaining, list(reads)
 
     def _evaluate_all(
@@ -123,7 +122,7 @@ class Round:
                 if isinstance(result, Exception):
                     raise result
                 return result
-            if not self._is_in_memory(name := metric_name(read.selector)):
+            if not self._is_in_memory(name := read.selector.metric_name):
                 return call(partial(reader.read, read))  # such a read depends on the result of another one
             if name == ALERTS:
                 matrix = apply_to_alerts(self.alerts.episodes(), read.query, job.instants.step, job.offset)

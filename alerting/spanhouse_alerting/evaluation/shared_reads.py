@@ -1,6 +1,6 @@
 """Reading of the series that many rules need, with one query for each function and window.
 
-A query costs about 80 ms of CPU, almost regardless of how many metrics it reads.
+A query costs about 50 ms of CPU, almost regardless of how many metrics it reads.
 """
 
 from __future__ import annotations
@@ -20,7 +20,6 @@ from spanhouse_storage import StoreUnavailable
 from spanhouse_storage.concurrently import run_all
 
 from spanhouse_alerting.evaluation.catalogue import Catalogue
-from spanhouse_alerting.evaluation.expression import metric_name
 from spanhouse_alerting.evaluation.label_index import FilterValues, LabelIndex, filter_in_worker
 from spanhouse_alerting.queries import TenantQueries
 
@@ -74,7 +73,7 @@ class SharedReader:
 
     async def read(self, read: Read) -> Matrix:
         """Read the series of one selector, as a query of the API does."""
-        name, query = metric_name(read.selector), read.query
+        name, query = read.selector.metric_name, read.query
         if name and name not in self.catalogue:
             return Matrix.empty(query.steps.count)
         with self._queries.context(self._now) as context, anyio.fail_after(self._max_seconds):
@@ -84,7 +83,7 @@ class SharedReader:
 
     def _batch_key(self, read: Read) -> object:
         """Return a key that is equal for the reads that can share a query."""
-        name = metric_name(read.selector)
+        name = read.selector.metric_name
         matchers, *other_alternatives = read.selector.alternatives
         has_visible_labels = all(_VISIBLE_LABEL.fullmatch(matcher.name) for matcher in matchers)
         if name not in self.catalogue or other_alternatives or not has_visible_labels or read.selector in self._failing:
@@ -100,7 +99,7 @@ class SharedReader:
 
     async def _read_batch(self, reads: Sequence[Read], results: dict[Read, Matrix | Exception]) -> None:
         """Read together what is possible. If that fails, read each half, to find the cause."""
-        names = sorted({metric_name(read.selector) for read in reads})
+        names = sorted({read.selector.metric_name for read in reads})
         try:
             async with self._slots:
                 if len(reads) == 1:
