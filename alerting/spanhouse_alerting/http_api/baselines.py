@@ -36,8 +36,9 @@ async def list_baselines(
     tenant, now = context.reader.tenant, alerting.clock()
     baselines = list(alerting.config(tenant).settings.baselines)
     if baselines and parameters.metric is not None:
-        entries = [entry for entry in await read_catalogue(context.reader) if entry.metric.name == parameters.metric]
-        names = {name for part in named_parts(entries) for name in (part.prometheus, part.opentelemetry)}
+        entries = await read_catalogue(context.reader, [parameters.metric])
+        metrics = [entry.metric for entry in entries if entry.metric.name == parameters.metric]
+        names = {name for part in named_parts(metrics) for name in (part.prometheus, part.opentelemetry)}
         baselines = [baseline for baseline in baselines if _concerns(baseline, {parameters.metric, *names})]
     start, end = (max(0, min(now, instant // MILLISECOND)) for instant in (parameters.from_, parameters.to))
     # Ranges exist only for the steps of the analysis.
