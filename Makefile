@@ -9,10 +9,11 @@ STAMP := $(VENV)/.installed
 TOOLS := $(VENV)/.tools
 PYTHON_STAMP := $(VENV)/.packages
 NATIVE_STAMP := $(VENV)/.native
-PYTHON_SOURCES := constraints-demo.txt pyproject.toml instrumentation/pyproject.toml $(shell git ls-files query/ui 2>/dev/null)
+PROJECTS := pyproject.toml instrumentation/pyproject.toml agent/pyproject.toml
+PYTHON_SOURCES := constraints-demo.txt $(PROJECTS) $(shell git ls-files query/ui 2>/dev/null)
 NATIVE_SOURCES := $(wildcard native/Cargo.* native/pyproject.toml native/*.pyi native/src/*.rs native/src/*/*.rs)
 HAS_CARGO := cargo --version >/dev/null 2>&1
-PACKAGES := alerting calls cli collector demo instrumentation query server storage
+PACKAGES := agent alerting calls cli collector demo instrumentation monitors query server storage
 IN_RANGE := import sys, venv, ensurepip; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 13))
 
 # The first interpreter that really runs, is in range and can make a virtual environment. `make PYTHON=…` overrides.
@@ -62,7 +63,7 @@ endif
 # --no-deps: the pins are complete. The build runs in an environment of its own, which gets Node.js only where it is needed.
 $(PYTHON_STAMP): $(UV) $(PYTHON_SOURCES)
 	@$(INSTALL) --only-binary :all: --require-hashes -r constraints-demo.txt
-	@$(INSTALL) --build-constraints constraints-build.txt --editable . --editable instrumentation
+	@$(INSTALL) --build-constraints constraints-build.txt --editable . --editable instrumentation --editable agent
 	@touch $@
 
 MATURIN_BUILD := maturin build --release --manifest-path native/Cargo.toml --interpreter $(BIN)/python
@@ -211,9 +212,9 @@ WITHOUT_PANDAS := --no-emit-package pandas --no-emit-package pyarrow
 
 .PHONY: lock
 lock: $(UV) ## Pin the versions anew from pyproject.toml (UPGRADE=1 takes newer ones)
-	$(COMPILE) $(if $(UPGRADE),--upgrade) --no-emit-package pyarrow --extra demo --extra all --group dev \
-		--output-file constraints-dev.txt pyproject.toml instrumentation/pyproject.toml
-	$(PINNED) $(WITHOUT_PANDAS) --extra demo --extra all --output-file constraints-demo.txt pyproject.toml instrumentation/pyproject.toml
+	$(COMPILE) $(if $(UPGRADE),--upgrade) --no-emit-package pyarrow --extra demo --extra all --extra kafka --group dev \
+		--output-file constraints-dev.txt $(PROJECTS)
+	$(PINNED) $(WITHOUT_PANDAS) --extra demo --extra all --extra kafka --output-file constraints-demo.txt $(PROJECTS)
 	$(PINNED) --output-file constraints.txt pyproject.toml
 	$(PINNED) $(WITHOUT_PANDAS) --no-emit-package chdb --no-emit-package chdb-core --output-file constraints-cluster.txt pyproject.toml
 	$(PINNED) --output-file constraints-build.txt --group build

@@ -1,0 +1,1 @@
+"""The agent of Spanhouse, which reports the metrics of its host and runs checks."""

@@ -1,0 +1,20 @@
+"""Problems of checks and nodes, which become alerts."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from spanhouse_alerting.alert import Labels
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Condition:
+    """A problem that exists now.
+
+    labels: those of its alert, with `alertname` and `severity`. since: unix milliseconds. It is derived from the times
+    of stored points, so that all members that have these points report the same alert.
+    """
+
+    labels: Labels
+    annotations: Labels
+    since: int

@@ -1,0 +1,38 @@
+"""What the store knows about an agent."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+_MISSED_REPORTS = 3
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Agent:
+    """An agent, according to its last report. Times are unix milliseconds.
+
+    address: at which other agents reach it; may be empty. interval: between its reports. collector: the URL that it
+    sends to. checks_version: of its assignment. has_stopped: whether it was shut down, and so ended its series.
+    """
+
+    id: str
+    location: str
+    last_report: int
+    host_name: str = ""
+    region: str = ""
+    zone: str = ""
+    address: str = ""
+    os: str = ""
+    version: str = ""
+    interval: int = 30_000
+    collector: str = ""
+    checks_version: str = ""
+    has_stopped: bool = False
+
+    @property
+    def silent_from(self) -> int:
+        """The time from which the agent counts as not reporting, unless another report arrives."""
+        return self.last_report + _MISSED_REPORTS * self.interval
+
+    def is_live(self, now: int) -> bool:
+        return not self.has_stopped and now < self.silent_from
