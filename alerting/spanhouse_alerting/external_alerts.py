@@ -25,6 +25,7 @@ class ExternalAlert(Record):
     """The latest message of another program about an alert.
 
     ends_at: when the alert resolves unless it is sent again. It is not after `received_at` if the sender resolved it.
+    source: the part of Spanhouse that reported it, or empty for another program.
     """
 
     kind: ClassVar[str] = "external_alert"
@@ -35,6 +36,7 @@ class ExternalAlert(Record):
     received_at: int
     annotations: Labels = field(default_factory=dict)
     generator_url: str = ""
+    source: str = ""
 
     @property
     def key(self) -> str:

@@ -18,6 +18,8 @@ class Action(Enum):
     CHANGE_RULES = "create, change, pause or delete rule groups"
     SEND_TEST = "send a test message"
     POST_ALERTS = "post alerts"
+    CHANGE_CHECKS = "create, change, pause or delete checks"
+    HAND_OVER = "make another member the primary"
 
 
 def authorize(action: Action, request: Request) -> None:
