@@ -198,14 +198,16 @@ soak-alertmanager: $(TOOLS) ## Send alerts to a real Alertmanager for MINUTES (d
 	@$(BIN)/python -m benchmarks.alertmanager_run --minutes $(or $(MINUTES),60)
 
 .PHONY: wheel
-wheel: $(TOOLS) ## Build the sdist and the wheels of Spanhouse and its native module into dist/
+wheel: $(TOOLS) ## Build the sdist and the wheels of Spanhouse, its native module, the agent and the instrumentation into dist/
 	@rm -rf dist
 	UI_BUILD=required $(BIN)/python -m hatchling build --directory dist
+	for project in agent instrumentation; do (cd $$project; ../$(BIN)/python -m hatchling build --directory ../dist); done
 	@if $(HAS_CARGO); then set -x; $(BIN)/$(MATURIN_BUILD) --out dist; \
 	else echo "cargo is missing: the wheel of spanhouse-native was not built" >&2; [ "$(NATIVE_BUILD)" != required ]; fi
 
 COMPILE = $(UV) pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate \
-	--custom-compile-command "make lock" --no-emit-index-url --no-emit-find-links
+	--custom-compile-command "make lock" --no-emit-index-url --no-emit-find-links \
+	--no-emit-package spanhouse-instrumentation
 PINNED = $(COMPILE) --constraints constraints-dev.txt
 # chDB declares these and does not need them; installations with --no-deps leave them out.
 WITHOUT_PANDAS := --no-emit-package pandas --no-emit-package pyarrow
@@ -217,6 +219,7 @@ lock: $(UV) ## Pin the versions anew from pyproject.toml (UPGRADE=1 takes newer 
 	$(PINNED) $(WITHOUT_PANDAS) --extra demo --extra all --extra kafka --output-file constraints-demo.txt $(PROJECTS)
 	$(PINNED) --output-file constraints.txt pyproject.toml
 	$(PINNED) $(WITHOUT_PANDAS) --no-emit-package chdb --no-emit-package chdb-core --output-file constraints-cluster.txt pyproject.toml
+	$(PINNED) --extra kafka --output-file constraints-agent.txt agent/pyproject.toml instrumentation/pyproject.toml
 	$(PINNED) --output-file constraints-build.txt --group build
 
 .PHONY: clean

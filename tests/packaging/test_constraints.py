@@ -8,7 +8,8 @@ from packaging.utils import canonicalize_name
 
 ROOT = Path(__file__).parents[2]
 SUPPORTED = ["3.11", "3.12", "3.13"]
-SERVER, CLUSTER, BUILD, DEMO, EVERYTHING = FILES = [
+AGENT, SERVER, CLUSTER, BUILD, DEMO, EVERYTHING = FILES = [
+    "constraints-agent.txt",
     "constraints.txt",
     "constraints-cluster.txt",
     "constraints-build.txt",
@@ -16,7 +17,12 @@ SERVER, CLUSTER, BUILD, DEMO, EVERYTHING = FILES = [
     "constraints-dev.txt",
 ]
 # The files that contain the dependencies of these tables. Other tables are for the demo shop and tools.
-FILES_BY_TABLE = {"server": [SERVER, EVERYTHING], "build": [BUILD, EVERYTHING], "build-system": [BUILD, EVERYTHING]}
+FILES_BY_TABLE = {
+    "agent": [AGENT, EVERYTHING],
+    "server": [SERVER, EVERYTHING],
+    "build": [BUILD, EVERYTHING],
+    "build-system": [BUILD, EVERYTHING],
+}
 
 
 def read_pins(file):
@@ -36,10 +42,13 @@ def pinned_versions(file, python):
 
 
 def direct_dependencies():
-    """Return the direct dependencies of both distributions by table."""
+    """Return the direct dependencies of all distributions by table."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())
     instrumentation = tomllib.loads((ROOT / "instrumentation/pyproject.toml").read_text())
+    agent = tomllib.loads((ROOT / "agent/pyproject.toml").read_text())["project"]
+    agent_entries = [*agent["dependencies"], *agent["optional-dependencies"]["kafka"]]
     tables = {
+        "agent": [entry for entry in agent_entries if not entry.startswith("spanhouse-")],
         "instrumentation": instrumentation["project"]["dependencies"],
         "server": project["project"]["dependencies"],
         "build-system": project["build-system"]["requires"],
@@ -81,7 +90,7 @@ def test_direct_dependencies_are_pinned_in_their_range(python):
 
 
 @pytest.mark.parametrize("python", SUPPORTED)
-@pytest.mark.parametrize("file", [SERVER, CLUSTER, BUILD, DEMO])
+@pytest.mark.parametrize("file", [AGENT, SERVER, CLUSTER, BUILD, DEMO])
 def test_shipped_versions_are_tested_versions(file, python):
     optional = {"pandas", "pyarrow"}  # declared by chDB, which works without them
     versions = {pin for pin in pinned_versions(file, python).items() if pin[0] not in optional}
