@@ -13,8 +13,10 @@ class Condition:
 
     labels: those of its alert, with `alertname` and `severity`. since: unix milliseconds. It is derived from the times
     of stored points, so that all members that have these points report the same alert.
+    path: of the page that shows the problem, such as `/checks?check=shop`.
     """
 
     labels: Labels
     annotations: Labels
     since: int
+    path: str = ""

@@ -1,0 +1,1 @@
+"""The state of each check, on which its locations agree."""
