@@ -1,0 +1,1 @@
+"""Election of the primary among instances with separate stores."""
