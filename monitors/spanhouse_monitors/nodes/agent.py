@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 _MISSED_REPORTS = 3
+# A report is inserted and then read into the registry. With short intervals, that takes longer than three of them.
+_MAX_DELAY = 25_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,9 +32,13 @@ class Agent:
     has_stopped: bool = False
 
     @property
+    def name(self) -> str:
+        return self.host_name or self.id
+
+    @property
     def silent_from(self) -> int:
         """The time from which the agent counts as not reporting, unless another report arrives."""
-        return self.last_report + _MISSED_REPORTS * self.interval
+        return self.last_report + max(_MISSED_REPORTS * self.interval, self.interval + _MAX_DELAY)
 
     def is_live(self, now: int) -> bool:
         return not self.has_stopped and now < self.silent_from

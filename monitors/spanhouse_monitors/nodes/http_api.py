@@ -1,0 +1,105 @@
+"""Endpoints that list nodes."""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import partial
+
+from pydantic import Field
+from spanhouse_alerting.http_api.answers import MILLISECOND
+from spanhouse_alerting.http_api.declaration import declare_endpoint
+from spanhouse_alerting.http_api.listing import Limit, list_meta
+from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_query.http_api.problems import not_found
+
+from spanhouse_monitors.nodes.agent import Agent
+from spanhouse_monitors.nodes.answers import NodeAnswer, NodeDetailAnswer, NodesAnswer, UsageAnswer, WatcherAnswer
+from spanhouse_monitors.nodes.node import STATUSES, Node, NodeStatus
+from spanhouse_monitors.nodes.nodes import Nodes
+from spanhouse_monitors.nodes.signals import read_history
+
+
+class NodesParameters(Parameters):
+    region: str | None = Field(None, description="An empty text selects the nodes without a region.")
+    zone: str | None = Field(None, description="An empty text selects the nodes without a zone.")
+    location: str | None = None
+    status: NodeStatus | None = None
+    name: str = Field("", description="A part of the host name, in any case, or the id.")
+    limit: Limit = 200
+
+    def selects(self, agent: Agent) -> bool:
+        return (
+            self.region in (None, agent.region)
+            and self.zone in (None, agent.zone)
+            and self.location in (None, agent.location)
+            and (self.name == agent.id or self.name.casefold() in agent.name.casefold())
+        )
+
+
+class NodeParameters(Parameters):
+    id: str
+
+
+def node_endpoints(nodes: Nodes) -> list[Endpoint]:
+    declare = partial(declare_endpoint, nodes, "/api/v1")
+    return [
+        declare("GET /nodes", list_nodes, "Nodes with their health, worst first"),
+        declare("GET /nodes/{id:path}", get_node, "A node with its watchers and its usage in the last hour"),
+    ]
+
+
+async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesParameters) -> NodesAnswer:
+    all_nodes = await nodes.read(context.reader.tenant, context.reader.now // MILLISECOND)
+    selected = [node for node in all_nodes if parameters.selects(node.agent)]
+    counts = Counter(node.status for node in selected)
+    selected = [node for node in selected if parameters.status in (None, node.status)]
+    selected.sort(key=lambda node: (STATUSES.index(node.status), node.agent.name))
+    return NodesAnswer(
+        nodes=[describe_node(node) for node in selected[: parameters.limit]],
+        statuses={status: counts[status] for status in STATUSES},
+        meta=list_meta(selected, parameters.limit),
+    )
+
+
+async def get_node(nodes: Nodes, context: RequestContext, parameters: NodeParameters) -> NodeDetailAnswer:
+    now = context.reader.now // MILLISECOND
+    node = next((node for node in await nodes.read(context.reader.tenant, now) if node.agent.id == parameters.id), None)
+    if node is None:
+        raise not_found(f"no agent with the id {parameters.id!r} has reported in the last day")
+    usages = await read_history(context.reader, node.agent.id, now)
+    history = [UsageAnswer(at=at, cpu=usage.cpu, memory=usage.memory, disk=usage.disk) for at, usage in usages.items()]
+    return NodeDetailAnswer(**dict(describe_node(node)), history=history)
+
+
+def describe_node(node: Node) -> NodeAnswer:
+    agent = node.agent
+    return NodeAnswer(
+        id=agent.id,
+        name=agent.name,
+        status=node.status,
+        reasons=list(node.reasons),
+        location=agent.location,
+        region=agent.region,
+        zone=agent.zone,
+        address=agent.address,
+        os=agent.os,
+        version=agent.version,
+        checks_version=agent.checks_version,
+        collector=agent.collector,
+        last_report=agent.last_report,
+        interval_ns=agent.interval * MILLISECOND,
+        cpu=node.cpu,
+        memory=node.memory,
+        disk=node.disk,
+        watchers=[
+            WatcherAnswer(
+                id=watcher.agent.id,
+                name=watcher.agent.name,
+                location=watcher.agent.location,
+                reachable=watcher.is_reachable,
+                at=watcher.at,
+            )
+            for watcher in node.watchers
+        ],
+    )

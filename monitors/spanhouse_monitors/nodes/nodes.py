@@ -1,0 +1,90 @@
+"""The nodes of each tenant with their health, and the conditions that become alerts."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+from spanhouse_query.store_access.reader import Reader
+
+from spanhouse_monitors.condition import Condition
+from spanhouse_monitors.nodes.health import judge_nodes
+from spanhouse_monitors.nodes.node import Node
+from spanhouse_monitors.nodes.registry import MAX_AGE, Queries, Registry
+from spanhouse_monitors.nodes.signals import read_peer_results, read_usage
+
+T = TypeVar("T")
+
+
+class Nodes:
+    """Derives the health of nodes from stored points, so that every process has the same result."""
+
+    def __init__(self, registry: Registry, queries: Queries) -> None:
+        self._registry = registry
+        self._usages = _CachedQuery(queries, read_usage)
+        self._peer_results = _CachedQuery(queries, read_peer_results)
+
+    async def read(self, tenant: str, now: int) -> Sequence[Node]:
+        """Return the nodes in the order of their ids."""
+        agents = await self._registry.agents(tenant)
+        if not agents:
+            return []
+        return judge_nodes(agents, await self._usages.get(tenant, now), await self._peer_results.get(tenant, now), now)
+
+    async def conditions(self, tenant: str, now: int) -> list[Condition]:
+        """Return a condition for each node that is down or not reporting. Rules alert on CPU, memory and disks."""
+        agents = await self._registry.agents(tenant)
+        silent = {agent.id for agent in agents if not agent.has_stopped and not agent.is_live(now)}
+        if not silent:
+            return []
+        results = {
+            pair: last for pair, last in (await self._peer_results.get(tenant, now)).items() if pair[1] in silent
+        }
+        involved = silent | {watcher for watcher, _ in results}
+        nodes = judge_nodes([agent for agent in agents if agent.id in involved], {}, results, now)
+        return [_build_condition(node) for node in nodes if node.agent.id in silent]
+
+
+@dataclass(slots=True)
+class _Result(Generic[T]):
+    read_at: int
+    value: T
+
+
+class _CachedQuery(Generic[T]):
+    """Keeps the last result of a query for each tenant."""
+
+    def __init__(self, queries: Queries, read: Callable[[Reader, int], Awaitable[T]]) -> None:
+        self._queries = queries
+        self._read = read
+        self._results: dict[str, _Result[T]] = {}
+
+    async def get(self, tenant: str, now: int) -> T:
+        result = self._results.get(tenant)
+        if result is None or abs(now - result.read_at) >= MAX_AGE:
+            with self._queries(tenant).context(now) as context:
+                result = self._results[tenant] = _Result(now, await self._read(context.reader, now))
+        return result.value
+
+
+def _build_condition(node: Node) -> Condition:
+    """Return the condition of a silent node. It has no label `job`, which would put all nodes into one incident."""
+    agent, is_down = node.agent, node.status == "down"
+    labels = {
+        "alertname": "NodeDown" if is_down else "NodeNotReporting",
+        "severity": "error" if is_down else "warning",
+        "instance": agent.id,
+        "host": agent.name,
+        "location": agent.location,
+        "region": agent.region,
+        "zone": agent.zone,
+    }
+    annotations = {
+        "summary": f"Node {agent.name} is {'down' if is_down else 'not reporting'}",
+        "description": "Its agent has stopped reporting, and most of its watchers cannot reach it."
+        if is_down
+        else "Its agent has stopped reporting without a shutdown. Check the agent and its connection to the collector.",
+    }
+    labels = {name: value for name, value in labels.items() if value}
+    return Condition(labels=labels, annotations=annotations, since=agent.silent_from)
