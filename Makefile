@@ -118,7 +118,7 @@ soak-kill: $(TOOLS) ## Kill Spanhouse ROUNDS times (default 200) under load, and
 	@$(BIN)/python -m tests.system.soak_kill --rounds $(or $(ROUNDS),200) $(ARGS)
 
 .PHONY: soak-alerts
-soak-alerts: $(TOOLS) ## Kill one of three evaluators ROUNDS times (default 200, 50 minutes), and check the notifications
+soak-alerts: $(TOOLS) ## Kill one of three evaluators ROUNDS times (default 200, 45 minutes), and check the notifications
 	@$(BIN)/python -m tests.system.soak_alerts --rounds $(or $(ROUNDS),200) $(ARGS)
 
 .PHONY: lint

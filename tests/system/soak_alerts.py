@@ -42,7 +42,7 @@ OFFSETS = {number: number // GROUP_SIZE * GROUP_SIZE * PERIOD // ALERTS for numb
 RULE = {"alert": "Changing", "expr": f"(time() - soak_offset) % {PERIOD} < {INTERVAL} + soak_offset * 17 % 120"}
 ROUTE = {"group_by": ["group"], "group_interval": "1ms", "repeat_interval": "1d"}
 FLAGS = ("--http=127.0.0.1:0", "--no-self-tracing", "--query-timeout=5m")
-LEADER_SHARE = 2 / 3
+LEADER_SHARE = 0.6
 MAX_PAUSE, MAX_COMMIT_SECONDS = 4.0, 0.1
 MAX_DELAY = 120  # a change is lost if others that are this many seconds younger have arrived
 ERRORS = ("lost", "unexpected", "repeated_with_other_id", "excess_repeats", "tracebacks")
@@ -105,7 +105,7 @@ class Soak:
         """Kill an evaluator at a random moment, and start another."""
         eventually(self._leader)
         time.sleep(random.uniform(0, MAX_PAUSE))  # until the crash
-        if is_leader and random.random() < 0.5:
+        if is_leader and random.random() < 1 / 3:
             self._wait_for_delivery()
         leader = eventually(self._leader)
         victim = leader if is_leader else random.choice([item for item in self._evaluators if item is not leader])
@@ -216,7 +216,7 @@ def create_database(clickhouse, seconds):
 
 
 def run_soak(directory, clickhouse, rounds):
-    """Kill an evaluator in each round, and return the results. The first kill and two of three hit the leader."""
+    """Kill an evaluator in each round, and return the results. The first kill always hits the leader."""
     start = time.monotonic()
     database = create_database(clickhouse, MAX_SECONDS + 60 * rounds)
     followers = random.sample(range(2, rounds + 1), int(rounds * (1 - LEADER_SHARE)))
