@@ -92,6 +92,7 @@ class RuleEvaluator:
 
         tracker, due_groups = await to_thread.run_sync(prepare)
         jobs = [job for due in due_groups for job in due.jobs]
+        await self._recorder.end_series(self._ends_of_removed_rules(due_groups, now))
         await Round(self._queries, now, options, tracker, self._recorder, self._failing_selectors).run(jobs)
         duration = round((self._monotonic() - start) * 1000)
         statuses = await to_thread.run_sync(self._conclude, due_groups, tracker, duration, now)
@@ -114,9 +115,21 @@ class RuleEvaluator:
         self._rules = rules = RuleSet(groups, self._rules)
         self._failing_selectors.clear()
         self._slow_groups &= groups.keys()
-        for by_rule in (self._paused_until, self._recorder.last_series):
-            for rule_id in by_rule.keys() - rules.ids:
-                del by_rule[rule_id]
+        for rule_id in self._paused_until.keys() - rules.ids:
+            del self._paused_until[rule_id]
+
+    def _ends_of_removed_rules(self, groups: Sequence[_DueGroup], now: int) -> dict[str, int]:
+        """Return when the series of edited and deleted recording rules end, once their group is due or deleted.
+
+        They end just before the next instant, so that an edited rule continues them without a gap.
+        """
+        starts = {due.group.id: due.jobs[0].steps.start for due in groups if due.jobs}
+        waiting = {group.id for group in self._rules.groups.values() if group.rules} - starts.keys()
+        removed = {
+            rule_id: rule_id.partition("-")[0] for rule_id in self._recorder.last_series.keys() - self._rules.ids
+        }
+        earliest = min(starts.values(), default=now)
+        return {rule_id: starts.get(group, earliest) - 1 for rule_id, group in removed.items() if group not in waiting}
 
     def _plan(
         self, group: PreparedGroup, previous: GroupStatus | None, now: int, options: EvaluationOptions

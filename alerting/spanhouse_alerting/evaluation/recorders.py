@@ -20,7 +20,7 @@ from spanhouse_alerting.queries import TenantQueries
 class StoreRecorder:
     """Stores series, and ends those that a rule no longer returns with a staleness marker.
 
-    If a series ends just when the leader changes or its rule is edited, it remains visible for five minutes.
+    If a series ends just when the leader changes, it remains visible for five minutes.
     """
 
     def __init__(self, queries: TenantQueries) -> None:
@@ -35,6 +35,14 @@ class StoreRecorder:
         for job, result in results.items():
             self.last_series[job.rule.id] = [output.labels for output in result.outputs if output.rows[-1] != FALSE]
         return True
+
+    async def end_series(self, ends: Mapping[str, int]) -> None:
+        """End the series of rules that no longer exist. ends: the times by rule id. Raises StoreError."""
+        markers = [(labels, at, None) for rule_id, at in ends.items() for labels in self.last_series[rule_id]]
+        if markers:
+            await store_series(self._queries.store, self._queries.tenant, markers)
+        for rule_id in ends:
+            del self.last_series[rule_id]
 
     def _samples(self, results: Mapping[Job, RuleResult]) -> Iterator[Sample]:
         ends = {}

@@ -17,7 +17,7 @@ from spanhouse_alerting.files.rule_file import Rule, RuleGroup
 
 ALERTS = "ALERTS"
 DEFAULT_LIMIT = 10_000
-_PASSES = 3
+_PASSES = 10
 """Longest chain of references to rules that are defined later. More passes would only lengthen cycles."""
 
 
@@ -121,15 +121,24 @@ def _assign_stages(rules: list[PreparedRule]) -> None:
     This includes later rules and other groups. Otherwise a rule would miss their series while it catches up.
     """
     available_from: dict[str, int] = {}
+    # For rules that read the metric that they write: they do not wait for themselves or for each other.
+    available_to_writers: dict[str, int] = {}
     for _ in range(_PASSES):
+        before = (dict(available_from), dict(available_to_writers))
         after_earlier_rules: dict[str, int] = {}
         for rule in rules:
+            output = rule.definition.record or ALERTS
             if rule.names is None:
                 rule.stage = after_earlier_rules.get(rule.group, 0)
             else:
-                rule.stage = max((available_from.get(name, 0) for name in rule.names), default=0)
+                stages = (
+                    (available_to_writers if name == output else available_from).get(name, 0) for name in rule.names
+                )
+                rule.stage = max(stages, default=0)
             if rule.definition.record:
                 after_earlier_rules[rule.group] = max(after_earlier_rules.get(rule.group, 0), rule.stage + 1)
-            output = rule.definition.record or ALERTS
+            available_from[output] = max(available_from.get(output, 0), rule.stage + 1)
             if output not in (rule.names or ()):
-                available_from[output] = max(available_from.get(output, 0), rule.stage + 1)
+                available_to_writers[output] = max(available_to_writers.get(output, 0), rule.stage + 1)
+        if before == (available_from, available_to_writers):
+            return

@@ -1,0 +1,71 @@
+import pytest
+from spanhouse_alerting.evaluation.promql import evaluate_expression
+from spanhouse_alerting.evaluation.replay import replay
+from spanhouse_query.metrics.series import Steps
+
+from tests.alerting.evaluation.scenario import at, episode, group, series
+
+pytestmark = pytest.mark.anyio
+
+HIGH = {"alert": "High", "expr": "load > 5"}
+COPY = {"record": "shop:load", "expr": "load"}
+LATEST = [
+    {"record": "shop:last", "expr": "max(load) or max(last_over_time(shop:last[3m]))"},
+    {"alert": "Last", "expr": "shop:last > 5"},
+]
+
+
+async def values(scenario, expr, minute):
+    matrix = await evaluate_expression(scenario.queries, expr, Steps.at(at(minute)), at(minute))
+    return matrix.values[:, 0][matrix.present[:, 0]].tolist()
+
+
+@pytest.mark.parametrize("remaining", [{"shop": group(HIGH)}, {}], ids=["rule", "group"])
+async def test_series_of_deleted_recording_rule_ends(scenario, remaining):
+    await scenario.store(series("load", "3 3 3"))
+    scenario.groups = {"shop": group(HIGH, COPY)}
+    await scenario.evaluate(0)
+    scenario.groups = remaining
+    await scenario.evaluate(1)
+    assert [await values(scenario, "shop:load", minute) for minute in (0.5, 1)] == [[3], []]
+
+
+async def test_new_label_of_recording_rule_raises_no_alert(scenario):
+    await scenario.store(series("load", "3 3 3"))
+    total = {"alert": "Total", "expr": "sum(shop:load) > 5"}
+    scenario.groups = {"shop": group(COPY, total)}
+    await scenario.evaluate(0)
+    scenario.groups = {"shop": group(COPY | {"labels": {"team": "a"}}, total)}
+    await scenario.evaluate(1, 2)
+    assert scenario.episodes("Total") == []
+
+
+async def test_edited_recording_rule_continues_its_series(scenario):
+    await scenario.store(series("load", "3 3 3"))
+    scenario.groups = {"shop": group(COPY)}
+    await scenario.evaluate(0)
+    scenario.groups = {"shop": group(COPY | {"expr": "2 * load"})}
+    await scenario.evaluate(1)
+    assert [await values(scenario, "shop:load", minute) for minute in (0.9, 1)] == [[3], [6]]
+
+
+@pytest.mark.parametrize("minutes", [(0, 1, 2), (0, 4)], ids=["steady", "catch-up"])
+async def test_readers_wait_for_rule_that_reads_itself(scenario, minutes):
+    await scenario.store(series("load", "1 9 9 9 9"))
+    scenario.groups = {"shop": group(*LATEST)}
+    await scenario.evaluate(*minutes)
+    assert scenario.episodes("Last") == [(1, 1, None)]
+
+
+async def test_replay_waits_for_rule_that_reads_itself(scenario):
+    await scenario.store(series("load", "1 9 9 9 9"))
+    result = await replay(scenario.queries, group(*LATEST), at(0), at(4), at(4), scenario.options)
+    assert [episode(alert) for alert in result.alerts] == [(1, 1, None)]
+
+
+async def test_chain_of_groups_in_reverse_order_catches_up(scenario):
+    await scenario.store(series("c0", "0 0 9 9 0 0"))
+    rules = [*({"record": f"c{n + 1}", "expr": f"c{n}"} for n in range(4)), {"alert": "End", "expr": "c4 > 5"}]
+    scenario.groups = {f"g{n}": group(rule) for n, rule in enumerate(reversed(rules))}
+    await scenario.evaluate(0, 5)
+    assert scenario.episodes("End") == [(2, 2, 4)]
