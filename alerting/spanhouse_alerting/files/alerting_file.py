@@ -45,6 +45,7 @@ def _check_builtin_rule(name: str) -> str:
 
 RelativePath = Annotated[Path, AfterValidator(_resolve)]
 Url = Annotated[str, AfterValidator(_check_url)]
+TenantName = Annotated[str, AfterValidator(_check_tenant)]
 
 
 class Heartbeat(Section):
@@ -127,7 +128,7 @@ class AlertingFile(TenantSection):
     """
 
     external_url: Url | None = None
-    tenants: dict[Annotated[str, AfterValidator(_check_tenant)], TenantSection] = Field(default_factory=dict)
+    tenants: dict[TenantName, TenantSection] = Field(default_factory=dict)
 
     @model_validator(mode="after")
     def _check_default_tenant(self) -> Self:

@@ -1,0 +1,1 @@
+"""Definitions of checks, and their assignment to agents."""

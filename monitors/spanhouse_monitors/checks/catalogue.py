@@ -1,0 +1,150 @@
+"""All checks of all tenants: those of the checks file and those that were stored through the API."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Collection, Iterable, Mapping
+from pathlib import Path
+
+import anyio
+from anyio import to_thread
+from spanhouse_alerting.files.documents import InvalidFile, read_document
+from spanhouse_storage import Store, StoreError
+from spanhouse_storage.leases import unix_milliseconds
+
+from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.checks_file import ChecksFile, Peers
+from spanhouse_monitors.checks.definition import StoredDefinition
+from spanhouse_monitors.checks.stored_checks import StoredChecks
+
+logger = logging.getLogger("spanhouse")
+
+MAX_STORED_CHECKS = 10_000
+"""Of one tenant."""
+_NO_CHECKS: Mapping[str, Check] = {}
+
+
+class NotEditable(Exception):
+    """Raised if the API cannot change a check. The message says what to do instead."""
+
+
+class Catalogue:
+    """The current checks. The constructor reads the file and raises InvalidFile; `refresh` reads the store.
+
+    is_only_process: whether no other process uses the store, which is then read only once. is_editable: whether there
+    are checks besides those of the file. error: why the last reload of the file failed, or empty. is_complete: whether
+    the store has been read.
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        file: Path | None,
+        *,
+        is_only_process: bool,
+        is_editable: bool = True,
+        clock: Callable[[], int] = unix_milliseconds,
+    ) -> None:
+        self._path = file
+        self._is_shared = is_editable and not is_only_process
+        self._is_editable = is_editable
+        self._stored = StoredChecks(store.queries, clock)
+        self._lock = anyio.Lock()
+        self._is_stale = True
+        self._is_store_failing = False
+        self._checks: dict[str, Mapping[str, Check]] = {}
+        self._file_version = self._read_file_version()
+        self._file_checks, self._peers = self._read_file()
+        self._combine(self._file_checks)
+        self.error = ""
+        self.is_complete = False
+
+    def of(self, tenant: str) -> Mapping[str, Check]:
+        """Return the checks of a tenant by name, also the paused ones. It is the same object until they change."""
+        return self._checks.get(tenant, _NO_CHECKS)
+
+    def tenants(self) -> Collection[str]:
+        """Return the tenants that have checks."""
+        return list(self._checks)
+
+    def peers(self, tenant: str) -> Peers | None:
+        return self._peers.get(tenant)
+
+    async def refresh(self) -> None:
+        """Read what has changed. If the file is invalid or the store fails, log it and keep the previous checks."""
+        async with self._lock:
+            if (version := self._read_file_version()) != self._file_version:
+                await self._reload_file()
+                self._file_version = version
+            try:
+                await self._read_store()
+            except StoreError as error:
+                if not self._is_store_failing:
+                    logger.warning("cannot read the stored checks, trying again: %s", error)
+                self._is_store_failing = True
+            else:
+                self._is_store_failing = False
+
+    async def change(
+        self, tenant: str, name: str, edit: Callable[[Check | None], StoredDefinition | None]
+    ) -> Check | None:
+        """Create, replace or delete a check, and return the result. Raises NotEditable and StoreError.
+
+        edit: gets the current check, and returns the new definition, or None to delete the check.
+        """
+        if name in self._file_checks.get(tenant, ()):
+            raise NotEditable(f"the check {name!r} is defined in {self._path} (checks_file); change it there")
+        if not self._is_editable:
+            raise NotEditable("members have separate stores, so they need their checks in checks_file, on each member")
+        async with self._lock:
+            await self._read_store()
+            stored = self._stored.by_tenant.get(tenant, _NO_CHECKS)
+            definition = edit(stored.get(name))
+            if name not in stored and len(stored) >= MAX_STORED_CHECKS:
+                raise NotEditable(f"the API stores at most {MAX_STORED_CHECKS:,} checks for a tenant; use checks_file")
+            # If the insert is interrupted, only the store knows whether it took effect.
+            self._is_stale = True
+            await self._stored.write(tenant, name, definition)
+            self._is_stale = False
+            self._combine([tenant])
+            return self._stored.by_tenant[tenant].get(name)
+
+    async def _read_store(self) -> None:
+        if self._is_shared or self._is_stale:
+            self._combine(await self._stored.read())
+            self._is_stale, self.is_complete = False, True
+
+    async def _reload_file(self) -> None:
+        previous = self._file_checks
+        try:
+            self._file_checks, self._peers = await to_thread.run_sync(self._read_file)
+        except InvalidFile as error:
+            self.error = str(error)
+            logger.error("cannot reload checks_file, the previous checks stay in use: %s", error)
+            return
+        self.error = ""
+        self._combine(previous | self._file_checks)
+        logger.info("reloaded checks_file")
+
+    def _read_file(self) -> tuple[dict[str, dict[str, Check]], dict[str, Peers | None]]:
+        sections = read_document(self._path, ChecksFile).sections.items() if self._path else ()
+        checks = {tenant: section.define_checks() for tenant, section in sections}
+        return checks, {tenant: section.peers for tenant, section in sections}
+
+    def _read_file_version(self) -> tuple[int, ...]:
+        try:
+            stat = self._path.stat() if self._path else None
+        except OSError:
+            return ()
+        return (stat.st_ino, stat.st_mtime_ns, stat.st_ctime_ns, stat.st_size) if stat else ()
+
+    def _combine(self, tenants: Iterable[str]) -> None:
+        for tenant in tenants:
+            of_file, stored = self._file_checks.get(tenant, {}), self._stored.by_tenant.get(tenant, {})
+            if ignored := sorted(stored.keys() & of_file.keys() if self._is_editable else stored):
+                logger.warning("checks_file replaces stored checks of the tenant %s: %.200s", tenant, ignored)
+            checks = (stored if self._is_editable else {}) | of_file
+            if not checks:
+                self._checks.pop(tenant, None)
+            elif checks != self._checks.get(tenant):
+                self._checks[tenant] = checks

@@ -1,0 +1,103 @@
+"""A check with all its defaults, as the other parts of the server and the agents use it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any, Literal, TypeAlias
+
+import xxhash
+from spanhouse_alerting.alert import Labels
+
+from spanhouse_monitors.checks.definition import CheckType, Defaults, Definition
+from spanhouse_monitors.checks.masking import mask_url
+from spanhouse_monitors.checks.values import DownWhen, status_range
+
+Source: TypeAlias = Literal["file", "api"]
+
+_NO_DEFAULTS = Defaults()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Check:
+    """A valid check. Durations are milliseconds.
+
+    target: without secrets, so it can be shown. offset: a run is due when the unix time modulo `interval` equals it.
+    locations: empty for all. down_when: `majority` is the default rule. certificate: the time before the expiry at
+    which to warn; 0 for never. labels: for its alerts. definition: as it was written. effective: with the defaults.
+    """
+
+    name: str
+    type: CheckType
+    target: str
+    interval: int
+    timeout: int
+    offset: int
+    locations: tuple[str, ...]
+    service: str
+    reference: bool
+    paused: bool
+    down_when: DownWhen
+    certificate: int
+    labels: Labels
+    source: Source
+    definition: Definition = field(repr=False)
+    effective: Definition = field(repr=False)
+
+    @classmethod
+    def define(
+        cls, name: str, definition: Definition, source: Source = "file", defaults: Defaults = _NO_DEFAULTS
+    ) -> Check:
+        effective = definition.inherit(defaults)
+        return cls(
+            name=name,
+            type=effective.type,
+            target=mask_url(effective.target),
+            interval=effective.interval,
+            timeout=effective.timeout,
+            offset=xxhash.xxh3_64_intdigest(name.encode()) % effective.interval,
+            locations=tuple(dict.fromkeys(effective.locations)),
+            service=effective.service,
+            reference=effective.reference,
+            paused=effective.paused,
+            down_when=effective.down_when,
+            certificate=effective.expect.certificate,
+            labels=effective.labels,
+            source=source,
+            definition=definition,
+            effective=effective,
+        )
+
+    def for_agent(self) -> dict[str, Any]:
+        """Return the JSON object that tells an agent how to run the check. It contains the secrets."""
+        keys, expect = self.effective, self.effective.expect
+        statuses = [list(status_range(text)) for text in expect.status]
+        follows_redirects = keys.follow_redirects
+        if follows_redirects is None:  # a check that expects only redirects could not succeed if it followed them
+            follows_redirects = not statuses or any(low < 300 or high > 399 for low, high in statuses)
+        return {
+            "name": self.name,
+            "type": self.type,
+            "target": keys.target,
+            "interval_ms": self.interval,
+            "timeout_ms": self.timeout,
+            "offset_ms": self.offset,
+            "service": self.service,
+            "reference": self.reference,
+            "peer": "",
+            "method": keys.method or ("POST" if keys.body else "GET"),
+            "headers": keys.headers,
+            "body": keys.body,
+            "follow_redirects": follows_redirects,
+            "tls": bool(keys.tls),
+            "verify": keys.verify,
+            "ca_file": keys.ca_file,
+            "writes": keys.writes,
+            "group": keys.group,
+            "expect": {
+                "status": (statuses or [[200, 299 if follows_redirects else 399]]) if keys.http else None,
+                "body": expect.body,
+                "reads": expect.reads,
+                "within_ms": expect.within,
+                "lag": expect.lag,
+            },
+        }

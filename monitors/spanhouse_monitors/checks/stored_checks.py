@@ -1,0 +1,82 @@
+"""The checks of the API, in the table `check_definitions` and in memory."""
+
+from __future__ import annotations
+
+import logging
+import struct
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
+
+from anyio import to_thread
+from pydantic import ValidationError
+from spanhouse_storage import QueryPool
+from spanhouse_storage.columns import native, native_text
+
+from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.definition import StoredDefinition
+
+logger = logging.getLogger("spanhouse")
+
+_DIGEST = "SELECT sum(cityHash64(tenant, name, version, definition)) AS digest FROM check_definitions FINAL"
+_DEFINITIONS = "SELECT tenant, name, version, definition FROM check_definitions FINAL"
+
+
+class StoredChecks:
+    """The stored checks of all tenants. Calls must not overlap, and raise StoreError.
+
+    by_tenant: the checks by tenant and name.
+    """
+
+    def __init__(self, pool: QueryPool, clock: Callable[[], int]) -> None:
+        self._pool = pool
+        self._clock = clock
+        self._digest: int | None = None
+        self._versions: dict[tuple[str, str], tuple[int, str]] = {}
+        self.by_tenant: dict[str, dict[str, Check]] = {}
+
+    async def read(self) -> set[str]:
+        """Read what other processes have written, and return the tenants whose checks have changed."""
+        (row,) = (await self._pool.rows(_DIGEST)).rows
+        if row["digest"] == self._digest:
+            return set()
+        rows = (await self._pool.rows(_DEFINITIONS)).rows if row["digest"] else []
+        tenants = self._apply(await to_thread.run_sync(self._parse_news, rows))
+        self._digest = row["digest"]
+        return tenants
+
+    async def write(self, tenant: str, name: str, definition: StoredDefinition | None) -> None:
+        """Store a check, or delete it if there is no definition."""
+        # The previous version may come from a process whose clock is ahead.
+        version = max(self._clock(), self._versions.get((tenant, name), (0,))[0] + 1)
+        texts = {"tenant": tenant, "name": name, "definition": definition.to_json() if definition else ""}
+        columns = {column: ("String", native_text(text)) for column, text in texts.items()}
+        columns["version"] = ("UInt64", struct.pack("<Q", version))
+        await self._pool.insert("check_definitions", list(columns), native(1, columns))
+        self._apply(self._parse_news([{**texts, "version": version}]))
+
+    def _parse_news(self, rows: Iterable[Mapping[str, Any]]) -> list[tuple[Mapping[str, Any], Check | None]]:
+        """Return the rows that are new, each with its check. A replica that lags behind may still have older ones."""
+        news = []
+        for row in rows:
+            known = self._versions.get((row["tenant"], row["name"]), (0, ""))
+            if row["version"] >= known[0] and (row["version"], row["definition"]) != known:
+                news.append((row, _parse(row["tenant"], row["name"], row["definition"])))
+        return news
+
+    def _apply(self, news: list[tuple[Mapping[str, Any], Check | None]]) -> set[str]:
+        for row, check in news:
+            self._versions[row["tenant"], row["name"]] = row["version"], row["definition"]
+            checks = self.by_tenant.setdefault(row["tenant"], {})
+            if check:
+                checks[check.name] = check
+            else:
+                checks.pop(row["name"], None)
+        return {row["tenant"] for row, _ in news}
+
+
+def _parse(tenant: str, name: str, text: str) -> Check | None:
+    try:
+        return Check.define(name, StoredDefinition.model_validate_json(text), "api") if text else None
+    except ValidationError as error:  # a newer version of Spanhouse has written it
+        logger.error("cannot read the stored check %r of the tenant %s, so it does not run: %s", name, tenant, error)
+        return None

@@ -1,0 +1,80 @@
+"""Targets of checks. Each function returns the form that agents expect, or raises ValueError.
+
+Messages do not quote the target, because it may contain a password.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from urllib.parse import urlsplit
+
+_HOST_NAME = re.compile(rb"[A-Za-z0-9_][A-Za-z0-9_.-]{0,253}")
+_TOPIC = re.compile(r"[A-Za-z0-9._-]{1,249}")
+
+
+def parse_url(text: str) -> str:
+    text = text.strip()
+    if not text.lower().startswith(("http://", "https://")):
+        raise ValueError("a URL must begin with http:// or https://")
+    if not text.isprintable() or " " in text:
+        raise ValueError("a URL cannot contain spaces or control characters; write a space as %20")
+    try:
+        address = urlsplit(text).netloc.rpartition("@")[2]
+    except ValueError:
+        raise ValueError("the host of the URL is invalid; write an IPv6 address as [2001:db8::1]") from None
+    parse_address(address, default_port=80)
+    return text
+
+
+def parse_host(text: str) -> str:
+    """Return a host name or an IP address without brackets."""
+    host = text.strip()
+    host = host[1:-1] if host.startswith("[") and host.endswith("]") else host
+    try:
+        if ":" in host or host.replace(".", "").isdecimal():
+            return str(ipaddress.ip_address(host))
+        if _HOST_NAME.fullmatch(host.encode("idna")):
+            return host
+    except ValueError:
+        pass
+    raise ValueError("expected a host name or an IP address, without scheme, port or path")
+
+
+def parse_address(text: str, default_port: int | None = None) -> str:
+    """Return `HOST:PORT`, with an IPv6 address in brackets."""
+    text = text.strip()
+    if "/" in text or "@" in text:
+        raise ValueError("expected HOST:PORT, without scheme, user or path")
+    if "," in text:
+        raise ValueError("expected one HOST:PORT, not a list")
+    if text.count(":") > 1 and not text.startswith("["):
+        raise ValueError("write an IPv6 address in brackets, such as [2001:db8::1]:443")
+    host, separator, port = text.rpartition(":")
+    if not separator or text.endswith("]"):
+        if default_port is None:
+            raise ValueError("the port is missing: expected HOST:PORT")
+        host, port = text, str(default_port)
+    try:
+        host = parse_host(host)
+    except ValueError:
+        raise ValueError("the host is neither a host name nor an IP address") from None
+    return join_address(host, parse_port(port))
+
+
+def parse_port(text: str) -> int:
+    if not re.fullmatch("[0-9]{1,5}", text) or not 0 < int(text) < 65536:
+        raise ValueError("the port must be a number from 1 to 65535")
+    return int(text)
+
+
+def parse_topic(text: str) -> str:
+    """Return `HOST:PORT/TOPIC`."""
+    address, _, topic = text.strip().partition("/")
+    if not _TOPIC.fullmatch(topic):
+        raise ValueError("expected HOST:PORT/TOPIC, without scheme; a topic has letters, digits and . _ -")
+    return f"{parse_address(address, default_port=9092)}/{topic}"
+
+
+def join_address(host: str, port: int) -> str:
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

@@ -1,0 +1,131 @@
+"""Types of the values in a definition. Files have only texts, while JSON also has numbers and booleans."""
+
+from __future__ import annotations
+
+import re
+from pathlib import PurePosixPath, PureWindowsPath
+from typing import Annotated, Literal, TypeAlias
+
+from pydantic import AfterValidator, BeforeValidator, Field, PlainValidator, WithJsonSchema
+from spanhouse_alerting.files.documents import Duration, parse_duration
+
+from spanhouse_monitors.checks.targets import parse_address
+
+FILE_REFERENCE = re.compile(r"\$\{file:([^}]*)\}")
+DownWhen: TypeAlias = Literal["majority", "any", "all"] | int
+
+_TOKEN = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]{1,200}")
+_BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+
+
+def check_name(name: str) -> str:
+    """Return the name of a check if it can be a segment of a URL."""
+    if not 0 < len(name) <= 200 or not name.isprintable() or "/" in name or name != name.strip() or not name.strip("."):
+        raise ValueError("a name has 1 to 200 printable characters other than /, and no space at its start or end")
+    return name
+
+
+def check_location(name: str) -> str:
+    if not 0 < len(name) <= 255 or not name.isprintable():
+        raise ValueError("expected 1 to 255 printable characters")
+    return name
+
+
+def status_range(text: str) -> tuple[int, int]:
+    """Return the lowest and the highest status code that `200`, `2xx` or `200-299` stands for."""
+    if re.fullmatch("[1-9][xX]{2}", text):
+        return int(text[0]) * 100, int(text[0]) * 100 + 99
+    match = re.fullmatch("([1-9][0-9]{2})(?: ?- ?([1-9][0-9]{2}))?", text)
+    if match is None or match[1] > (match[2] or match[1]):
+        raise ValueError(f"{text!r:.40} is not a status such as 200, 2xx or 200-299")
+    return int(match[1]), int(match[2] or match[1])
+
+
+def _as_list(value: object) -> object:
+    """Accept a single item, and items that are separated by commas."""
+    return [item.strip() for item in str(value).split(",")] if isinstance(value, str | int) else value
+
+
+def _check_status(text: str) -> str:
+    status_range(text)
+    return text
+
+
+def _between(shortest: str, longest: str) -> AfterValidator:
+    allowed = range(parse_duration(shortest), parse_duration(longest) + 1)
+
+    def check(milliseconds: int) -> int:
+        if milliseconds not in allowed:
+            raise ValueError(f"it must be from {shortest} to {longest}")
+        return milliseconds
+
+    return AfterValidator(check)
+
+
+def _parse_down_when(value: object) -> object:
+    if value in ("majority", "any", "all"):
+        return value
+    if not re.fullmatch("[1-9][0-9]{0,3}", str(value)):
+        raise ValueError("expected majority, any, all or a number of locations")
+    return int(str(value))
+
+
+def _parse_tls(value: object) -> bool | str:
+    if not isinstance(value, str | bool):
+        raise ValueError("expected true, false or HOST:PORT")
+    text = str(value)
+    return _BOOLEANS[text.lower()] if text.lower() in _BOOLEANS else parse_address(text, default_port=443)
+
+
+def _check_token(text: str) -> str:
+    if not _TOKEN.fullmatch(text):
+        raise ValueError("expected one word of letters, digits and hyphens")
+    return text
+
+
+def _check_header_value(text: str) -> str:
+    text = text.strip()
+    if not text.replace("\t", " ").isprintable():
+        raise ValueError("a header cannot contain line breaks or other control characters")
+    if "${" in FILE_REFERENCE.sub("", text):
+        raise ValueError("the only supported reference is ${file:/path/on/the/agent}")
+    for path in FILE_REFERENCE.findall(text):
+        _check_path(path)
+    return text
+
+
+def _check_path(path: str) -> str:
+    if not path.isprintable() or not (PurePosixPath(path).is_absolute() or PureWindowsPath(path).is_absolute()):
+        raise ValueError("the path must be absolute, because agents read the file on their own machines")
+    return path
+
+
+def _check_label_name(name: str) -> str:
+    if not re.fullmatch("[a-zA-Z_][a-zA-Z0-9_]{0,199}", name) or name.startswith("__"):
+        raise ValueError("the name of a label has letters, digits and _, and begins with a letter")
+    if name in ("alertname", "check"):
+        raise ValueError("Spanhouse sets this label")
+    return name
+
+
+Name = Annotated[str, AfterValidator(check_name)]
+Text = Annotated[str, Field(max_length=65_536)]
+ShortText = Annotated[str, Field(max_length=1000)]
+Interval = Annotated[Duration, _between("1s", "1d")]
+Timeout = Annotated[Duration, _between("1ms", "10m")]
+Notice = Annotated[Duration, _between("0s", "10y")]
+Locations = Annotated[
+    tuple[Annotated[str, AfterValidator(check_location)], ...], BeforeValidator(_as_list), Field(max_length=1000)
+]
+Statuses = Annotated[
+    tuple[Annotated[str, AfterValidator(_check_status)], ...], BeforeValidator(_as_list), Field(max_length=1000)
+]
+Quorum = Annotated[DownWhen, BeforeValidator(_parse_down_when)]
+Tls = Annotated[bool | str, PlainValidator(_parse_tls), WithJsonSchema({"type": ["boolean", "string"]})]
+Method = Annotated[str, AfterValidator(_check_token), AfterValidator(str.upper)]
+Headers = Annotated[
+    dict[Annotated[str, AfterValidator(_check_token)], Annotated[Text, AfterValidator(_check_header_value)]],
+    Field(max_length=100),
+]
+AgentPath = Annotated[ShortText, AfterValidator(_check_path)]
+AlertLabels = Annotated[dict[Annotated[str, AfterValidator(_check_label_name)], ShortText], Field(max_length=100)]
