@@ -1,0 +1,1 @@
+"""Scrapers, which read the metrics of the host."""

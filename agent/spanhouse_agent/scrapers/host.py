@@ -1,0 +1,95 @@
+"""All scrapers of an agent, with the limits of a report."""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from pathlib import Path
+from typing import TypeAlias
+
+from spanhouse_agent.scrapers.devices import DiskScraper, NetworkScraper
+from spanhouse_agent.scrapers.filesystems import FilesystemScraper
+from spanhouse_agent.scrapers.isolation import IsolatedCalls
+from spanhouse_agent.scrapers.machine import CpuScraper, scrape_load, scrape_memory, scrape_system
+from spanhouse_agent.scrapers.processes import ProcessScraper
+from spanhouse_agent.telemetry import Point
+
+logger = logging.getLogger(__name__)
+
+Scraper: TypeAlias = Callable[[int], Iterable[Point]]
+
+SCRAPERS = ("cpu", "load", "memory", "filesystem", "disk", "network", "system")
+"""The names of the built-in scrapers."""
+MAX_SERIES = 10
+MAX_POINTS = 92
+"""Leaves room for the agent's own metrics in a report of 100 points."""
+_ENTRY_POINTS = "spanhouse_agent_scrapers"
+
+
+class HostScrapers:
+    """Reads the metrics of the host. Raises ValueError for invalid arguments.
+
+    names: of built-in scrapers and of plug-ins. processes: names of programs. root: where the file system of the host
+    is mounted. timeout: seconds after which a scraper is left out of a report.
+    """
+
+    def __init__(
+        self, names: Sequence[str], processes: Sequence[str] = (), root: Path = Path("/"), *, timeout: float = 5.0
+    ) -> None:
+        if root != Path("/") and not (root / "proc/1").is_dir():
+            raise ValueError(f"{root} is not the root directory of a host: it has no proc/1")
+        processes = list(dict.fromkeys(processes))
+        if len(processes) > MAX_SERIES:
+            raise ValueError(f"processes has {len(processes)} names, but at most {MAX_SERIES} are possible")
+        built_in: dict[str, Scraper] = {
+            "cpu": CpuScraper(),
+            "load": scrape_load,
+            "memory": scrape_memory,
+            "filesystem": FilesystemScraper(root, timeout / 2),
+            "disk": DiskScraper(root),
+            "network": NetworkScraper(root),
+            "system": scrape_system,
+        }
+        # In the order in which they get a share of the report.
+        self._scrapers = {name: scraper for name, scraper in built_in.items() if name in names}
+        if processes:
+            self._scrapers["processes"] = ProcessScraper(processes, root)
+        self._scrapers |= {name: _find_plugin(name) for name in names if name not in built_in}
+        self._calls = IsolatedCalls[list[Point]]("the scraper", timeout)
+        self._limited_metrics: set[str] = set()
+
+    def scrape(self, now_ns: int) -> list[Point]:
+        """Return the points of one report. Counters begin with the second. Blocks for at most the timeout."""
+        results = self._calls.run({name: partial(_run, scraper, now_ns) for name, scraper in self._scrapers.items()})
+        report: list[Point] = []
+        series: Counter[str] = Counter()
+        for point in (point for points in results.values() for point in points):
+            name = point.metric.name
+            series[name] += 1
+            if series[name] <= MAX_SERIES and len(report) < MAX_POINTS:
+                report.append(point)
+            elif name not in self._limited_metrics:
+                self._limited_metrics.add(name)
+                message = (
+                    "leaving out points of %s: a report has at most %d series per metric and %d points of scrapers"
+                )
+                logger.warning(message, name, MAX_SERIES, MAX_POINTS)
+        return report
+
+
+def _run(scraper: Scraper, now: int) -> list[Point]:
+    return list(scraper(now))
+
+
+def _find_plugin(name: str) -> Scraper:
+    # Most agents have no plug-in, and these imports cost several megabytes.
+    from importlib.metadata import entry_points
+
+    plugins = entry_points(group=_ENTRY_POINTS)
+    if name not in plugins.names:
+        raise ValueError(f"there is no scraper {name!r}; choose from {', '.join([*SCRAPERS, *sorted(plugins.names)])}")
+    from spanhouse_agent.scrapers.plugins import PluginScraper
+
+    return PluginScraper(plugins[name])
