@@ -1,0 +1,1 @@
+"""Checks of endpoints, and the scheduler that runs them."""

@@ -1,0 +1,76 @@
+"""A check as a collector assigns it. Collectors validate checks and fill in their defaults."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, fields
+from typing import Any, Self
+from urllib.parse import urlsplit
+
+_SUCCESS = ((200, 399),)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Expectations:
+    """status: ranges that include both ends. body: a part of the response. reads: the start of the response."""
+
+    status: Sequence[Sequence[int]] = _SUCCESS
+    body: str = ""
+    reads: str = ""
+    within_ms: float | None = None
+    lag: int | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Check:
+    """offset_ms: of the runs within the interval. peer: the id of the agent that this check watches."""
+
+    name: str
+    type: str = ""
+    target: str = ""
+    interval_ms: int = 30_000
+    timeout_ms: int = 10_000
+    offset_ms: int = 0
+    service: str = ""
+    reference: bool = False
+    peer: str = ""
+    method: str = "GET"
+    headers: Mapping[str, str] = field(default_factory=dict)
+    body: str = ""
+    follow_redirects: bool = True
+    tls: bool = False
+    verify: bool = True
+    ca_file: str = ""
+    writes: str = ""
+    group: str = ""
+    expect: Expectations = Expectations()
+
+    @classmethod
+    def parse(cls, document: Mapping[str, Any]) -> Self:
+        """Read a check, without the fields that only newer agents know. Raise ValueError if it cannot be scheduled."""
+        try:
+            expect = Expectations(**_known_fields(Expectations, document.get("expect") or {}))
+            check = cls(**_known_fields(cls, document) | {"expect": expect})
+            if not min(check.interval_ms, check.timeout_ms, check.offset_ms + 1) > 0:
+                raise ValueError("its interval and timeout must be above 0")
+        except (TypeError, AttributeError) as error:
+            raise ValueError(str(error)) from None
+        return check
+
+    @property
+    def public_target(self) -> str:
+        """The target without the parts of a URL that may contain secrets."""
+        try:
+            url = urlsplit(self.target)
+        except ValueError:
+            return ""
+        return f"{url.scheme}://{url.netloc.rpartition('@')[2]}{url.path}" if url.netloc else self.target
+
+    def next_due(self, now: int) -> int:
+        """Return the time of the first run after `now`, both in unix nanoseconds."""
+        interval, offset = int(self.interval_ms * 1_000_000), int(self.offset_ms * 1_000_000)
+        return now - (now - offset) % interval + interval
+
+
+def _known_fields(model: Any, document: Mapping[str, Any]) -> dict[str, Any]:
+    return {each.name: value for each in fields(model) if (value := document.get(each.name)) is not None}

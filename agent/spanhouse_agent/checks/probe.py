@@ -1,0 +1,88 @@
+"""Execution of one attempt of a check of any type."""
+
+from __future__ import annotations
+
+import asyncio
+import importlib
+import logging
+import os
+from collections.abc import Awaitable, Callable
+from functools import cache
+from typing import TypeAlias
+
+from spanhouse_agent.checks.attempt import Attempt
+from spanhouse_agent.checks.failure import Failure, describe_error
+from spanhouse_agent.checks.http import check_http
+from spanhouse_agent.checks.ping import check_ping
+from spanhouse_agent.checks.tcp import check_tcp
+
+logger = logging.getLogger(__name__)
+
+Probe: TypeAlias = Callable[[Attempt], Awaitable[None]]
+
+_PROBES: dict[str, Probe] = {"http": check_http, "tcp": check_tcp, "tls": check_tcp, "ping": check_ping}
+_KAFKA_TYPES = ("kafka_producer", "kafka_consumer")
+_UNFINISHED = {
+    "resolve": "no answer from DNS for",
+    "connect": "no connection to",
+    "tls": "no TLS handshake with",
+    "processing": "no response from",
+    "transfer": "no complete response from",
+}
+
+
+async def probe(attempt: Attempt) -> None:
+    """Run an attempt within the timeout of its check, and record its measurements and its failure in it."""
+    check, timeout = attempt.check, asyncio.timeout(None)
+    try:
+        run = await _find_probe(check.type)
+        async with timeout:
+            timeout.reschedule(asyncio.get_running_loop().time() + check.timeout_ms / 1000)
+            await run(attempt)
+    except Failure as failure:
+        attempt.failure = failure.with_traceback(None)
+    except OSError as error:
+        attempt.failure = _describe_timeout(attempt) if timeout.expired() else describe_error(error, attempt.peer)
+    except Exception as error:
+        logger.exception("check %r failed because of an error in the agent; reporting it as unknown", check.name)
+        attempt.failure = Failure("internal", f"the agent raised {type(error).__name__}, see its log")
+    attempt.begin(attempt.phase)
+    if attempt.failure:
+        attempt.failure = _exhaustion() or attempt.failure
+    elif (limit := check.expect.within_ms) is not None and attempt.duration * 1000 > limit:
+        attempt.failure = Failure("slow", f"the check took {attempt.duration * 1000:.0f} ms, more than {limit:g} ms")
+
+
+async def _find_probe(check_type: str) -> Probe:
+    if check_type in _KAFKA_TYPES:
+        return await asyncio.to_thread(_import_kafka)
+    if check_type not in _PROBES:
+        raise Failure("unsupported", f"this version of the agent has no checks of the type {check_type!r}")
+    return _PROBES[check_type]
+
+
+@cache
+def _import_kafka() -> Probe:
+    """Import the optional library, which takes long enough to make the event loop late."""
+    try:
+        check_kafka: Probe = importlib.import_module("spanhouse_agent.checks.kafka").check_kafka
+    except ImportError:
+        raise Failure("unsupported", "Kafka checks need an extra: pip install 'spanhouse-agent[kafka]'") from None
+    return check_kafka
+
+
+def _describe_timeout(attempt: Attempt) -> Failure:
+    if attempt.phase is None:
+        return Failure("late", "the timeout passed while the agent was loading certificate authorities")
+    return Failure(
+        "timeout", f"{_UNFINISHED[attempt.phase]} {attempt.peer} within {attempt.check.timeout_ms / 1000:g} s"
+    )
+
+
+def _exhaustion() -> Failure | None:
+    """Detect a lack of file descriptors, which the C library may report as a host name that does not exist."""
+    try:
+        os.close(os.open(os.devnull, os.O_RDONLY))
+    except OSError as error:
+        return Failure("resources", f"the agent cannot open a file or connection: {str(error.strerror).lower()}")
+    return None
