@@ -1,0 +1,165 @@
+"""The endpoint `GET /checks`, from which agents get their checks."""
+
+from __future__ import annotations
+
+import logging
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+
+import anyio
+import orjson
+import xxhash
+from anyio import to_thread
+from spanhouse_query.http_api.problems import Problem, invalid_parameter
+from spanhouse_storage import StoreError
+from spanhouse_storage.leases import unix_milliseconds
+from starlette.requests import Request
+from starlette.responses import Response
+
+from spanhouse_monitors.checks.catalogue import Catalogue
+from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.checks_file import Peers
+from spanhouse_monitors.checks.shares import CheckShares, Member, PeerShares
+from spanhouse_monitors.nodes.agent import Agent
+from spanhouse_monitors.nodes.registry import Registry
+
+logger = logging.getLogger("spanhouse")
+
+_RETRY_DELAY = 5000
+
+
+@dataclass(frozen=True, slots=True)
+class _Plan:
+    """The shares of the agents of a tenant, and what they were computed from."""
+
+    checks: Mapping[str, Check]
+    peers: Peers | None
+    agents: Sequence[Agent]
+    live: Sequence[Member]
+    watched: Sequence[Member]
+    check_shares: CheckShares
+    peer_shares: PeerShares
+    version: str
+
+
+@dataclass(slots=True)
+class _Tenant:
+    """agents: the last ones that could be read. failed_at: when they last could not."""
+
+    agents: Sequence[Agent] | None = None
+    failed_at: int | None = None
+    plan: _Plan | None = None
+    lock: anyio.Lock = field(default_factory=anyio.Lock)
+
+
+class Assignments:
+    """Tells agents which checks to run. All processes that know the same checks and agents give the same answers."""
+
+    def __init__(
+        self, catalogue: Catalogue, registry: Registry, *, clock: Callable[[], int] = unix_milliseconds
+    ) -> None:
+        self._catalogue = catalogue
+        self._registry = registry
+        self._clock = clock
+        self._tenants: defaultdict[str, _Tenant] = defaultdict(_Tenant)
+        self._empty_plan = _create_plan(None, {}, None, (), 0)
+
+    async def respond(self, request: Request, tenant: str) -> Response:
+        try:
+            agent = _parse_agent(request)
+            plan = await self._current_plan(tenant)
+        except Problem as problem:
+            return problem.response(request.url.path)
+        indexes, watched = plan.check_shares.of(agent), plan.peer_shares.of(agent)
+        addresses = [(peer.id, peer.address) for peer in watched]
+        etag = f'"{xxhash.xxh3_64_hexdigest(orjson.dumps([plan.version, addresses]) + indexes.tobytes())}"'
+        headers = {"ETag": etag, "X-Spanhouse-Time": str(self._clock()), "Cache-Control": "private, no-cache"}
+        if etag in request.headers.get("If-None-Match", ""):  # proxies that compress turn it into W/"..."
+            return Response(status_code=304, headers=headers)
+        documents = [plan.check_shares.documents[index] for index in indexes.tolist()]
+        if plan.peers:
+            documents += [orjson.dumps(plan.peers.for_agent(*address)) for address in addresses]
+        body = b'{"version":"%b","checks":[%b]}' % (plan.version.encode(), b",".join(documents))
+        return Response(body, headers=headers, media_type="application/json")
+
+    async def _current_plan(self, name: str) -> _Plan:
+        if not self._catalogue.is_complete:
+            await self._catalogue.refresh()
+        if not self._catalogue.is_complete:
+            raise _unavailable()
+        if not self._catalogue.of(name) and not self._catalogue.peers(name):
+            self._tenants.pop(name, None)
+            return self._empty_plan
+        tenant = self._tenants[name]
+        agents = await self._read_agents(name, tenant)
+        if tenant.plan and tenant.lock.locked():  # planning for thousands of agents takes a while
+            return tenant.plan
+        if tenant.plan and self._is_current(tenant.plan, name, agents):
+            return tenant.plan
+        async with tenant.lock:
+            if tenant.plan is None or not self._is_current(tenant.plan, name, agents):
+                inputs = self._catalogue.of(name), self._catalogue.peers(name), agents, self._clock()
+                tenant.plan = await to_thread.run_sync(_create_plan, tenant.plan, *inputs)
+            return tenant.plan
+
+    def _is_current(self, plan: _Plan, name: str, agents: Sequence[Agent]) -> bool:
+        catalogue = self._catalogue
+        return plan.agents is agents and plan.checks is catalogue.of(name) and plan.peers is catalogue.peers(name)
+
+    async def _read_agents(self, name: str, tenant: _Tenant) -> Sequence[Agent]:
+        if tenant.failed_at is None or abs(self._clock() - tenant.failed_at) >= _RETRY_DELAY:
+            try:
+                tenant.agents, tenant.failed_at = await self._registry.agents(name), None
+            except StoreError as error:
+                if tenant.failed_at is None:
+                    logger.warning("cannot read the agents of %s, assigning checks to the known ones: %s", name, error)
+                tenant.failed_at = self._clock()
+        if tenant.agents is None:
+            raise _unavailable()
+        return tenant.agents
+
+
+def _create_plan(
+    previous: _Plan | None, checks: Mapping[str, Check], peers: Peers | None, agents: Sequence[Agent], now: int
+) -> _Plan:
+    """Return a plan that reuses the parts of the previous one whose inputs are the same."""
+    if previous and previous.agents is agents:  # by now, old reports would make all agents look silent
+        live, watched = previous.live, previous.watched
+    else:
+        live = [_member(agent) for agent in agents if agent.is_live(now)]
+        watched = [_member(agent) for agent in agents if agent.address and not agent.has_stopped]
+    if previous and previous.checks is checks and previous.live == live:
+        check_shares = previous.check_shares
+    else:
+        check_shares = CheckShares(checks, live)
+    if previous and (previous.peers, previous.watched, previous.live) == (peers, watched, live):
+        peer_shares = previous.peer_shares
+    else:
+        peer_shares = PeerShares(peers, watched, live)
+    version = xxhash.xxh3_64_hexdigest(f"{check_shares.digest} {peers.model_dump_json() if peers else ''}".encode())
+    return _Plan(checks, peers, agents, live, watched, check_shares, peer_shares, version)
+
+
+def _member(agent: Agent) -> Member:
+    return Member(agent.id, agent.location, agent.region, agent.zone, agent.address)
+
+
+def _parse_agent(request: Request) -> Member:
+    """Return the agent that a request names. Other parameters are ignored, because newer agents may send more."""
+    texts = []
+    for name in ("agent", "location", "region", "zone"):
+        text, *repetitions = request.query_params.getlist(name) or [""]
+        if repetitions:
+            raise invalid_parameter(name, f"{name} is given twice")
+        if not text and name in ("agent", "location"):
+            raise invalid_parameter(name, f"{name} is required, as in /checks?agent=ID&location=NAME")
+        if len(text) > 255 or not text.isprintable():
+            raise invalid_parameter(name, f"{name} must have at most 255 characters, all of them printable")
+        texts.append(text)
+    return Member(*texts)
+
+
+def _unavailable() -> Problem:
+    # An incomplete answer would make agents drop checks, or make each of them run all checks.
+    return Problem(503, "store-unavailable", "The store is unavailable", "keep the previous checks, and try again")

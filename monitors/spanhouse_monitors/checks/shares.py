@@ -1,0 +1,105 @@
+"""Which agents run which checks, and which watch which peers. Constructors are slow, lookups are fast."""
+
+from __future__ import annotations
+
+import logging
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+import numpy as np
+import orjson
+import xxhash
+from numpy.typing import NDArray
+
+from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.checks_file import Peers
+from spanhouse_monitors.checks.rendezvous import Candidate, Items
+from spanhouse_monitors.checks.targets import parse_host
+
+logger = logging.getLogger("spanhouse")
+
+_RUNNERS = 2
+# After an outage of the collectors, no agent is live. Without a limit, each would be told to watch all others.
+_MAX_PEERS_OF_NEWCOMER = 30
+
+
+class Member(NamedTuple):
+    """What the assignment uses of an agent."""
+
+    id: str
+    location: str
+    region: str
+    zone: str
+    address: str = ""
+
+    @property
+    def candidate(self) -> Candidate:
+        return Candidate(self.id, f"{self.region}\0{self.zone or self.location}")
+
+
+class CheckShares:
+    """The checks of a tenant, divided among the live agents of each location.
+
+    documents: the JSON of the checks that are not paused. digest: of all documents.
+    """
+
+    def __init__(self, checks: Mapping[str, Check], live: Sequence[Member]) -> None:
+        active = [check for _, check in sorted(checks.items()) if not check.paused]
+        self.documents = [orjson.dumps(check.for_agent(), option=orjson.OPT_SORT_KEYS) for check in active]
+        locations = orjson.dumps([check.locations for check in active])
+        self.digest = xxhash.xxh3_64_hexdigest(b"".join([*self.documents, locations]))
+        self._items = Items([check.name for check in active])
+        self._is_reference = np.array([check.reference for check in active], bool)
+        self._is_everywhere = np.array([not check.locations for check in active], bool)
+        indexes: defaultdict[str, list[int]] = defaultdict(list)
+        for index, check in enumerate(active):
+            for location in check.locations:
+                indexes[location].append(index)
+        self._indexes = {location: np.array(numbers) for location, numbers in indexes.items()}
+        candidates: defaultdict[str, list[Candidate]] = defaultdict(list)
+        for agent in live:
+            candidates[agent.location].append(Candidate(agent.id))
+        self._thresholds = {
+            location: self._items.thresholds(agents, _RUNNERS)
+            for location, agents in candidates.items()
+            if len(agents) >= _RUNNERS
+        }
+
+    def of(self, agent: Member) -> NDArray[np.intp]:
+        """Return the indexes of the documents for an agent."""
+        is_local = self._is_everywhere.copy()
+        is_local[self._indexes.get(agent.location, [])] = True
+        is_assigned = is_local & (self._items.scores(Candidate(agent.id)) >= self._thresholds.get(agent.location, 0))
+        if (is_assigned & ~self._is_reference).any():  # the agent judges its own failures by the references
+            is_assigned |= is_local & self._is_reference
+        return np.flatnonzero(is_assigned)
+
+
+class PeerShares:
+    """The agents that are watched, divided among the live agents."""
+
+    def __init__(self, peers: Peers | None, watched: Sequence[Member], live: Sequence[Member]) -> None:
+        count = peers.watchers if peers else 0
+        self._watched = [agent for agent in watched if _has_valid_address(agent)] if count else []
+        self._items = Items([agent.id for agent in self._watched], [agent.candidate.zone for agent in self._watched])
+        self._live = {agent.candidate for agent in live}
+        self._thresholds = self._items.thresholds([agent.candidate for agent in live], count)
+
+    def of(self, agent: Member) -> list[Member]:
+        """Return the peers that an agent watches."""
+        scores = self._items.scores(agent.candidate)
+        indexes = np.flatnonzero(scores >= self._thresholds)
+        if len(indexes) > _MAX_PEERS_OF_NEWCOMER and agent.candidate not in self._live:
+            best = np.argpartition(scores[indexes], -_MAX_PEERS_OF_NEWCOMER)[-_MAX_PEERS_OF_NEWCOMER:]
+            indexes = np.sort(indexes[best])
+        return [self._watched[index] for index in indexes.tolist()]
+
+
+def _has_valid_address(agent: Member) -> bool:
+    try:
+        parse_host(agent.address)
+    except ValueError as error:
+        logger.warning("the agent %.80r is not watched, because its address is invalid: %s", agent.id, error)
+        return False
+    return True
