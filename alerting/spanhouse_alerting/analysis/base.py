@@ -17,7 +17,7 @@ from spanhouse_query.metrics.series import METRIC_NAME
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.files.documents import Section
-from spanhouse_alerting.files.rule_file import RuleGroup
+from spanhouse_alerting.files.rule_file import RuleGroup, suggest_underscores
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
@@ -105,7 +105,8 @@ def parse_expression(text: str) -> Any:
         tree = parse(text)
         selectors_in(tree)
     except BadExpression as error:
-        raise ValueError(str(error).replace('invalid parameter "query"', "invalid PromQL")) from None
+        reason = str(error).replace('invalid parameter "query"', "invalid PromQL")
+        raise ValueError(reason + suggest_underscores(text)) from None
     return strip_parentheses(tree)
 
 

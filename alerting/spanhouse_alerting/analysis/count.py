@@ -114,11 +114,6 @@ class Count(ConfiguredAnalysis):
         parse(text)
         return text
 
-    @field_validator("group_by", mode="before")
-    @classmethod
-    def _accept_text(cls, value: object) -> object:
-        return [value] if isinstance(value, str) else value
-
     @field_validator("group_by")
     @classmethod
     def _check_names(cls, texts: tuple[str, ...]) -> tuple[str, ...]:

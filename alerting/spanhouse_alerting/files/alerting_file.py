@@ -12,11 +12,18 @@ from spanhouse_storage.tenant import tenant_of
 from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.analysis import Baseline, Capacity, Count, Slo
 from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
-from spanhouse_alerting.files.documents import Duration, Problem, Section
+from spanhouse_alerting.files.documents import Duration, Problem, Section, reject
 from spanhouse_alerting.routing.policies import Escalation, Maintenance
 from spanhouse_alerting.rules import builtin_groups
 
 OWN_TENANT = "_spanhouse"
+_KEYS_OF_OTHER_FILES = {
+    "groups": "a rule file, which `rule_files` names",
+    **dict.fromkeys(
+        ("route", "receivers", "inhibit_rules", "time_intervals", "templates"),
+        "a separate file in the format of Alertmanager, which `config_file` names",
+    ),
+}
 
 
 def _resolve(path: Path, info: ValidationInfo) -> Path:
@@ -88,6 +95,13 @@ class TenantSection(Section):
     query_offset: Duration = 10_000
     severities: dict[str, Severity] = Field(default_factory=dict)
     external_labels: dict[str, str] = Field(default_factory=dict)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _reject_keys_of_other_files(cls, keys: object) -> object:
+        if isinstance(keys, dict):
+            reject(((key,), f"this key belongs in {file}") for key, file in _KEYS_OF_OTHER_FILES.items() if key in keys)
+        return keys
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:

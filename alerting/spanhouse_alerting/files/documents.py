@@ -5,15 +5,33 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Annotated, Any, TypeAlias, TypeVar
+from typing import Annotated, Any, TypeAlias, TypeVar, get_args, get_origin
 
 import yaml
-from pydantic import BaseModel, BeforeValidator, ConfigDict, PlainSerializer, ValidationError, WithJsonSchema
+from pydantic import (
+    BaseModel,
+    BeforeValidator,
+    ConfigDict,
+    PlainSerializer,
+    ValidationError,
+    ValidationInfo,
+    WithJsonSchema,
+    field_validator,
+)
 from pydantic_core import ErrorDetails, InitErrorDetails
 
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _UNITS = {"y": 31_536_000_000, "w": 604_800_000, "d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
 _DURATION = re.compile("".join(rf"(?:([0-9]+){unit})?" for unit in _UNITS))
+_QUOTED = re.compile(r"""'[^']*'|"[^"]*\"""")
+_REASONS = {
+    "extra_forbidden": "this key is unknown or not supported",
+    "missing": "this key is missing",
+    "too_short": "this cannot be empty",
+    "tuple_type": "expected a list",
+    **dict.fromkeys(("dict_type", "model_type"), "expected a mapping of keys to values"),
+    **dict.fromkeys(("string_type", "path_type"), "expected a single text"),
+}
 
 
 class InvalidFile(Exception):
@@ -21,9 +39,24 @@ class InvalidFile(Exception):
 
 
 class Section(BaseModel):
-    """A mapping in a configuration file. Unknown keys are errors."""
+    """A mapping in a configuration file. Unknown keys are errors. A single text can stand for a list of texts."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
+
+    @field_validator("*", mode="before")
+    @classmethod
+    def _accept_single_text(cls, value: object, info: ValidationInfo) -> object:
+        if isinstance(value, str) and _is_list_of_texts(cls.model_fields[info.field_name or ""].annotation):
+            return [value]
+        return value
+
+
+def _is_list_of_texts(annotation: object) -> bool:
+    if get_origin(annotation) is not tuple:
+        return type(None) in get_args(annotation) and _is_list_of_texts(get_args(annotation)[0])
+    item = get_args(annotation)[0]
+    item = get_args(item)[0] if get_origin(item) is Annotated else item
+    return not (isinstance(item, type) and issubclass(item, BaseModel))
 
 
 Model = TypeVar("Model", bound=Section)
@@ -77,7 +110,7 @@ def parse_document(content: bytes | str, model: type[Model], name: str, director
         return model.model_validate(_value(root) or {}, context={"directory": directory})
     except yaml.MarkedYAMLError as error:
         line = error.problem_mark.line + 1 if error.problem_mark else 1
-        raise InvalidFile(f"{name}:{line}: {error.problem}") from error
+        raise InvalidFile(f"{name}:{line}: {error.problem}{_suggest_quotes(content, line)}") from error
     except (yaml.YAMLError, RecursionError) as error:
         raise InvalidFile(f"{name}: not valid YAML: {error}") from error
     except ValidationError as error:
@@ -114,16 +147,24 @@ def _value(node: yaml.Node | None) -> Any:
         if key.tag.endswith(":merge"):
             for source in reversed(value.value) if isinstance(value, yaml.SequenceNode) else [value]:
                 merged |= _value(source) if isinstance(source, yaml.MappingNode) else {}
-        elif not isinstance(key, yaml.ScalarNode) or key.value in own:
-            raise yaml.MarkedYAMLError(problem="a key is repeated or is not text", problem_mark=key.start_mark)
+        elif not isinstance(key, yaml.ScalarNode):
+            raise yaml.MarkedYAMLError(problem="a key is not text", problem_mark=key.start_mark)
+        elif key.value in own:
+            raise yaml.MarkedYAMLError(problem="a key is repeated", problem_mark=key.start_mark)
         else:
             own[key.value] = _value(value)
     return {key: value for key, value in (merged | own).items() if value is not None}
 
 
+def _suggest_quotes(content: bytes | str, line: int) -> str:
+    """Return a hint if a line has a template without quotes, whose braces YAML takes for mappings."""
+    lines = (content if isinstance(content, str) else content.decode(errors="replace")).splitlines()
+    has_template = "{{" in _QUOTED.sub("", "".join(lines[line - 1 : line]))
+    return '; put quotes around a text that contains {{, as in "{{ $labels.job }} is down"' if has_template else ""
+
+
 def _problem(details: ErrorDetails) -> Problem:
-    reasons = {"extra_forbidden": "this key is unknown or not supported", "missing": "this key is missing"}
-    return details["loc"], reasons.get(details["type"], details["msg"].removeprefix("Value error, "))
+    return details["loc"], _REASONS.get(details["type"], details["msg"].removeprefix("Value error, "))
 
 
 def _describe(name: str, root: yaml.Node | None, problem: Problem) -> str:

@@ -22,6 +22,13 @@ DEFAULT_INTERVAL = 30_000
 
 _METRIC_NAME = re.compile(r"[a-zA-Z_:][a-zA-Z0-9_:]*")
 _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*")
+_STRING_OR_DOTTED_NAME = re.compile(r"""(["'`]).*?\1|\b([a-zA-Z_]\w*(?:\.\w+)+)""")
+
+
+def suggest_underscores(expression: str) -> str:
+    """Return a hint for an invalid expression that has a name of OpenTelemetry without quotes, or an empty text."""
+    name = next((match[2] for match in _STRING_OR_DOTTED_NAME.finditer(expression) if match[2]), "")
+    return name and f'; a name with dots needs underscores or quotes: {name.replace(".", "_")}, or "{name}" in braces'
 
 
 class Rule(Section):
@@ -46,7 +53,8 @@ class Rule(Section):
             tree = parse(expression)
             selectors_in(tree)
         except BadExpression as error:
-            raise ValueError(str(error).removeprefix('invalid parameter "query": ')) from None
+            reason = str(error).removeprefix('invalid parameter "query": ')
+            raise ValueError(reason + suggest_underscores(expression)) from None
         if is_range_vector(tree) or isinstance(strip_parentheses(tree), nodes.StringLiteral):
             raise ValueError("the result must be an instant vector or a scalar")
         return expression
