@@ -83,7 +83,8 @@ class Capacity(SeriesAnalysis):
 
     def rule_group(self) -> RuleGroup:
         expr = f"{self.name}:seconds_to_limit <= {self.horizon // 1000}"
-        summary = f"{self.name} will probably reach {self.limit:g} in {{{{ $value | humanizeDuration }}}}"
+        duration = '{{ $value | humanizeDuration | reReplaceAll " 0[hms]" "" }}'
+        summary = f"{self.name} will probably reach {self.limit:g} in {duration}"
         return self._warning("CapacityLimit", expr, summary)
 
     async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
@@ -110,7 +111,8 @@ class Capacity(SeriesAnalysis):
             samples += self._samples(labels, steps.last, seconds)
             if earliest <= self.horizon:
                 findings.append(self._finding(labels, earliest, likely, steps.last))
-        return Result([self._overview(len(matrix.labels), learning, len(findings), steps), *findings], samples)
+        overview = self._overview(len(matrix.labels), learning, len(findings), steps, min_age)
+        return Result([overview, *findings], samples)
 
     def _finding(self, labels: Labels, earliest: float, likely: float, at: int) -> Finding:
         summary = f"{self.name} may reach {self.limit:g} in {_approximately(earliest)} at the earliest"
@@ -128,10 +130,11 @@ class Capacity(SeriesAnalysis):
             values=values,
         )
 
-    def _overview(self, series: int, learning: int, at_risk: int, steps: Steps) -> Finding:
+    def _overview(self, series: int, learning: int, at_risk: int, steps: Steps, min_age: int) -> Finding:
         summary = f"{self.name}: {at_risk} of {series} series may reach {self.limit:g}"
         summary += f" within {format_duration(self.horizon)}"
-        summary += f"; {learning} have too little history for a forecast" if learning else ""
+        needed = format_duration(-(-max(min_age, (_MIN_VALUES - 1) * steps.step) // steps.step) * steps.step)
+        summary += f"; {learning} have too little history for a forecast, which needs {needed}" if learning else ""
         status = self._status(series, learning, summary, {"series": series, "at_risk": at_risk})
         return replace(status, start=steps.start, end=steps.last)
 

@@ -135,9 +135,10 @@ class Slo(AlertingAnalysis):
             recorded = {"errors": errors, "requests": total, "burn_rate": f"{ratio} / {self.allowed_ratio!r}"}
             labels = {**self.series_labels, "window": window}
             rules += [{"record": f"slo:{name}", "expr": expr, "labels": labels} for name, expr in recorded.items()]
-        summary = '{{ $labels.slo }} uses its error budget {{ $value | printf "%.1f" }} times as fast as it may'
+        burn = '{{ $labels.slo }} has used its error budget {{ $value | printf "%.1f" }} times as fast as it may'
         for severity, conditions in _CONDITIONS.items():
             expr = " or ".join(f"({self._condition(*condition)})" for condition in conditions)
+            summary = f"{burn} in the last {'hours' if severity == 'critical' else 'days'}"
             rules.append(self._alert("ErrorBudgetBurn", f"max by (slo, service) ({expr})", severity, summary))
         return self._group(rules)
 

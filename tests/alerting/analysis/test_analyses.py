@@ -52,7 +52,10 @@ async def test_failed_and_slow_requests_burn_budget(tenant):
         ("critical", SERVICE),
         ("warning", SERVICE),
     }
-    assert alerts[0].annotations["summary"] == "checkout uses its error budget 100.0 times as fast as it may"
+    assert {alert.severity: alert.annotations["summary"] for alert in alerts} == {
+        "critical": "checkout has used its error budget 100.0 times as fast as it may in the last hours",
+        "warning": "checkout has used its error budget 100.0 times as fast as it may in the last days",
+    }
     assert (budget.total, budget.errors, budget.remaining) == pytest.approx((100, 10, -99))
     assert budget.burn_rates == pytest.approx(dict.fromkeys(["5m", "30m", "1h", "2h", "6h", "1d", "3d"], 100))
     assert await tenant.values("slo:budget_remaining", NOW, "slo") == pytest.approx({"checkout": -99})
@@ -131,13 +134,14 @@ async def test_capacity_alerts_for_series_that_will_reach_limit(tenant):
     await tenant.analyse(capacities=[DISK])
     (alert,) = await tenant.firing_alerts(DISK, END + MINUTE)
 
-    assert (alert.labels["mount"], alert.annotations["summary"]) == ("/filling", "disk will probably reach 1 in 50m 0s")
+    assert (alert.labels["mount"], alert.annotations["summary"]) == ("/filling", "disk will probably reach 1 in 50m")
     seconds = await tenant.values("disk:seconds_to_limit", NOW + STEP + MINUTE, "mount")
     assert seconds == {"/filling": 3000, "/stable": math.inf}
     assert tenant.summaries("limit likely") == ["disk may reach 1 in 50m at the earliest, most likely in 50m"]
     free = Capacity(name="free", expr="1 - disk_ratio", limit=0, horizon="2h")
     overview, insight = await forecast_capacity(tenant.queries, free, NOW)
     assert overview.values == {"series": 3, "learning": 1, "at_risk": 1}
+    assert overview.summary.endswith("1 have too little history for a forecast, which needs 30m")
     assert (insight.labels, insight.end) == ({"mount": "/filling"}, END + 50 * MINUTE)
 
 

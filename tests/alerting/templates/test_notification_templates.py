@@ -41,7 +41,7 @@ NOTIFICATION = Notification(
     alerts=(FIRING, RESOLVED),
     group_labels={"incident": "8f3c1a"},
     title="ledger fails",
-    cause="ledger (likely)",
+    cause="Likely cause: ledger",
 )
 
 DEFINITIONS = '{{ define "names" }}{{ range . }}{{ .Labels.service }};{{ end }}{{ end }}'
@@ -149,7 +149,7 @@ def test_check_finds_missing_definitions_and_functions():
 
 def test_default_chat_message_leads_with_the_cause():
     assert default("slack.default.text").splitlines() == [
-        "Cause: ledger (likely)",
+        "Likely cause: ledger",
         "• ErrorsHigh (critical, firing since Nov 14 22:13 UTC): <b>5 % & 'more'</b> [Zone=eu, service=ledger]",
         "• ErrorsHigh (resolved, Nov 14 22:13 to Nov 14 22:18 UTC) [Zone=eu, service=payment]",
     ]
