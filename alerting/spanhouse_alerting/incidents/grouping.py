@@ -21,8 +21,8 @@ def connect(groups: Sequence[Sequence[Alert]], graph: CallGraph) -> list[list[in
     """Return the indexes of the groups of alerts that belong together, in ascending order.
 
     Two groups belong together if they have a node in common, if a node of one calls a node of the other over edges that
-    became worse, if both call a node over edges that fail or became slower, or if they have an alert in common that
-    fires on five nodes. Fewer calls to a common node connect nothing: any failing client makes fewer calls.
+    became worse, if both call a node over edges that fail or became slower, or if they have alerts whose name or
+    `type` fires on five nodes. Fewer calls to a common node connect nothing: any failing client makes fewer calls.
     """
     worse = Reachability(graph.calls_with("failing", "slower", "quieter"))
     degraded = Reachability(graph.calls_with("failing", "slower"))
@@ -40,7 +40,7 @@ def connect(groups: Sequence[Sequence[Alert]], graph: CallGraph) -> list[list[in
     for index, group in enumerate(groups):
         nodes = nodes_of_alerts(group)
         related_nodes = degraded.called_by(nodes) | (worse.called_by(nodes) & alerting_nodes)
-        for feature in (*related_nodes, *(("pattern", alert.name) for alert in group if alert.name in patterns)):
+        for feature in (*related_nodes, *(kind for alert in group for kind in _kinds(alert) if kind in patterns)):
             parents[root_of(index)] = root_of(owners.setdefault(feature, index))
     components: defaultdict[int, list[int]] = defaultdict(list)
     for index in range(len(groups)):
@@ -48,9 +48,14 @@ def connect(groups: Sequence[Sequence[Alert]], graph: CallGraph) -> list[list[in
     return list(components.values())
 
 
-def _find_patterns(alerts: Iterable[Alert]) -> set[str]:
-    """Return the names of alerts that fire on many nodes. Each alert without a node counts as one."""
-    places: defaultdict[str, set[Hashable]] = defaultdict(set)
+def _kinds(alert: Alert) -> list[tuple[str, str]]:
+    return [("name", alert.name), *([("type", alert.labels["type"])] if alert.labels.get("type") else [])]
+
+
+def _find_patterns(alerts: Iterable[Alert]) -> set[tuple[str, str]]:
+    """Return the names and types of alerts that fire on many nodes. Each alert without a node counts as one."""
+    places: defaultdict[tuple[str, str], set[Hashable]] = defaultdict(set)
     for alert in alerts:
-        places[alert.name].add(nodes_of(alert.labels) or alert.key)
-    return {name for name, own in places.items() if len(own) >= _PATTERN_NODES}
+        for kind in _kinds(alert):
+            places[kind].add(nodes_of(alert.labels) or alert.key)
+    return {kind for kind, own in places.items() if len(own) >= _PATTERN_NODES}

@@ -13,7 +13,8 @@ groups:
     for: 5m
     labels:
       severity: warning
-      type: authentication-failures
+      type: security-threat
+      signature: authentication-failures
     annotations:
       summary: "{{ $labels.job }} denies {{ $value | humanizePercentage }} of its requests"
       description: Somebody guesses credentials, or those of a client have expired.
@@ -86,7 +87,8 @@ groups:
     keep_firing_for: 5m
     labels:
       severity: error
-      type: connection-flood
+      type: security-threat
+      signature: connection-flood
     annotations:
       summary: The peer {{ or $labels.instance $labels.job }} has {{ $value | humanize }} new connections a minute
       description: Somebody may try to use up the connections of this peer.
@@ -124,7 +126,8 @@ groups:
     keep_firing_for: 5m
     labels:
       severity: error
-      type: dht-flood
+      type: security-threat
+      signature: dht-flood
     annotations:
       summary: The peer {{ or $labels.instance $labels.job }} is asked to store {{ $value | humanize }} values a minute
       description: Somebody may try to fill its storage or to displace other values.
@@ -136,7 +139,8 @@ groups:
       >= 0.8
     labels:
       severity: critical
-      type: data-poisoning
+      type: security-threat
+      signature: data-poisoning
     annotations:
       summary: "{{ $value | humanizePercentage }} of the lookups of {{ or $labels.instance $labels.job }} disagree"
       description: Other peers may return forged values.

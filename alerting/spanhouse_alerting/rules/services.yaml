@@ -71,7 +71,7 @@ groups:
     for: 6m
     labels:
       severity: warning
-      type: latency
+      type: high-latency
     annotations:
       summary: "{{ $labels.service }} takes {{ $value | humanize }} times as long as usual"
       description: The 95th percentile of the last five minutes is compared with that of the last day.
@@ -92,7 +92,7 @@ groups:
       ) >= 100
     labels:
       severity: error
-      type: silence
+      type: peer-down
     annotations:
       summary: "{{ $labels.service }} has reported no request for five minutes"
       description: It had {{ $value | humanize }} at this time yesterday. It is down, unreachable, or sends no spans.
@@ -122,7 +122,7 @@ groups:
     for: 10m
     labels:
       severity: warning
-      type: backlog
+      type: performance-degradation
     annotations:
       summary: The queue {{ $labels.server }} grows
       description: Its receivers take only {{ $value | humanizePercentage }} of their usual share of the messages.

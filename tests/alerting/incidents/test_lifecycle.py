@@ -97,6 +97,16 @@ def test_same_alert_in_five_places_is_one_incident(system, label):
     assert (len(incident.alerts), incident.cause) == (5, None)
 
 
+def test_different_alerts_of_one_type_in_five_places_are_one_incident(system):
+    system.correlate(*(firing(f"Rule{number}", f"peer-{number}", type="security-threat") for number in range(4)))
+    system.correlate(firing("Slow", "web", type="high-latency"))
+    assert len(system.incidents) == 5
+
+    system.correlate(firing("Rule4", "peer-4", type="security-threat"))
+
+    assert sorted(len(incident.alerts) for incident in system.incidents) == [1, 5]
+
+
 def test_incident_ends_five_minutes_after_its_last_alert(system):
     first, second = firing("Memory", "web"), firing("Errors", "web")
     system.correlate(first, second)
