@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import glob
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -31,7 +31,7 @@ logger = logging.getLogger("spanhouse")
 
 @dataclass(frozen=True, slots=True)
 class TenantConfig:
-    """Everything that the files say about one tenant. groups: by `SOURCE;NAME`."""
+    """Everything that the files say about one tenant. groups: by `SOURCE;NAME`. warnings: probable mistakes."""
 
     settings: TenantSection
     groups: Mapping[str, RuleGroup]
@@ -39,6 +39,7 @@ class TenantConfig:
     alertmanager_file: AlertmanagerFile
     router: Router
     destinations: Destinations
+    warnings: tuple[str, ...] = ()
 
 
 class Configuration:
@@ -93,9 +94,24 @@ class Configuration:
         url = file.external_url or self._url
         tenants = {tenant: self._load_tenant(section, url, tenant) for tenant, section in file.sections.items()}
         others = TenantSection(builtin_rules=file.builtin_rules, disabled_rules=file.disabled_rules)
+        paths = [path for versions in self._versions.values() for path, *_ in versions]
+        self.digest = _digest(paths)
+        for tenant, config in tenants.items():
+            tenants[tenant] = replace(config, warnings=tuple(self._find_empty_patterns(config.settings, paths)))
         self._tenants, self._other_tenants = tenants, self._load_tenant(others, url)
         self._sections = {"default": file, **file.tenants}
-        self.digest = _digest(path for versions in self._versions.values() for path, *_ in versions)
+
+    def _find_empty_patterns(self, section: TenantSection, used_paths: Collection[Path]) -> Iterator[str]:
+        """Yield a warning for each pattern of rule files without a match, with the unused YAML files next to it."""
+        matches = {pattern: _expand(pattern) for pattern in section.rule_files}
+        rule_paths = {path for paths in matches.values() for path in paths}
+        for pattern in (pattern for pattern, paths in matches.items() if not paths):
+            neighbours = _expand(self._watch(pattern.parent / "*.[yY]*[mM][lL]"))
+            if unused := [path.name for path in neighbours if path not in used_paths]:
+                names = ", ".join(unused[:3]) + (f" and {len(unused) - 3} more" if len(unused) > 3 else "")
+                yield f"rule_files: {pattern} matches no file, but its directory has {names}"
+            elif rule_paths.isdisjoint(neighbours):  # otherwise it is a second spelling, as in [*.yml, *.yaml]
+                yield f"rule_files: {pattern} matches no file"
 
     def _load_tenant(self, section: TenantSection, url: str, tenant: str = "") -> TenantConfig:
         file = default_alertmanager_file()

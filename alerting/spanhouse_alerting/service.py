@@ -88,6 +88,7 @@ class Alerting:
         self._task: asyncio.Task[None] | None = None
         self._stopping: asyncio.Task[None] | None = None
         self._awake = asyncio.Event()
+        self._logged_warnings: set[str] = set()
 
     async def start(self) -> None:
         """Load the stored state, and begin to work in the background."""
@@ -189,6 +190,7 @@ class Alerting:
     async def _follow(self) -> None:
         """Read what has changed in the files and in the store, and take or keep the lease."""
         is_reloaded = self._configuration.has_changed() and await asyncio.to_thread(self._configuration.reload)
+        self._log_new_warnings()
         changed_tenants: set[str] = set()
         try:
             changed_tenants = await self.journal.refresh()
@@ -207,6 +209,12 @@ class Alerting:
                     worker.wake()
         self._update_metrics()
         await self._outage.send_notices()
+
+    def _log_new_warnings(self) -> None:
+        warnings = {warning for config in self._configuration.tenants.values() for warning in config.warnings}
+        for warning in sorted(warnings - self._logged_warnings):
+            logger.warning("alerting_file: %s", warning)
+        self._logged_warnings = warnings
 
     async def _lead(self) -> None:
         await self._end_lost_term()  # its work may rest on a state that another leader has changed since

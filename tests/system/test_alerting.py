@@ -2,6 +2,7 @@
 
 import json
 import signal
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -9,6 +10,7 @@ from tests.alerting.delivery.recipients import http_recipient
 from tests.alerting.service.files import write_files
 from tests.support.command import invoke_command, run_command, running_server
 from tests.support.polling import eventually
+from tests.support.spans import SERVER, request, span
 
 RULE = {"alert": "Always", "expr": "vector(1)", "labels": {"service": "cart", "severity": "critical"}}
 
@@ -23,7 +25,9 @@ def webhook():
 def server(tmp_path_factory, webhook):
     directory = tmp_path_factory.mktemp("alerting")
     capacities = [{"name": "disk", "expr": "disk_ratio", "limit": 1}]
-    path = write_files(directory, webhook.url, rules=[RULE], capacities=capacities)
+    path = write_files(
+        directory, webhook.url, rules=[RULE], capacities=capacities, rule_files=["rules.yaml", "more/*.yml"]
+    )
     with running_server("up", directory / "data", f"--alerting-file={path}") as server:
         eventually(lambda: webhook.requests)
         yield server
@@ -55,10 +59,58 @@ def test_check_finds_probable_mistakes(server, tmp_path):
     rules += [{"record": "own:sum", "expr": "vector(1)"}]
     path = write_files(tmp_path, "http://127.0.0.1:1", rules=rules, route={"routes": [{}, {"receiver": "backup"}]})
     result = alerts(server, "check", str(path))
-    value, metric, route = result.stdout.splitlines()
+    value, route, metric = result.stdout.splitlines()
     assert value.startswith(f"{tmp_path}/rules.yaml: A: the label n contains $value")
     assert metric == f"{tmp_path}/rules.yaml: A: there is no metric missing_total"
     assert (route.startswith(f"{tmp_path}/alertmanager.yml: "), result.returncode) == (True, 1)
+
+
+def test_pattern_without_a_match_is_reported_everywhere(server, tmp_path):
+    (warning,) = server.get_json("/api/v1/alerts/summary")["configuration_warnings"]
+    assert (warning.endswith("more/*.yml matches no file"), server.log.count(warning)) == (True, 1)
+
+    result = alerts(server, "check", str(write_files(tmp_path, "http://127.0.0.1:1", rule_files=["r*.yml"])))
+    assert (result.returncode, result.stdout.endswith("no file, but its directory has rules.yaml\n")) == (1, True)
+
+
+def test_misspelt_names_are_found_in_analyses_and_replays(server, tmp_path):
+    server.export(request({"checkout": [span("GET /", kind=SERVER)]}))
+    eventually(lambda: "checkout" in server.get_json("/prometheus/api/v1/label/service/values")["data"])
+    path = write_files(
+        tmp_path,
+        "http://127.0.0.1:1",
+        rules=[{"alert": "A", "expr": "disk:seconds_to_limit < 1 or slo:burn_rate > 1 or typo"}],
+        capacities=[{"name": "disk", "expr": "dsk", "limit": 1}],
+        baselines=[{"name": "a", "expr": "traces_spanmetric_calls_total"}],
+        slos=[{"name": name, "service": name, "objective": 99} for name in ("checkout", "chekout")],
+    )
+    assert [line.partition(".yaml: ")[2] for line in alerts(server, "check", str(path)).stdout.splitlines()] == [
+        "A: there is no metric typo",
+        "baseline/a: there is no metric traces_spanmetric_calls_total; did you mean traces_spanmetrics_calls_total?",
+        "capacity/disk: there is no metric dsk",
+        "slo/chekout: there is no service chekout; did you mean checkout?",
+    ]
+    assert "A: there is no metric typo" in alerts(server, "replay", str(path), "--from=now-5m").stderr
+
+
+def test_list_marks_silenced_alerts_and_recovering_incidents(server):
+    def post(path, body):
+        headers = {"Content-Type": "application/json", "X-Scope-OrgID": "marks"}
+        assert server.post(f"/alertmanager/api/v2/{path}", json.dumps(body).encode(), headers, "http")[0] == 200
+
+    def listed():
+        return alerts(server, "list", "--tenant=marks").stdout
+
+    alert = {"labels": {"alertname": "Full"}, "startsAt": datetime.now(UTC).isoformat()}
+    period = {"startsAt": alert["startsAt"], "endsAt": (datetime.now(UTC) + timedelta(days=1)).isoformat()}
+    matchers = [{"name": "alertname", "value": "Full", "isRegex": False}]
+    post("silences", {"matchers": matchers, "createdBy": "ann", "comment": "known", **period})
+    post("alerts", [alert])
+    eventually(lambda: "(warning, firing)" in listed())
+    assert "firing, silenced" in listed()
+
+    post("alerts", [alert | {"endsAt": datetime.now(UTC).isoformat()}])
+    eventually(lambda: "(warning, recovering)" in listed())
 
 
 def test_check_works_without_a_server(tmp_path):

@@ -70,6 +70,24 @@ def cart_incident(page):
     return page.get_by_role("article").filter(has_text="<b>down</b>")
 
 
+def test_page_shows_warnings_recovery_and_earlier_incidents(session, server):
+    summary = server.get_json("/api/v1/alerts/summary") | {"configuration_warnings": ["*.yml matches no file"]}
+    listed = server.get_json("/api/v1/incidents")
+    incident = listed["incidents"][0] | {"recovering": True}
+    details = server.get_json(f"/api/v1/incidents/{incident['id']}") | {"earlier": [incident | {"id": "before"}]}
+    session.page.route(SUMMARY, lambda route: route.fulfill(json=summary))
+    session.page.route(
+        re.compile(r"/v1/incidents\?"), lambda route: route.fulfill(json=listed | {"incidents": [incident]})
+    )
+    session.page.route("**/api/v1/incidents/*", lambda route: route.fulfill(json=details))
+
+    page = session.open(f"/alerts?incident={incident['id']}")
+
+    expect(page.get_by_role("main")).to_contain_text("*.yml matches no file")
+    expect(page.get_by_role("article")).to_contain_text("recovering ·")
+    expect(page.locator('a[href*="incident=before"]')).to_be_visible()
+
+
 def test_services_and_map_lead_to_the_incident(session):
     page = session.open()
     rail = page.get_by_role("navigation")

@@ -156,6 +156,7 @@ class IncidentAnswer(Answer):
 
     id: str
     status: Literal["firing", "acknowledged", "resolved"]
+    recovering: bool = Field(description="Whether it is open, but no alert fires. It ends after five such minutes.")
     severity: Severity
     title: str
     started: Time
@@ -188,6 +189,7 @@ class IncidentDetailsAnswer(Answer):
     incident: IncidentAnswer
     alerts: list[AlertAnswer]
     history: list[EventAnswer]
+    earlier: list[IncidentAnswer] = Field(description="Incidents of the 24 hours before it with one of its alerts.")
     notifications: list[NotificationAnswer]
     truncated: bool = Field(description="Whether a limit left out parts of the history.")
 
@@ -207,6 +209,7 @@ class RuleAnswer(Answer):
     error: str | None
     value: float | None
     nearness: float | None = Field(description="Value divided by the threshold.")
+    confidence: float | None = Field(description="Nearness, but at most 1, and 0 if the rule finds no data.")
     firing: int = Field(description="Number of firing alerts.")
     pending: int
 
@@ -329,6 +332,7 @@ class HealthAnswer(Answer):
 
     failing_receivers: list[FailingReceiver]
     configuration_error: str | None = Field(description="Why the files are not in use; the previous ones still are.")
+    configuration_warnings: list[str] = Field(description="Probable mistakes in the files that are in use.")
     store_error: str | None = Field(description="Why the store is unavailable. No rules are evaluated then.")
     leader: str | None = Field(description="The process that evaluates rules; null if there is none.")
     is_leader: bool = Field(description="Whether that is the process that answers.")

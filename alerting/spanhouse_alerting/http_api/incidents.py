@@ -27,6 +27,7 @@ from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.service import Alerting
 
 _MAX_ALERTS = 1000
+_RECURRENCE_WINDOW = 86_400_000
 _MAX_NOTIFICATION_VERSIONS = 2000
 """Lower than for other records, because a notification contains up to 100 alerts."""
 
@@ -82,11 +83,25 @@ async def get_incident(
         incident=_incident_answer(alerting, tenant, incident),
         alerts=[current_alert_answer(alerting, tenant, alert) for alert in latest],
         history=sorted(events, key=lambda event: event.at),
+        earlier=[_incident_answer(alerting, tenant, item) for item in await _read_earlier(alerting, tenant, incident)],
         notifications=[notification_answer(notification) for notification in notifications],
         truncated=len(incident.alerts) > _MAX_ALERTS
         or max(len(versions), len(alert_versions)) >= MAX_VERSIONS
         or len(messages) >= _MAX_NOTIFICATION_VERSIONS,
     )
+
+
+async def _read_earlier(alerting: Alerting, tenant: str, incident: Incident) -> list[Incident]:
+    """Return the incidents of the day before an incident that had one of its alerts, the latest first."""
+    start, alerts = incident.started_at - _RECURRENCE_WINDOW, set(incident.alerts)
+    versions = await alerting.journal.history(tenant, Incident, start, incident.started_at, limit=MAX_VERSIONS)
+    earlier = [
+        other
+        for other in {version.id: version for _, version in versions}.values()
+        if start <= (other.ended_at or start) and other.started_at < incident.started_at
+        if not other.merged_into and other.id != incident.merged_into and not alerts.isdisjoint(other.alerts)
+    ]
+    return sorted(earlier, key=lambda other: -other.started_at)
 
 
 def _incident_order(incident: Incident) -> tuple[int, int]:
@@ -100,6 +115,7 @@ def _incident_answer(alerting: Alerting, tenant: str, incident: Incident) -> Inc
     return IncidentAnswer(
         id=incident.id,
         status="acknowledged" if acknowledgement and incident.ended_at is None else incident.status,
+        recovering=incident.ended_at is None and incident.recovered_at is not None,
         severity=incident.severity,
         title=incident.title,
         started=incident.started_at,
@@ -129,8 +145,10 @@ def _incident_events(incident: Incident, versions: Sequence[tuple[int, Incident]
 
 def _alert_events(alerts: Iterable[Alert]) -> Iterator[EventAnswer]:
     for alert in alerts:
+        if alert.fired_at is None:  # An alert that is pending again still has its incident.
+            continue
         name = f"{alert.name} of {', '.join(nodes)}" if (nodes := nodes_of(alert.labels)) else alert.name
-        yield EventAnswer(at=alert.fired_at or alert.active_at, type="fired", text=f"{name} fired")
+        yield EventAnswer(at=alert.fired_at, type="fired", text=f"{name} fired")
         if alert.resolved_at is not None:
             yield EventAnswer(at=alert.resolved_at, type="resolved", text=f"{name} resolved: {alert.resolution}")
 
@@ -142,4 +160,4 @@ def _other_events(acts: Iterable[Acknowledgement], notifications: Iterable[Notif
         yield EventAnswer(at=act.at, type="acknowledged", text=text)
     for notification in notifications:
         text = f"Notification to {notification.receiver}: {notification.outcome}"
-        yield EventAnswer(at=notification.created_at, type="notified", text=text)
+        yield EventAnswer(at=notification.finished_at or notification.created_at, type="notified", text=text)

@@ -180,6 +180,13 @@ def _rule_answer(
         error=(status.error or None) if status else None,
         value=status.value if status else None,
         nearness=status.nearness if status else None,
+        confidence=_confidence(status) if status and rule.alert else None,
         firing=firing,
         pending=len(alerts) - firing,
     )
+
+
+def _confidence(status: RuleStatus) -> float | None:
+    if status.nearness is not None:
+        return min(status.nearness, 1.0)
+    return 0.0 if status.health == "no data" else None

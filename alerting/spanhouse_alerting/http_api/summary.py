@@ -36,6 +36,7 @@ class AlertingSource:
             [len(state[kind]) for kind in (Acknowledgement, Alert, Incident, Notification, Silence)],  # records expire
             [status.evaluated_at for status in alerting.group_statuses(tenant).values()],
             alerting.status(),
+            alerting.config(tenant).warnings,
             alerting.groups_behind(tenant),
             sorted(alerting.failing_requests(tenant)),
         )
@@ -70,6 +71,7 @@ def _health(alerting: Alerting, tenant: str) -> HealthAnswer:
             for name, attempt in sorted(failures.items())
         ],
         configuration_error=status.configuration_error and _visible_error(status.configuration_error, tenant),
+        configuration_warnings=list(alerting.config(tenant).warnings),
         store_error=status.store_error,
         leader=status.leader,
         is_leader=status.is_leader,

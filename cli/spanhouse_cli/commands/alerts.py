@@ -50,6 +50,9 @@ class Api:
             detail = document.get("detail", detail)
         raise CommandError(f"{server.url}{path} answered {code}: {detail}")
 
+    def label_values(self, name: str) -> set[str]:
+        return set(self.request(f"/prometheus/api/v1/label/{name}/values")["data"])
+
 
 def with_api(function: Callable[..., None]) -> Callable[..., None]:
     """Add the flags that select a server and a tenant. The command gets an Api as its first argument."""
@@ -89,9 +92,10 @@ def list_(api: Api, as_json: bool) -> None:
         return
     for incident in incidents:
         cause = f" {incident['cause']['summary']}" if incident["cause"] else ""
-        _echo(f"incident {incident['id']} ({incident['severity']}, {incident['status']}): {incident['title']}.{cause}")
+        status = "recovering" if incident["recovering"] else incident["status"]
+        _echo(f"incident {incident['id']} ({incident['severity']}, {status}): {incident['title']}.{cause}")
     rows = [
-        (alert["state"], alert["severity"], format_age(alert["started"]), alert["incident"] or "", _describe(alert))
+        (_state(alert), alert["severity"], format_age(alert["started"]), alert["incident"] or "", _describe(alert))
         for alert in active
     ]
     click.echo(format_table([("STATE", "SEVERITY", "SINCE", "INCIDENT", "ALERT"), *rows]) if rows else "no alerts")
@@ -103,17 +107,18 @@ def list_(api: Api, as_json: bool) -> None:
 def check(api: Api, files: Sequence[Path]) -> None:
     """Check rule files, Alertmanager files and alerting files.
 
-    Also finds labels that contain $value, unreachable routes and, if Spanhouse runs, metrics that do not exist. Exit
-    code 1 means that there is a problem.
+    Also finds patterns without a file, labels that contain $value, unreachable routes and, if Spanhouse runs, metrics
+    and services that do not exist. Exit code 1 means that there is a problem.
     """
     contents, problems = _read_files(files, api.tenant)
-    metrics = None
-    if contents.groups:
+    problems += contents.find_problems()
+    if contents.groups or any(settings.analyses for settings in contents.settings.values()):
         try:
-            metrics = set(api.request("/prometheus/api/v1/label/__name__/values")["data"])
+            problems += contents.find_missing_metrics(api.label_values("__name__"))
+            if any(settings.slos for settings in contents.settings.values()):
+                problems += contents.find_missing_services(api.label_values("service"))
         except CommandError:
-            click.echo("no Spanhouse answers, so the names of metrics are not checked", err=True)
-    problems += contents.find_problems(metrics)
+            click.echo("no Spanhouse answers, so the names of metrics and services are not checked", err=True)
     for problem in problems:
         _echo(problem)
     if problems:
@@ -131,6 +136,8 @@ def replay(api: Api, start: str, end: str, files: Sequence[Path]) -> None:
     contents, problems = _read_files(files, api.tenant)
     if problems:
         raise CommandError("\n".join(problems))
+    for warning in (*contents.warnings, *contents.find_missing_metrics(api.label_values("__name__"))):
+        click.echo(escape_control_characters(f"warning: {warning}"), err=True)
     for group in contents.groups.values():
         body = {"group": group.model_dump(mode="json", by_alias=True, exclude_defaults=True), "from": start, "to": end}
         answer = api.request("/api/v1/alerts/replay", body)
@@ -187,6 +194,11 @@ def _read_files(paths: Sequence[Path], tenant: str) -> tuple[FileContents, list[
 
 def _echo(line: str) -> None:
     click.echo(escape_control_characters(line))
+
+
+def _state(alert: dict[str, Any]) -> str:
+    reasons = [reason for reason in ("silenced", "inhibited", "muted") if alert[f"{reason}_by"]]
+    return ", ".join([alert["state"], *reasons])
 
 
 def _describe(alert: dict[str, Any]) -> str:

@@ -161,6 +161,39 @@ def test_incident_has_its_cause_and_history_also_after_its_end(api):
     replace(api, tenant="other").get("/api/v1/incidents/a1", status=404)
 
 
+def test_history_has_the_times_of_firing_and_of_delivery(api):
+    start, pending = api.now, api.alert("Down", state="pending", incident="a1")
+    api.store(pending, opened := incident(api, "a1", alerts=(pending.key,), recovered_at=start))
+    before = api.get("/api/v1/incidents/a1")["incident"]
+    api.advance(MINUTE)
+    api.store(alert := replace(pending, state="firing", fired_at=api.now), replace(opened, recovered_at=None))
+    message = notification(api, "n1", alerts=(alert,))
+    api.advance(MINUTE)
+    api.store(replace(message, outcome="delivered", finished_at=api.now))
+
+    after = api.get("/api/v1/incidents/a1")
+
+    assert (before["status"], before["recovering"], after["incident"]["recovering"]) == ("firing", True, False)
+    assert [(event["text"], event["at"]) for event in after["history"][1:]] == [
+        ("Down fired", nanoseconds(start + MINUTE)),
+        ("Notification to team: delivered", nanoseconds(start + 2 * MINUTE)),
+    ]
+
+
+def test_incident_lists_those_of_the_day_before_with_the_same_alerts(api):
+    def store(name, hours_ago, alert, **fields):
+        at = api.now - hours_ago * HOUR
+        api.store(replace(incident(api, name, alerts=(alert,), **fields), started_at=at, ended_at=at + MINUTE))
+
+    for name, hours_ago, alert in [("old", 25, "a"), ("first", 23, "a"), ("second", 2, "a"), ("other", 2, "b")]:
+        store(name, hours_ago, alert)
+    store("part", 2, "a", merged_into="second")
+    api.advance(MINUTE)
+    api.store(incident(api, "new", alerts=("a", "c")))
+
+    assert column(api.get("/api/v1/incidents/new"), "earlier", "id") == ["second", "first"]
+
+
 def test_failing_notifications_come_first(api):
     api.store(notification(api, "failing", False, False, receiver="hook"))
     api.advance(MINUTE)

@@ -63,6 +63,18 @@ def test_stored_group_is_evaluated_until_it_is_paused_and_deleted(api):
     api.request("DELETE", GROUPS + "a%2Fb;c", status=404)
 
 
+def test_confidence_is_the_nearness_up_to_one_and_zero_without_data(api):
+    others = [{"alert": "Near", "expr": "vector(1) > 2"}, {"alert": "Unknown", "expr": "missing_total > 2"}]
+    created = put(api, "signatures", HIGH, *others, BROKEN, interval="1m")
+    api.step()
+    api.advance(MINUTE)
+    api.step()
+
+    assert [rule["confidence"] for rule in created["rules"]] == [None] * 4
+    assert [rule["confidence"] for rule in api.get(RULES)["groups"][0]["rules"]] == [1, 0.5, 0, None]
+    api.request("DELETE", GROUPS + "signatures")
+
+
 def test_rules_are_searched_and_limited(api):
     put(api, "first", HIGH, LATER)
     put(api, "highway", LATER)

@@ -1,6 +1,7 @@
 """The alerting file and the files that it names."""
 
 import pytest
+from spanhouse_alerting.check import FileContents
 from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.files.documents import InvalidFile
 
@@ -103,3 +104,53 @@ def test_files_of_windows_are_read(tmp_path, encoding):
     path.write_bytes("# é\r\nmissing_data: 1m30s\r\nexternal_labels: {region: no}\r\n".encode(encoding))
     options = Configuration(path).of("default").evaluation
     assert (options.missing_data, options.external_labels) == (90_000, {"region": "no"})
+
+
+def test_pattern_without_a_match_has_a_warning_that_follows_the_files(tmp_path):
+    configuration = Configuration(write_files(tmp_path, URL, rule_files=["more/*.yml"]))
+    warning = f"rule_files: {tmp_path}/more/*.yml matches no file"
+    assert (configuration.of("default").warnings, configuration.of("shop").warnings) == ((warning,), ())
+
+    (tmp_path / "more").mkdir()
+    (tmp_path / "rules.yaml").rename(tmp_path / "more/shop.yaml")
+    assert (configuration.has_changed(), configuration.reload()) == (True, True)
+    assert configuration.of("default").warnings == (f"{warning}, but its directory has shop.yaml",)
+
+    both_spellings = Configuration(write_files(tmp_path, URL, rule_files=["more/*.yml", "more/*.yaml"]))
+    assert both_spellings.of("default").warnings == ()
+
+
+def test_single_text_stands_for_a_list_of_texts(tmp_path):
+    route = {"group_by": "job", "routes": [{"matchers": "a=b"}]}
+    path = write_files(tmp_path, URL, rules=[RULE], route=route, rule_files="rules.yaml", disabled_rules="ServiceSlow")
+    config = Configuration(path).of("default")
+    root = config.alertmanager_file.route
+    assert (rule_names(config), config.settings.disabled_rules) == ({"Always"}, ("ServiceSlow",))
+    assert (root.group_by, [str(matcher) for matcher in root.routes[0].matchers]) == (("job",), ['a="b"'])
+
+
+RULE_START = "groups:\n- name: a\n  rules:\n  - alert: A\n    "
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("rule_files: []\nroute: {receiver: a}", r":2: route: this key belongs in .* `config_file` names$"),
+        ("rule_files: []\ngroups: []", r":2: groups: this key belongs in a rule file"),
+        ("rule_files: {a: b}", "rule_files: expected a list$"),
+        ("slos: checkout", "slos: expected a list$"),
+        ("heartbeat: [a]", "heartbeat: expected a mapping"),
+        ("external_labels: a", "external_labels: expected a mapping"),
+        ("config_file: [a]", "config_file: expected a single text$"),
+        ("capacities: [{name: a, limit: 1, expr: disk.usage}]", "disk_usage"),
+        (RULE_START + "expr: queue.depth > 1", ':5: .*queue_depth, or "queue.depth" in braces$'),
+        (RULE_START + """expr: up{a="b.c"} > 1.5 >""", "^(?!.*underscores)"),
+        (RULE_START + "annotations:\n      s: {{ $labels.job }}", ":6: .*put quotes"),
+        (RULE_START + "annotations:\n      s: {{ $labels.job }} is down", ":6: .*put quotes"),
+        (RULE_START + "annotations: {s: a, s: '{{ $value }}'}", "a key is repeated$"),
+    ],
+)
+def test_check_names_the_cause_of_a_common_mistake(tmp_path, text, message):
+    (tmp_path / "file.yaml").write_text(text)
+    with pytest.raises(InvalidFile, match=message):
+        FileContents().read(tmp_path / "file.yaml")

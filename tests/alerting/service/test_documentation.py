@@ -5,6 +5,7 @@ from pathlib import Path
 
 from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.files.alerting_file import AlertingFile
+from spanhouse_alerting.rules import builtin_groups
 
 DOCS = Path(__file__).parents[3] / "docs"
 
@@ -27,3 +28,9 @@ def test_examples_are_a_complete_configuration(tmp_path):
 def test_every_key_of_the_alerting_file_is_documented():
     table = (DOCS / "alerting.md").read_text("utf-8").partition("## The alerting file")[2].partition("\n## ")[0]
     assert [key for key in AlertingFile.model_fields if f"`{key}`" not in table] == []
+
+
+def test_types_of_builtin_alerts_are_documented():
+    types = {rule.labels.get("type") for group in builtin_groups().values() for rule in group.rules} - {None}
+    section = (DOCS / "alerting.md").read_text("utf-8").partition("The label `type` is ")[2].partition(". ")[0]
+    assert set(re.findall("`(.*?)`", section)) == types

@@ -15,6 +15,7 @@ export interface AlertSummary {
   nodes: Record<string, Severity>;
   failing_receivers: { receiver: string; since: string; response: string }[];
   configuration_error: string | null;
+  configuration_warnings: string[];
   store_error: string | null;
   leader: string | null;
   files_differ: boolean;

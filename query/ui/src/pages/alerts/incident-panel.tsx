@@ -28,7 +28,7 @@ export function IncidentPanel({ incident }: { incident: Incident }) {
       <Evidence incident={incident} />
       <IncidentMap incident={incident} />
       <QueryContent query={query}>
-        {({ alerts, history, notifications, truncated }) => (
+        {({ alerts, earlier, history, notifications, truncated }) => (
           <div class="incident-columns">
             <div>
               <h3>Alerts</h3>
@@ -46,6 +46,16 @@ export function IncidentPanel({ incident }: { incident: Incident }) {
                 ))}
               </ol>
               {truncated && <p class="notice">The incident is too large to show all of its history.</p>}
+              {earlier.length > 0 && (
+                <>
+                  <h3>Same alerts in the 24 hours before</h3>
+                  <p class="tools">
+                    {earlier.map(({ id, started }) => (
+                      <a href={link("/alerts", { incident: id })}>{formatTime(started)}</a>
+                    ))}
+                  </p>
+                </>
+              )}
             </div>
           </div>
         )}

@@ -69,6 +69,7 @@ function UnlistedIncident({ id }: { id: string }) {
 }
 
 function IncidentItem({ incident, isOpen }: { incident: Incident; isOpen: boolean }) {
+  const status = incident.recovering ? "recovering" : incident.status;
   const toggle = () => setParameters({ incident: !isOpen ? incident.id : parameter("node") && NONE });
   return (
     <article class={`card incident${incident.ended ? "" : ` severity-${incident.severity}`}`}>
@@ -82,7 +83,7 @@ function IncidentItem({ incident, isOpen }: { incident: Incident; isOpen: boolea
             {incident.cause && <bdi class="quiet">{incident.cause.summary}</bdi>}
           </span>
           <span class="quiet">
-            {incident.status} · {formatPlural(incident.alerts, "alert")} · began <Age since={incident.started} />
+            {status} · {formatPlural(incident.alerts, "alert")} · began <Age since={incident.started} />
           </span>
         </button>
       </h2>

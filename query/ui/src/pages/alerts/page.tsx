@@ -31,6 +31,9 @@ export function AlertsPage() {
           ))}
         </div>
       )}
+      {summary.configuration_warnings.map((warning) => (
+        <p class="notice">{warning}</p>
+      ))}
       <div class="choice" role="group" aria-label="View">
         {VIEWS.map(({ name, title }) => (
           <button

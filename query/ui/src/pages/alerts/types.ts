@@ -41,6 +41,8 @@ export interface Cause {
 export interface Incident {
   id: string;
   status: "firing" | "acknowledged" | "resolved";
+  /** Open, but none of its alerts fires. */
+  recovering: boolean;
   severity: Severity;
   title: string;
   started: string;
@@ -55,6 +57,8 @@ export interface Incident {
 export interface IncidentDetails {
   incident: Incident;
   alerts: Alert[];
+  /** Incidents of the 24 hours before it with one of its alerts. */
+  earlier: Incident[];
   history: { at: string; text: string }[];
   notifications: Notification[];
   truncated: boolean;
