@@ -98,7 +98,8 @@ class Collector:
             SeriesLimits(store, config.max_series): wait_for_points,
             PolledGauges(store, QuarantineDirectory(data.quarantine), self._metrics): wait_for_spans,
         }
-        self._receiver = Receiver(self._pipelines, self._metrics, config, Authenticator(keys))
+        self.authenticator = Authenticator(keys)
+        self._receiver = Receiver(self._pipelines, self._metrics, config, self.authenticator)
         self._grpc = GrpcServer(config, self._receiver, credentials)
         self._tasks: list[asyncio.Task[None]] = []
         self._state = "starting"

@@ -21,6 +21,7 @@ from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
 from spanhouse_collector.signals import METRICS, TRACES
 from spanhouse_query import QueryConfig, QueryMetrics, create_app
+from spanhouse_query.http_api.endpoint import EndpointAdapter
 from spanhouse_storage import (
     DataDirectory,
     Store,
@@ -48,6 +49,7 @@ from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from spanhouse_server.internal_telemetry.self_metrics import SelfMetrics
 from spanhouse_server.internal_telemetry.self_tracing import SelfTracing
 from spanhouse_server.logging_setup import configure_logging
+from spanhouse_server.monitor_service import MonitorService
 from spanhouse_server.process_tuning import freeze_imports, keep_freed_memory, raise_file_limit
 from spanhouse_server.query_activity import QueryActivityInterceptor, QueryActivityMiddleware
 from spanhouse_server.reloaded_files import ReloadedFiles
@@ -102,6 +104,7 @@ class Server:
     """
 
     _store: Store
+    _monitors: MonitorService
     _collector: Collector | None = None
     _alerting: Alerting | None = None
     _readiness: ReadinessMiddleware
@@ -132,15 +135,21 @@ class Server:
             return
         await asyncio.to_thread(self._prepare_schema)
         self._stack.push_async_callback(self._http_servers.stop)
+        self._monitors = MonitorService(self._settings, self._store, self._query_config(), self._shutdown, self._stack)
+        await self._monitors.start()
         if self._role.collects:
             await self._start_collector()
         if alerting_files is not None:
             await self._start_alerting(alerting_files)
+        if self._role.answers:
+            self._monitors.start_leader(self._collector, self._alerting)
         await self._start_query_api()
         self._start_background_tasks()
         if self._collector is not None:
             self._stack.push_async_callback(self._collector.drain)
         self._stack.callback(self._http_servers.drain)
+        if self._collector is not None and self._role.answers and self._settings.local_agent:
+            self._monitors.start_local_agent(self._collector, self._http_servers, self._data_directory)
         self._stack.callback(self._readiness.turn_off)
         self._announce()
         await self._wait()
@@ -231,7 +240,7 @@ class Server:
             if option in self._listeners:
                 is_tcp = isinstance(getattr(settings, option), Address)
                 context = tls.http_context(require_certificate=True) if tls and is_tcp else None
-                app = ForeignPageMiddleware(collector.http_app, self._host_names, reject_export)
+                app = ForeignPageMiddleware(self._monitors.add_routes(collector), self._host_names, reject_export)
                 await self._http_servers.start(app, self._listeners[option], context)
 
     async def _stop_collector(self, collector: Collector) -> None:
@@ -265,6 +274,8 @@ class Server:
             metrics = QueryMetrics(self._registry, self._store)
             if self._settings.jaeger_grpc:
                 await self._start_jaeger(str(self._settings.jaeger_grpc), config, metrics)
+            endpoints = alerting_endpoints(self._alerting) if self._alerting else {}
+            endpoints.setdefault(EndpointAdapter, []).extend(self._monitors.endpoints())
             app = create_app(
                 self._store,
                 registry=self._registry,
@@ -273,7 +284,7 @@ class Server:
                 metrics=metrics,
                 stops_within=self._shutdown.wait_for,
                 count_inserts=self._collector.count_inserts if self._collector and self._settings.embedded else None,
-                more_endpoints=alerting_endpoints(self._alerting) if self._alerting else None,
+                more_endpoints=endpoints,
                 alerts=AlertingSource(self._alerting) if self._alerting else None,
             )
             if self._collector is not None:

@@ -15,6 +15,7 @@ class DataDirectory:
 
     engine: database of the embedded ClickHouse engine. log: received data that is not in the database yet.
     quarantine: data that the database rejected. runtime: file with the addresses of the running process.
+    agent: files of the local agent.
     """
 
     def __init__(self, path: Path) -> None:
@@ -22,6 +23,7 @@ class DataDirectory:
         self.engine = path / "engine"
         self.log = path / "log"
         self.quarantine = path / "quarantine"
+        self.agent = path / "agent"
         self.runtime = path / "spanhouse.json"
         self._lock_file: int | None = None
 

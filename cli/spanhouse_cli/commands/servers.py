@@ -23,6 +23,7 @@ QUERY_EXAMPLES = """
 spanhouse query --store http://clickhouse:8123
 spanhouse query --config /etc/spanhouse.yaml --http 0.0.0.0:8080
 """
+_UP_ONLY = ("engine_memory", "local_agent")
 _COLLECTOR_ONLY = ("data_dir", "otlp_grpc", "otlp_http", "zipkin", "keys_file", "cors_origins")
 
 
@@ -40,7 +41,7 @@ def up(configuration: Configuration) -> None:
 
 
 @click.command(cls=GroupedCommand, epilog=COLLECTOR_EXAMPLES)
-@with_configuration(exclude=(*options_in(QUERIES), *options_in(ALERTING), "engine_memory", "jaeger_grpc"))
+@with_configuration(exclude=(*options_in(QUERIES), *options_in(ALERTING), *_UP_ONLY, "jaeger_grpc"))
 def collector(configuration: Configuration) -> None:
     """Receive OTLP and store it on a ClickHouse server.
 
@@ -54,7 +55,7 @@ def collector(configuration: Configuration) -> None:
 
 
 @click.command(cls=GroupedCommand, epilog=QUERY_EXAMPLES)
-@with_configuration(exclude=(*options_in(INGEST), *_COLLECTOR_ONLY, "engine_memory"))
+@with_configuration(exclude=(*options_in(INGEST), *_COLLECTOR_ONLY, *_UP_ONLY))
 def query(configuration: Configuration) -> None:
     """Answer queries from a ClickHouse server.
 

@@ -27,6 +27,7 @@ INGEST = OptionGroup("Ingest")
 RETENTION = OptionGroup("Retention")
 QUERIES = OptionGroup("Queries")
 ALERTING = OptionGroup("Alerting")
+MONITORS = OptionGroup("Checks and regions")
 OPERATION = OptionGroup("Operation")
 
 
@@ -269,6 +270,18 @@ class Settings:
         None,
         "YAML file that names rule files and receivers. Changes of all these files are reloaded within seconds. "
         "Without it, built-in rules report incidents in the web UI and the log.",
+    )
+
+    checks_file: Path | None = MONITORS.option(
+        types.READABLE_FILE,
+        None,
+        "YAML file with checks for agents. All processes of a store need the same file. Changes are reloaded within "
+        "seconds.",
+    )
+    local_agent: bool = MONITORS.option(
+        types.SWITCH,
+        True,
+        "Let `spanhouse up` start an agent in the location `local` once a check may run there.",
     )
 
     log_level: str = OPERATION.option(

@@ -21,7 +21,7 @@ CONFIG_VARIABLE = ENV_PREFIX + "CONFIG"
 # Below this similarity of two names (0 to 1), a suggestion misleads more often than it helps.
 _MIN_SIMILARITY = 0.8
 
-_INSTRUMENTATION_PREFIX = f"{ENV_PREFIX}OTEL_"
+_PREFIXES_OF_OTHER_PROGRAMS = (f"{ENV_PREFIX}OTEL_", f"{ENV_PREFIX}AGENT_")
 # For a Service named `spanhouse-query`, Kubernetes sets variables such as SPANHOUSE_QUERY_PORT_8080_TCP_ADDR in pods
 # (https://kubernetes.io/docs/tutorials/services/connect-applications-service/#environment-variables).
 _KUBERNETES_SERVICE = re.compile(r"_SERVICE_HOST$|_SERVICE_PORT(_\w+)?$|_PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?$")
@@ -76,7 +76,7 @@ def read_environment(variables: Mapping[str, str]) -> Iterator[Value | Problem]:
 def _is_foreign(variable: str, value: str) -> bool:
     """Return whether a variable configures instrumented programs, or was set by Kubernetes for a Service."""
     is_url = variable.endswith("_PORT") and _KUBERNETES_SERVICE_URL.match(value) is not None
-    return variable.startswith(_INSTRUMENTATION_PREFIX) or is_url or _KUBERNETES_SERVICE.search(variable) is not None
+    return variable.startswith(_PREFIXES_OF_OTHER_PROGRAMS) or is_url or bool(_KUBERNETES_SERVICE.search(variable))
 
 
 def read_file(path: Path) -> Iterator[Value | Problem]:

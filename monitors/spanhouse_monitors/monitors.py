@@ -1,0 +1,65 @@
+"""The checks, agents and nodes that every server process reads from the store."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from spanhouse_alerting.queries import TenantQueries
+from spanhouse_query import QueryConfig
+from spanhouse_query.http_api.endpoint import Endpoint
+from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_storage import Store
+
+from spanhouse_monitors.agreement.agreement import Agreement
+from spanhouse_monitors.agreement.http_api import check_endpoints
+from spanhouse_monitors.checks.assignment import Assignments
+from spanhouse_monitors.checks.catalogue import Catalogue
+from spanhouse_monitors.checks.http_api import editing_endpoints
+from spanhouse_monitors.nodes.http_api import node_endpoints
+from spanhouse_monitors.nodes.nodes import Nodes
+from spanhouse_monitors.nodes.registry import Registry
+from spanhouse_monitors.repetition import repeat
+from spanhouse_monitors.service_health.http_api import health_endpoints
+
+_REFRESH_SECONDS = 2.0
+
+
+class Monitors:
+    """Checks, agents and nodes in one process. Raises InvalidFile for an invalid `checks_file`.
+
+    is_only_process: whether the store is embedded. is_editable: whether the API may change checks.
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        config: QueryConfig,
+        checks_file: Path | None,
+        *,
+        is_only_process: bool,
+        is_editable: bool = True,
+    ) -> None:
+        self.store = store
+        self.is_only_process = is_only_process
+        self._config = config
+        self._cache = QueryCache()
+        self.catalogue = Catalogue(store, checks_file, is_only_process=is_only_process, is_editable=is_editable)
+        self.registry = Registry(store, self.queries)
+        self.assignments = Assignments(self.catalogue, self.registry)
+        self.agreement = Agreement(self.catalogue, self.registry, self.queries)
+        self.nodes = Nodes(self.registry, self.queries)
+
+    def queries(self, tenant: str) -> TenantQueries:
+        return TenantQueries(self.store, tenant, self._config, self._cache)
+
+    def endpoints(self) -> list[Endpoint]:
+        return [
+            *editing_endpoints(self.catalogue),
+            *check_endpoints(self.agreement),
+            *node_endpoints(self.nodes),
+            *health_endpoints(self.agreement),
+        ]
+
+    async def follow_checks(self) -> None:
+        """Apply changes of the checks in the file and in the store, until the task is cancelled."""
+        await repeat("read the checks", _REFRESH_SECONDS, self.catalogue.refresh)

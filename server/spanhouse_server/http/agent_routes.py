@@ -1,0 +1,65 @@
+"""The requests of agents to the address for OTLP over HTTP."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Awaitable, Callable, Mapping
+from typing import TypeAlias
+
+from spanhouse_collector import Collector
+from spanhouse_collector.admission.authentication import AUTHORIZATION, TENANT_HEADER
+from spanhouse_collector.errors import RequestError, RetryableError, RetryCause, Unauthenticated
+from spanhouse_collector.transports.otlp_http import JSON, error_response
+from spanhouse_monitors.checks.assignment import Assignments
+from spanhouse_storage import StoreError
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.types import ASGIApp, Receive, Scope, Send
+
+Handler: TypeAlias = Callable[[Request], Awaitable[Response]]
+
+_RETRY_SECONDS = 5.0
+
+
+class RoutesMiddleware:
+    """Middleware that answers some requests itself. routes: their handlers by method and path."""
+
+    def __init__(self, app: ASGIApp, routes: Mapping[tuple[str, str], Handler]) -> None:
+        self._app = app
+        self._routes = routes
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        handler = self._routes.get((scope["method"], scope["path"]))
+        app = await handler(Request(scope, receive)) if handler else self._app
+        await app(scope, receive, send)
+
+
+class RequiredKeyMiddleware:
+    """Middleware that only passes requests with one API key."""
+
+    def __init__(self, app: ASGIApp, key: str) -> None:
+        self._app = app
+        self._authorization = f"Bearer {key}".encode()
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        authorization = dict(scope["headers"]).get(AUTHORIZATION.encode(), b"")
+        if secrets.compare_digest(authorization, self._authorization):
+            await self._app(scope, receive, send)
+        else:
+            await error_response(Unauthenticated("only the local agent may use this port"), JSON)(scope, receive, send)
+
+
+def checks_handler(collector: Collector, assignments: Assignments) -> Handler:
+    """Return the handler of `GET /checks`. Agents authenticate as they do for their data."""
+
+    async def get_checks(request: Request) -> Response:
+        try:
+            headers = request.headers
+            tenant = collector.authenticator.authenticate(headers.get(AUTHORIZATION), headers.get(TENANT_HEADER))
+            return await assignments.respond(request, tenant)
+        except RequestError as error:
+            return error_response(error, JSON)
+        except StoreError:
+            return error_response(RetryableError("the store is unavailable", _RETRY_SECONDS, RetryCause.FAILURE), JSON)
+
+    return get_checks

@@ -1,0 +1,80 @@
+"""Composition of checks and nodes with the collector, alerting and the local agent."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import Coroutine
+from contextlib import AsyncExitStack, suppress
+
+from spanhouse_alerting.files.documents import InvalidFile
+from spanhouse_alerting.service import Alerting
+from spanhouse_collector import Collector
+from spanhouse_monitors.leader import Leader
+from spanhouse_monitors.monitors import Monitors
+from spanhouse_query import QueryConfig
+from spanhouse_query.http_api.endpoint import Endpoint
+from spanhouse_storage import DataDirectory, Store, StoreError
+from spanhouse_storage.tenant import DEFAULT_TENANT
+from starlette.types import ASGIApp
+
+from spanhouse_server.configuration.settings import Settings
+from spanhouse_server.errors import ConfigurationError
+from spanhouse_server.http.agent_routes import RequiredKeyMiddleware, RoutesMiddleware, checks_handler
+from spanhouse_server.http.server import HttpServers
+from spanhouse_server.local_agent import LocalAgent
+from spanhouse_server.shutdown import Shutdown
+
+
+class MonitorService:
+    """The parts of a server process that concern checks and nodes. Whatever it starts adds its cleanup to `stack`."""
+
+    def __init__(
+        self, settings: Settings, store: Store, config: QueryConfig, shutdown: Shutdown, stack: AsyncExitStack
+    ) -> None:
+        self._settings = settings
+        self._shutdown = shutdown
+        self._stack = stack
+        try:
+            self._monitors = Monitors(store, config, settings.checks_file, is_only_process=settings.embedded)
+        except InvalidFile as error:
+            raise ConfigurationError(f"invalid checks_file\n\n{error}") from error
+
+    async def start(self) -> None:
+        with suppress(StoreError):  # the background task tries again, and reports it
+            await self._monitors.catalogue.refresh()
+        self._run_in_background(self._monitors.follow_checks(), "checks")
+
+    def endpoints(self) -> list[Endpoint]:
+        return self._monitors.endpoints()
+
+    def add_routes(self, collector: Collector) -> ASGIApp:
+        """Return the web application of a collector, with the routes for agents."""
+        routes = {("GET", "/checks"): checks_handler(collector, self._monitors.assignments)}
+        return RoutesMiddleware(collector.http_app, routes)
+
+    def start_leader(self, collector: Collector | None, alerting: Alerting | None) -> None:
+        leader = Leader(self._monitors, alerting, collector.store_recent_data if collector else None)
+        self._stack.push_async_callback(lambda: self._wait_briefly(asyncio.create_task(leader.step_down())))
+        self._run_in_background(leader.run(), "monitors")
+
+    def start_local_agent(self, collector: Collector, servers: HttpServers, data: DataDirectory) -> None:
+        async def open_port() -> tuple[str, str]:
+            # With a port and a key of its own, the agent needs none of the users' keys and certificates.
+            listener = socket.create_server(("127.0.0.1", 0))  # its server closes it
+            key = collector.authenticator.issue_key(DEFAULT_TENANT)
+            await servers.start(RequiredKeyMiddleware(self.add_routes(collector), key), listener)
+            return f"http://127.0.0.1:{listener.getsockname()[1]}", key
+
+        agent = LocalAgent(self._monitors.catalogue, data.agent, open_port)
+        self._stack.push_async_callback(lambda: agent.stop(self._shutdown.remaining(share=0.3)))
+        agent.start()
+
+    def _run_in_background(self, work: Coroutine[None, None, None], name: str) -> None:
+        task = asyncio.create_task(work, name=name)
+        self._stack.push_async_callback(self._wait_briefly, task)
+        self._stack.callback(task.cancel)
+
+    async def _wait_briefly(self, task: asyncio.Task[None]) -> None:
+        """Wait for a task during the shutdown. The store may hang, and the collector needs most of the time."""
+        await asyncio.wait([task], timeout=self._shutdown.remaining(share=0.05))
