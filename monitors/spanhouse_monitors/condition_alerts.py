@@ -20,7 +20,9 @@ def changed_alerts(
     source: str,
     conditions: Iterable[Condition],
     now: int,
-    is_undecided: Callable[[Labels], bool] = lambda _: False,
+    *,
+    external_url: str,
+    is_undecided: Callable[[Labels], bool],
 ) -> list[ExternalAlert]:
     """Return the alerts of a source that begin, change, end or need a renewal.
 
@@ -36,6 +38,7 @@ def changed_alerts(
             starts_at=min(condition.since, now),
             ends_at=now + _VALIDITY,
             received_at=now,
+            generator_url=external_url.rstrip("/") + condition.path if condition.path else "",
             source=source,
         )
         if (previous := active.pop(alert.key, None)) is None:

@@ -100,7 +100,8 @@ class Leader:
     ) -> None:
         if self._alerting and self.is_leading:
             stored = self._alerting.state(tenant)[ExternalAlert]
-            if changes := changed_alerts(stored, source, conditions, self._clock(), is_undecided):
+            url, now = self._alerting.config(tenant).evaluation.external_url, self._clock()
+            if changes := changed_alerts(stored, source, conditions, now, external_url=url, is_undecided=is_undecided):
                 await self._alerting.write(tenant, changes)
 
     async def _for_each_tenant(
