@@ -39,7 +39,7 @@ class Items:
     def thresholds(self, candidates: Sequence[Candidate], count: int) -> Scores:
         """Return for each item the score with which an agent is among the `count` best candidates."""
         thresholds = np.ones(len(self._keys), np.uint64)
-        if len(candidates) < count:
+        if not candidates:
             return thresholds
         ids, zones = _hash(agent.id for agent in candidates), _hash(agent.zone for agent in candidates)
         height = max(1, _BLOCK // len(candidates))
