@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 _TIMEOUT_SECONDS = 300.0
 _FILES = click.argument("files", metavar="FILE...", nargs=-1, required=True, type=click.Path(path_type=Path))
-_JSON = click.option("--json", "as_json", is_flag=True, help="Print the response of the server.")
+JSON_FLAG = click.option("--json", "as_json", is_flag=True, help="Print the response of the server.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +82,7 @@ def alerts() -> None:
 
 @alerts.command(name="list", cls=GroupedCommand, epilog="spanhouse alerts list")
 @with_api
-@_JSON
+@JSON_FLAG
 def list_(api: Api, as_json: bool) -> None:
     """List the open incidents and the active alerts."""
     incidents = [item for item in api.request("/api/v1/incidents")["incidents"] if item["status"] != "resolved"]
