@@ -8,6 +8,7 @@ import click
 from spanhouse_server.errors import ConfigurationError, ServerError
 
 from spanhouse_cli.commands.alerts import alerts
+from spanhouse_cli.commands.checks import agent, checks, nodes
 from spanhouse_cli.commands.config import config
 from spanhouse_cli.commands.demo import demo
 from spanhouse_cli.commands.keys import keys
@@ -43,5 +44,5 @@ def main() -> None:
     """
 
 
-for command in (up, demo, status, alerts, config, migrate, keys, quarantine, collector, query):
+for command in (up, demo, status, alerts, checks, nodes, config, migrate, keys, quarantine, collector, query, agent):
     main.add_command(command)

@@ -7,7 +7,10 @@ from click.testing import CliRunner
 from spanhouse_cli.main import main
 from spanhouse_server.configuration.settings import OPTIONS
 
-COMMANDS = ["up", "demo", "status", "alerts", "config", "migrate", "keys", "quarantine", "collector", "query"]
+COMMANDS = [
+    *("up", "demo", "status", "alerts", "checks", "nodes"),
+    *("config", "migrate", "keys", "quarantine", "collector", "query", "agent"),
+]
 
 
 def help_text(*command):
@@ -49,7 +52,7 @@ def test_commands_have_only_flags_that_they_use(command, flags, missing_flags):
     assert [flag for flag in missing_flags if flag in words] == []
 
 
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("command", [name for name in COMMANDS if name != "agent"])  # the agent has its own help
 def test_every_command_has_examples(command):
     assert f"spanhouse {command}" in help_text(command).partition("Examples:\n")[2]
 

@@ -27,6 +27,7 @@ from spanhouse_monitors.nodes.registry import Registry
 logger = logging.getLogger("spanhouse")
 
 _RETRY_DELAY = 5000
+_FEW_AGENTS = 20  # so few can ask more often, and then run a new check within seconds
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +76,8 @@ class Assignments:
         addresses = [(peer.id, peer.address) for peer in watched]
         etag = f'"{xxhash.xxh3_64_hexdigest(orjson.dumps([plan.version, addresses]) + indexes.tobytes())}"'
         headers = {"ETag": etag, "X-Spanhouse-Time": str(self._clock()), "Cache-Control": "private, no-cache"}
+        if 0 < len(plan.live) <= _FEW_AGENTS:
+            headers["X-Spanhouse-Poll"] = "5"
         if etag in request.headers.get("If-None-Match", ""):  # proxies that compress turn it into W/"..."
             return Response(status_code=304, headers=headers)
         documents = [plan.check_shares.documents[index] for index in indexes.tolist()]
