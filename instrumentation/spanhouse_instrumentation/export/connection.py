@@ -9,7 +9,7 @@ from base64 import b64encode
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from http.client import HTTPConnection, HTTPResponse, HTTPSConnection
+from http.client import HTTPConnection, HTTPMessage, HTTPResponse, HTTPSConnection
 from ipaddress import ip_address, ip_network
 from pathlib import Path
 from socket import SocketIO, socket
@@ -30,8 +30,8 @@ class Response:
     """An HTTP response."""
 
     status: int
-    body: bytes  # the first megabyte
-    retry_after: str  # value of the Retry-After header, or an empty string
+    body: bytes  # at most `max_bytes`
+    headers: HTTPMessage
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,14 @@ class Connection:
     headers: Mapping[str, str]  # of each request, by lower-case name
     timeout: float  # seconds for sending a request, and again for receiving the response
 
-    def request(self, method: str, body: bytes | None = None, headers: Mapping[str, str] | None = None) -> Response:
+    def request(
+        self,
+        method: str,
+        body: bytes | None = None,
+        headers: Mapping[str, str] | None = None,
+        *,
+        max_bytes: int = _MAX_BODY_BYTES,
+    ) -> Response:
         """Send an HTTP request; raise OSError or HTTPException without a response, which also closes the connection."""
         is_reusable = False
         try:
@@ -52,7 +59,7 @@ class Connection:
             with suppress(BrokenPipeError, ConnectionResetError):
                 self.http.request(method, self.target, body, {**(headers or {}), **self.headers})
             response = self.http.getresponse()
-            result = Response(response.status, response.read(_MAX_BODY_BYTES), response.headers.get("Retry-After", ""))
+            result = Response(response.status, response.read(max_bytes), response.headers)
             is_reusable = response.isclosed()
             return result
         finally:

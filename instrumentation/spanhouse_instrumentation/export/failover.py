@@ -28,10 +28,11 @@ class Endpoint(Protocol):
 class Failover:
     """A list of endpoints, of which the first available one receives each export request.
 
-    Outages of an endpoint are logged at most once a minute.
+    Outages of an endpoint are logged at most once a minute. items: what the requests contain, for log messages.
     """
 
-    def __init__(self, endpoints: Sequence[tuple[Endpoint, CircuitBreaker]]) -> None:
+    def __init__(self, endpoints: Sequence[tuple[Endpoint, CircuitBreaker]], items: str = "spans") -> None:
+        self.items = items
         self._endpoints = endpoints
         self._warning_times: dict[str, float] = {}
         self._logged_outages: set[str] = set()
@@ -71,9 +72,9 @@ class Failover:
         names = [endpoint.name for endpoint, _ in self._endpoints]
         fallbacks = names[names.index(name) + 1 :]
         consequence = f"trying {fallbacks[0]} next" if fallbacks else "there is no fallback endpoint left"
-        warn(f"{name} does not accept spans ({reason}); {consequence}")
+        warn(f"{name} does not accept {self.items} ({reason}); {consequence}")
 
     def _log_recovery(self, name: str) -> None:
         if name in self._logged_outages:
             self._logged_outages.discard(name)
-            warn(f"{name} accepts spans again")
+            warn(f"{name} accepts {self.items} again")

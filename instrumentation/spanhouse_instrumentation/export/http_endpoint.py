@@ -50,4 +50,4 @@ class HttpEndpoint:
         response = connection.request("POST", body, self._headers)
         if connection.is_open:
             self._idle_connections.append(connection)
-        return parse_http_response(response.status, response.body, response.retry_after)
+        return parse_http_response(response.status, response.body, response.headers.get("Retry-After", ""))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import gzip
 import threading
 import time
+from collections.abc import Callable, Sequence
 from functools import partial
 
 from spanhouse_instrumentation.errors import warn_once
@@ -21,14 +22,27 @@ _SPOOLING_SHARE = 1 / 4  # of the time that `close` has, reserved for writing to
 
 
 class Sender:
-    """A sender of export requests for any thread. What it cannot store, it retries for `retry_timeout` seconds."""
+    """A sender of export requests for any thread. What it cannot store, it retries for `retry_timeout` seconds.
 
-    def __init__(self, failover: Failover, spool: Spool | None, *, counts: ExportCounts, retry_timeout: float) -> None:
+    It does not read the requests, so they can contain metric points instead of spans. split: halves a stored request.
+    """
+
+    def __init__(
+        self,
+        failover: Failover,
+        spool: Spool | None,
+        *,
+        counts: ExportCounts,
+        retry_timeout: float,
+        split: Callable[[bytes], Sequence[Batch]] = split_body,
+    ) -> None:
         self.closing = threading.Event()
         self._failover = failover
         self._spool = spool
         self._counts = counts
         self._retry_timeout = retry_timeout
+        self._split = split
+        self._items = failover.items
         self._pending: set[PendingRequest] = set()
 
     def send(self, batch: Batch) -> bool:
@@ -37,7 +51,7 @@ class Sender:
 
     def send_file(self, file: SpoolFile, compressed_body: bytes) -> bool:
         """Send a stored export request; return whether an endpoint responded, or release the file for later."""
-        batch = Batch(b"", file.spans, lambda: split_body(gzip.decompress(compressed_body)))
+        batch = Batch(b"", file.spans, lambda: self._split(gzip.decompress(compressed_body)))
         return self._send(PendingRequest(batch, file, compressed_body))
 
     def close(self, timeout: float) -> None:
@@ -70,7 +84,8 @@ class Sender:
                     return True
                 reason = response.reason
             if request.complete(partial(self._store, request)):
-                warn_once("traces are stored on disk until an endpoint accepts them", RuntimeError(reason))
+                data = "traces" if self._items == "spans" else self._items
+                warn_once(f"{data} are stored on disk until an endpoint accepts them", RuntimeError(reason))
                 return False
             pause = min(max(_MIN_RETRY_INTERVAL, self._failover.seconds_until_retry()), deadline - time.monotonic())
             if pause <= 0 or self.closing.wait(pause):
@@ -85,7 +100,7 @@ class Sender:
         else:
             reason = NOT_FOUND_HINT if response.status == "HTTP 404" else response.reason
             error = RuntimeError(reason) if reason != response.status else None
-            warn_once(f"{endpoint} refuses spans with {response.status}; dropping them", error)
+            warn_once(f"{endpoint} refuses {self._items} with {response.status}; dropping them", error)
             request.complete(partial(self._drop, request, "refused"))
 
     def _record_success(self, request: PendingRequest, response: ExportResponse, endpoint: str) -> bool:
@@ -96,7 +111,7 @@ class Sender:
             self._counts.add("replayed", request.batch.spans)
             request.spool_file.remove()
         if response.reason:
-            message = "rejects some spans" if rejected_spans else "accepts spans with a warning"
+            message = f"rejects some {self._items}" if rejected_spans else f"accepts {self._items} with a warning"
             warn_once(f"{endpoint} {message}", RuntimeError(response.reason))
         return True
 
@@ -108,7 +123,7 @@ class Sender:
             # The halves are pending before the request is completed, so that `close` misses neither.
             self._pending.update(halves)
             if not halves:
-                warn_once(f"{endpoint} refuses a single span as too large; dropping it")
+                warn_once(f"{endpoint} refuses a single {self._items.removesuffix('s')} as too large; dropping it")
                 self._drop(request, "too_large")
             return True
 

@@ -26,7 +26,8 @@ class Spool:
 
     No method raises OSError: problems with the disk are logged once. max_size: bytes in the directory, which several
     endpoints can share. max_age: seconds until a file is deleted. claim_duration: seconds for which a process reserves
-    a file that it sends. clock: returns seconds since 1970.
+    a file that it sends. clock: returns seconds since 1970. items: what the requests contain, for log messages.
+    is_durable: whether to wait until a file is on the disk, so that it survives a power failure.
     """
 
     def __init__(
@@ -39,6 +40,8 @@ class Spool:
         claim_duration: float,
         counts: ExportCounts,
         clock: Callable[[], float] = time.time,
+        items: str = "spans",
+        is_durable: bool = False,
     ) -> None:
         self._directory = directory
         self._destination_key = destination_key
@@ -47,6 +50,8 @@ class Spool:
         self._claim_duration = claim_duration
         self._counts = counts
         self._clock = clock
+        self._items = items
+        self._is_durable = is_durable
         self._size = 0
         self._last_scan = 0.0
 
@@ -57,7 +62,12 @@ class Spool:
             if not self._make_room(len(compressed_body)):
                 return False
             write_file(
-                self._directory, compressed_body, destination_key=self._destination_key, spans=spans, now=self._clock()
+                self._directory,
+                compressed_body,
+                destination_key=self._destination_key,
+                spans=spans,
+                now=self._clock(),
+                is_durable=self._is_durable,
             )
         except OSError as error:
             self._log(error)
@@ -134,7 +144,7 @@ class Spool:
         return files
 
     def _log(self, error: OSError) -> None:
-        warn_once(f"cannot store spans in {self._directory} while no endpoint is available", error)
+        warn_once(f"cannot store {self._items} in {self._directory} while no endpoint is available", error)
 
 
 def _is_complete(compressed_body: bytes) -> bool:

@@ -56,7 +56,9 @@ class SpoolFile:
         return True
 
 
-def write_file(directory: Path, compressed_body: bytes, *, destination_key: str, spans: int, now: float) -> None:
+def write_file(
+    directory: Path, compressed_body: bytes, *, destination_key: str, spans: int, now: float, is_durable: bool = False
+) -> None:
     """Write an export request to a new file, which gets its final name when complete. An OSError leaves no file."""
     size = len(compressed_body)
     path = directory / f"{int(now * 1e9):019}-{destination_key}-{spans}-{size}-{os.urandom(4).hex()}.gz"
@@ -64,6 +66,9 @@ def write_file(directory: Path, compressed_body: bytes, *, destination_key: str,
     try:
         with os.fdopen(os.open(temporary_path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600), "wb") as file:
             file.write(compressed_body)
+            if is_durable:
+                file.flush()
+                os.fsync(file.fileno())
         temporary_path.rename(path)
     except OSError:
         with suppress(OSError):
