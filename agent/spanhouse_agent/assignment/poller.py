@@ -1,0 +1,128 @@
+"""Requests for the agent's checks."""
+
+from __future__ import annotations
+
+import json
+import logging
+import random
+from collections.abc import Callable, Mapping, Sequence
+from http import HTTPStatus
+from http.client import HTTPException
+from ssl import SSLError
+from urllib.parse import urlencode
+
+from spanhouse_instrumentation.export.connection import Connection, Response, connect
+from spanhouse_instrumentation.export.destination import Destination
+from spanhouse_instrumentation.export.response import explain_wrong_port
+
+from spanhouse_agent.assignment.assignment import Assignment, AssignmentFile
+from spanhouse_agent.assignment.clock import CorrectedClock
+from spanhouse_agent.delivery.access import CollectorAccess, visible_url
+
+_INTERVAL, _SHORT_INTERVAL, _MIN_INTERVAL = 30.0, 5.0, 1.0
+_FIRST_MINUTE = 60_000_000_000
+_JITTER = 0.1
+_MAX_BYTES = 64 << 20
+_NO_SUCH_PATH = (HTTPStatus.NOT_FOUND, HTTPStatus.METHOD_NOT_ALLOWED, HTTPStatus.NOT_IMPLEMENTED)
+
+logger = logging.getLogger(__name__)
+
+
+class Poller:
+    """A client that gets the assignment from the first collector that has one, and keeps it while none responds.
+
+    identity: the parameters of the request. problems: why the last attempt failed.
+    """
+
+    def __init__(
+        self,
+        collectors: Sequence[str],
+        identity: Mapping[str, str],
+        access: CollectorAccess,
+        file: AssignmentFile,
+        clock: CorrectedClock,
+        *,
+        random_fraction: Callable[[], float] = random.random,
+    ) -> None:
+        self.assignment = file.read()
+        self.problems: list[str] = []
+        self._collectors = collectors
+        self._path = f"/checks?{urlencode({name: value for name, value in identity.items() if value})}"
+        self._access = access
+        self._file = file
+        self._clock = clock
+        self._random_fraction = random_fraction
+        self._started_at = clock.steady()
+        self._etag = ""
+        self._interval_limit = _INTERVAL
+        self._idle: tuple[Destination, Connection] | None = None
+
+    def poll(self) -> float:
+        """Update the assignment and the clock; return the seconds until the next call. This blocks."""
+        self._interval_limit = _INTERVAL
+        problems, is_other_backend = [], False
+        for collector in self._collectors:
+            try:
+                is_other_backend = not self._ask(collector)
+            except (OSError, HTTPException, ValueError) as error:
+                reason = explain_wrong_port(str(error)) or type(error).__name__
+                problems.append(f"cannot get checks from {visible_url(collector)}: {reason}")
+                continue
+            if not is_other_backend:
+                problems.clear()
+                break
+        self._report(problems)
+        is_new = self._clock.steady() - self._started_at < _FIRST_MINUTE
+        is_waiting = not is_other_backend and (is_new or not self.assignment.checks)
+        interval = min(self._interval_limit, _SHORT_INTERVAL if is_waiting else _INTERVAL)
+        return interval * (1 + _JITTER * (2 * self._random_fraction() - 1))
+
+    def close(self) -> None:
+        if self._idle:
+            self._idle[1].http.close()
+            self._idle = None
+
+    def _ask(self, collector: str) -> bool:
+        """Read the response of a collector; return False if it is a backend that has no checks."""
+        sent_at = self._clock.steady()
+        response = self._get(self._access.destination(collector + self._path))
+        self._access.record_response()
+        if response.status in _NO_SUCH_PATH:
+            return False
+        if response.status not in (HTTPStatus.OK, HTTPStatus.NOT_MODIFIED):
+            raise ValueError(f"HTTP {response.status}")
+        if (collector_time := response.headers.get("X-Spanhouse-Time", "")).isdecimal():
+            self._clock.compare(int(collector_time) * 1_000_000, sent_at)
+        if (seconds := response.headers.get("X-Spanhouse-Poll", "")).isdecimal():
+            self._interval_limit = max(_MIN_INTERVAL, float(seconds))
+        if response.status == HTTPStatus.OK:
+            try:
+                assignment = Assignment.parse(json.loads(response.body))
+            except ValueError:
+                if not collector_time:  # a backend that responds to every path
+                    return False
+                raise ValueError("the response is not a list of checks") from None
+            self._etag = response.headers.get("ETag", "")
+            if assignment != self.assignment:
+                self._file.write(assignment)
+                self.assignment = assignment
+        return True
+
+    def _get(self, destination: Destination) -> Response:
+        headers = {"if-none-match": self._etag} if self._etag else {}
+        if self._idle and self._idle[0] == destination and self._idle[1].is_open:
+            try:
+                return self._idle[1].request("GET", headers=headers, max_bytes=_MAX_BYTES)
+            except (ConnectionError, SSLError):  # the server has closed the idle connection
+                pass
+        connection = connect(destination)
+        self.close()
+        self._idle = (destination, connection)
+        return connection.request("GET", headers=headers, max_bytes=_MAX_BYTES)
+
+    def _report(self, problems: list[str]) -> None:
+        if problems and not self.problems:
+            logger.warning("%s; continuing with %d checks", "; ".join(problems), len(self.assignment.checks))
+        elif self.problems and not problems:
+            logger.info("a collector responds to requests for checks again")
+        self.problems = problems

@@ -1,0 +1,169 @@
+"""The running agent, composed of its parts."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from contextlib import suppress
+
+from spanhouse_agent import __version__
+from spanhouse_agent.assignment.assignment import Assignment, AssignmentFile
+from spanhouse_agent.assignment.clock import CorrectedClock
+from spanhouse_agent.assignment.poller import Poller
+from spanhouse_agent.checks.scheduler import Scheduler
+from spanhouse_agent.command import reports
+from spanhouse_agent.command.data_directory import lock_directory, read_id
+from spanhouse_agent.command.options import Options
+from spanhouse_agent.command.status import STATUS_FILE, Status
+from spanhouse_agent.delivery.access import CollectorAccess, visible_url
+from spanhouse_agent.delivery.delivery import Delivery
+from spanhouse_agent.scrapers.host import SCRAPERS, HostScrapers
+from spanhouse_agent.telemetry import Point
+
+_SHUTDOWN_SECONDS = 1.6
+_START_SECONDS = 4.0  # for the collector's time and the local address, which the first points should have
+_STATUS_SECONDS = 1.0
+
+logger = logging.getLogger(__name__)
+
+
+class Agent:
+    """An agent. Raises ValueError for invalid options, and OSError or CannotStart for an unusable data directory."""
+
+    def __init__(self, options: Options) -> None:
+        self._options = options
+        self._clock = CorrectedClock()
+        access = CollectorAccess(
+            key_file=options.key_file,
+            tenant=options.tenant,
+            ca_file=options.ca_file,
+            tls_cert=options.tls_cert,
+            tls_key=options.tls_key,
+        )
+        scrapers = SCRAPERS if options.scrapers is None else options.scrapers
+        self._scrapers = HostScrapers(scrapers, options.processes, options.host_root)
+        directory = options.data_dir
+        lock_directory(directory)
+        (directory / STATUS_FILE).unlink(missing_ok=True)
+        self._id = read_id(directory)
+        self._address = options.address
+        self._delivery = Delivery(
+            [options.collectors, *options.copies],
+            access,
+            directory=directory / "spool",
+            spool_size=options.spool_size,
+            resource=reports.describe_resource(options, self._id, self._address),
+        )
+        self._scheduler = Scheduler(
+            location=options.location,
+            targets=options.targets,
+            emit=self._delivery.emit,
+            clock=self._clock,
+            seconds_since_collector=access.seconds_since_response,
+        )
+        identity = {"agent": self._id, "location": options.location, "region": options.region, "zone": options.zone}
+        collectors = [visible_url(collector) for collector in options.collectors]
+        file = AssignmentFile(directory / "checks.json", location=options.location, collectors=collectors)
+        self._poller = Poller(options.collectors, identity, access, file, self._clock)
+        self._assignment = Assignment()
+        self._started_at = self._clock.steady()
+        self._series = reports.OpenSeries()
+        self._dropped: dict[str, int] = {}
+        self._reported_at = 0
+
+    async def run(self) -> None:
+        """Report and run checks until the task is cancelled."""
+        collector, _ = self._delivery.last_delivery()
+        logger.info(
+            "agent %s (%s) in location %s reports to %s", self._id, __version__, self._options.location, collector
+        )
+        self._delivery.start()
+        has_polled = asyncio.Event()
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self._poll(has_polled))
+            tasks.create_task(self._write_status())
+            await asyncio.wait(
+                [tasks.create_task(has_polled.wait()), tasks.create_task(self._find_address())], timeout=_START_SECONDS
+            )
+            self._apply_assignment()
+            tasks.create_task(self._scheduler.run())
+            tasks.create_task(self._report())
+
+    def close(self, *, is_failure: bool) -> None:
+        """Deliver or store the remaining data. An agent that fails leaves its series open, like one that is killed."""
+        if not is_failure:
+            self._delivery.emit(self._series.replace([], self._clock()), ())
+        self._delivery.close(_SHUTDOWN_SECONDS)
+        logger.info("stopped; %d bytes wait on disk for the next start", self._delivery.stored_bytes())
+
+    async def _poll(self, has_polled: asyncio.Event) -> None:
+        while True:
+            pause = await asyncio.to_thread(self._poller.poll)
+            self._apply_assignment()
+            has_polled.set()
+            await asyncio.sleep(pause)
+
+    def _apply_assignment(self) -> None:
+        if (assignment := self._poller.assignment) is not self._assignment:
+            if assignment.checks or self._assignment.checks:
+                logger.info("running %d checks of version %s", len(assignment.checks), assignment.version)
+            self._assignment = assignment
+            self._scheduler.update(assignment.checks)
+
+    async def _find_address(self) -> None:
+        while not self._address:
+            self._address = await asyncio.to_thread(reports.find_address, self._options.collectors)
+            self._delivery.resource = reports.describe_resource(self._options, self._id, self._address)
+            await asyncio.sleep(0 if self._address else self._options.interval)
+
+    async def _report(self) -> None:
+        while True:
+            next_report = time.monotonic() + self._options.interval
+            now = self._clock()
+            points = await asyncio.to_thread(self._scrapers.scrape, now)
+            self._delivery.emit(self._series.replace([*points, *self._own_points(now)], now), ())
+            self._delivery.send_now()
+            await asyncio.sleep(next_report - time.monotonic())
+
+    def _own_points(self, now: int) -> list[Point]:
+        collector, _ = self._delivery.last_delivery()
+        dropped = self._delivery.dropped()
+        losses = list(reports.count_dropped(dropped, self._dropped, self._reported_at or now, now))
+        for loss in losses:
+            logger.warning("%d points and spans were dropped (%s)", loss.value, loss.attributes["reason"])
+        self._dropped, self._reported_at = dropped, now
+        checks = {"version": self._assignment.version, "collector": collector}
+        points = [
+            Point(reports.UPTIME, now, (self._clock.steady() - self._started_at) / 1e9),
+            Point(reports.CHECKS, now, len(self._assignment.checks), checks),
+            Point(reports.SPOOL_SIZE, now, self._delivery.stored_bytes()),
+            *losses,
+        ]
+        if self._clock.difference is not None:
+            points.append(Point(reports.CLOCK_OFFSET, now, self._clock.difference))
+        return points
+
+    async def _write_status(self) -> None:
+        """Write the status after each report, and when the health changes."""
+        written: object = None
+        while True:
+            collector, last_delivery = self._delivery.last_delivery()
+            problems = [*self._delivery.problems(), *self._poller.problems]
+            if (state := (problems, bool(last_delivery), self._assignment.version, self._reported_at)) != written:
+                written = state
+                status = Status(
+                    id=self._id,
+                    location=self._options.location,
+                    checks=len(self._assignment.checks),
+                    collector=collector,
+                    last_delivery=last_delivery,
+                    stored_bytes=self._delivery.stored_bytes(),
+                    dropped=self._delivery.dropped(),
+                    clock_difference=self._clock.difference or 0.0,
+                    problems=problems,
+                    expires=time.time() + 3 * self._options.interval + 60,
+                )
+                with suppress(OSError):  # `status` reports that the file is old
+                    await asyncio.to_thread(status.write, self._options.data_dir)
+            await asyncio.sleep(_STATUS_SECONDS)

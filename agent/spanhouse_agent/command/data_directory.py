@@ -1,0 +1,48 @@
+"""The agent's data directory: its lock, and the agent's id."""
+
+from __future__ import annotations
+
+import os
+import re
+import uuid
+from pathlib import Path
+
+from spanhouse_agent.command.options import CannotStart
+from spanhouse_agent.files import replace_file
+
+_ID = re.compile(r"[\w.-]{1,128}", re.ASCII)
+
+
+def lock_directory(directory: Path) -> None:
+    """Create the directory, and lock it until this process ends."""
+    directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+    descriptor = os.open(directory / "lock", os.O_CREAT | os.O_RDWR, 0o600)
+    try:
+        os.lockf(descriptor, os.F_TLOCK, 0)
+    except (BlockingIOError, PermissionError):
+        os.close(descriptor)
+        raise CannotStart(f"another agent uses {directory}; stop it, or set another data_dir") from None
+
+
+def is_locked(directory: Path) -> bool:
+    """Return whether an agent in another process uses the directory, without getting in the way of one that starts."""
+    try:
+        file = (directory / "lock").open("rb")
+    except FileNotFoundError:
+        return False
+    with file:
+        try:
+            os.lockf(file.fileno(), os.F_TEST, 0)
+        except (BlockingIOError, PermissionError):
+            return True
+    return False
+
+
+def read_id(directory: Path) -> str:
+    """Return the id of the agent, which its first start creates."""
+    path = directory / "id"
+    if not path.exists():
+        replace_file(path, f"{uuid.uuid4()}\n")
+    if not _ID.fullmatch(agent_id := path.read_text("utf-8", errors="replace").strip()):
+        raise CannotStart(f"{path} does not contain an id; delete the file, and the agent gets a new id")
+    return agent_id

@@ -1,0 +1,77 @@
+"""What an agent reports about itself, and the end of its series."""
+
+from __future__ import annotations
+
+import platform
+import socket
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from urllib.parse import urlsplit
+
+from spanhouse_agent import __version__
+from spanhouse_agent.command.options import Options
+from spanhouse_agent.telemetry import Attributes, Metric, Point
+
+UPTIME = Metric("spanhouse.agent.uptime", "s", "Time since the agent started.")
+CHECKS = Metric("spanhouse.agent.checks", "{check}", "Checks that are assigned to the agent.")
+SPOOL_SIZE = Metric("spanhouse.agent.spool.size", "By", "Data that waits on disk for a collector.")
+CLOCK_OFFSET = Metric("spanhouse.agent.clock.offset", "s", "Time by which the host's clock is ahead of the collector.")
+DROPPED = Metric("spanhouse.agent.dropped", "{item}", "Points and spans that were lost.", "counter")
+
+_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "armv7l": "arm32", "i686": "x86", "ppc64le": "ppc64"}
+
+
+def describe_resource(options: Options, agent_id: str, address: str) -> Attributes:
+    attributes: Attributes = {
+        "service.name": "spanhouse-agent",
+        "service.instance.id": agent_id,
+        "service.version": __version__,
+        "host.name": options.host_name,
+        "host.arch": _ARCHITECTURES.get(platform.machine(), platform.machine()),
+        "os.type": platform.system().lower(),
+        "cloud.region": options.region,
+        "cloud.availability_zone": options.zone,
+        "spanhouse.agent.location": options.location,
+        "spanhouse.agent.address": address,
+        "spanhouse.agent.interval": round(options.interval * 1000),
+    }
+    return {key: value for key, value in attributes.items() if value}
+
+
+def find_address(collectors: Sequence[str]) -> str:
+    """Return the local address of the route to the first collector that has one, or nothing. This blocks."""
+    for url in map(urlsplit, collectors):
+        with suppress(OSError, UnicodeError):
+            for family, kind, _, _, address in socket.getaddrinfo(
+                url.hostname, url.port or 443, type=socket.SOCK_DGRAM
+            ):
+                with suppress(OSError), socket.socket(family, kind) as route:
+                    route.connect(address)  # sends no packet
+                    return str(route.getsockname()[0])
+    return ""
+
+
+def count_dropped(totals: Mapping[str, int], previous: Mapping[str, int], start: int, now: int) -> Iterator[Point]:
+    """Yield the differences between two totals of lost data."""
+    for reason, total in totals.items():
+        if count := total - previous.get(reason, 0):
+            yield Point(DROPPED, now, count, {"reason": reason}, start)
+
+
+class OpenSeries:
+    """The series of the last report. Queries show the last value of a series for minutes, unless it is ended."""
+
+    def __init__(self) -> None:
+        self._points: dict[object, Point] = {}
+
+    def replace(self, points: Sequence[Point], now: int) -> list[Point]:
+        """Return the points of a report, and a point without a value for each series that it no longer has."""
+        current = {(point.metric, *point.attributes.items()): point for point in points}
+        ends = [
+            # Two points of a series in the same millisecond would count as one.
+            Point(point.metric, max(now, point.at + 1_000_000), None, point.attributes, point.start)
+            for series, point in self._points.items()
+            if series not in current and point.value is not None and point.metric.kind != "counter"
+        ]
+        self._points = current
+        return [*points, *ends]

@@ -1,0 +1,87 @@
+"""Parsers for the values of options. Each takes text or what YAML has made of it, and raises ValueError."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from urllib.parse import urlsplit
+
+_SECONDS = {"": 1, "ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600}
+_BYTES = {"": 1, "b": 1, "kb": 10**3, "mb": 10**6, "gb": 10**9, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
+_MAX_TEXT_LENGTH = 253
+
+
+def text(value: object) -> str:
+    if not isinstance(value, str):
+        raise ValueError("expected a single value")
+    if not value.strip().isprintable() or len(value) > _MAX_TEXT_LENGTH:
+        raise ValueError(f"expected at most {_MAX_TEXT_LENGTH} printable characters")
+    return value.strip()
+
+
+def header_text(value: object) -> str:
+    if not (result := text(value)).isascii():
+        raise ValueError("expected only ASCII characters")
+    return result
+
+
+def path(value: object) -> Path:
+    if not isinstance(value, str) or "\0" in value:
+        raise ValueError("expected a path")
+    try:
+        return Path(value).expanduser()
+    except RuntimeError:
+        raise ValueError(f"the home directory in {value} is unknown") from None
+
+
+def names(value: object) -> tuple[str, ...]:
+    """Parse a list, or a text with commas."""
+    items = value if isinstance(value, list) else [value]
+    if not all(isinstance(item, str) for item in items):
+        raise ValueError("expected a list, such as [a, b]")
+    return tuple(dict.fromkeys(part.strip() for item in items for part in item.split(",") if part.strip()))
+
+
+def urls(value: object) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(_url(url) for item in names(value) for url in item.split()))
+
+
+def url_lists(value: object) -> tuple[tuple[str, ...], ...]:
+    """Parse a list of lists, or a text with semicolons between the lists."""
+    items = value.split(";") if isinstance(value, str) else value
+    if not isinstance(items, list):
+        raise ValueError("expected lists of URLs, such as [[https://c.example:4318]]")
+    return tuple(filter(None, map(urls, items)))
+
+
+def interval(value: object) -> float:
+    if not 1 <= (seconds := _quantity(value, _SECONDS, "a duration, such as 30s")) <= 3600:
+        raise ValueError("expected a duration from 1s to 1h")
+    return seconds
+
+
+def size(value: object) -> float:
+    if (count := _quantity(value, _BYTES, "a size, such as 64MiB")) < 10**6:
+        raise ValueError("expected at least 1MB")
+    return count
+
+
+def _quantity(value: object, units: Mapping[str, float], expected: str) -> float:
+    match = re.fullmatch(r"(\d+(?:\.\d+)?)\s*([a-z]*)", text(value).lower())
+    if not match or match[2] not in units:
+        raise ValueError(f"expected {expected}, not {value!r}")
+    return float(match[1]) * units[match[2]]
+
+
+def _url(url: str) -> str:
+    """Return the base URL of a collector. People also paste the URL for one signal."""
+    try:
+        parts = urlsplit(url)
+        is_valid = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0
+    except ValueError:
+        is_valid = False
+    if not is_valid or "?" in url or "#" in url or not url.isprintable():
+        visible_url = url.rpartition("@")[2].partition("?")[0]
+        raise ValueError(f"expected a URL without a query, such as https://spanhouse.example:4318, not {visible_url!r}")
+    return url.rstrip("/").removesuffix("/v1/metrics").removesuffix("/v1/traces")

@@ -1,0 +1,1 @@
+"""Delivery of points and spans to collectors, with storage on disk while none accepts them."""

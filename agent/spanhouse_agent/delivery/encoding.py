@@ -1,0 +1,119 @@
+"""Encoding of points and spans as OTLP requests. Two requests of one signal can be joined by concatenating them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from functools import lru_cache, partial
+
+from spanhouse_instrumentation.export.request import split_body
+from spanhouse_instrumentation.spans.batch_encoder import Batch
+from spanhouse_instrumentation.spans.wire import double, fixed32, fixed64, length_delimited, text, varint
+
+from spanhouse_agent.telemetry import Attributes, Metric, Point, Span
+
+# The tag of a metric's data, and the fields after its points: temporality, and whether it is monotonic.
+_KINDS = {"gauge": (b"\x2a", b""), "counter": (b"\x3a", b"\x10\x01\x18\x01"), "up_down_counter": (b"\x3a", b"\x10\x02")}
+_SCOPE = b"\x0a" + length_delimited(b"\x0a" + text("spanhouse_agent"))
+_NO_RECORDED_VALUE = b"\x40\x01"
+_CLIENT = b"\x30\x03"
+_SAMPLED = b"\x85\x01" + fixed32(1)
+_ERROR = b"\x18\x02"
+
+
+def encode_points(resource: Attributes, points: Sequence[Point]) -> Batch:
+    """Return an ExportMetricsServiceRequest."""
+    by_metric: defaultdict[Metric, list[bytes]] = defaultdict(list)
+    for point in points:
+        by_metric[point.metric].append(_point(point))
+    body = _request(resource, [_metric(metric, encoded_points) for metric, encoded_points in by_metric.items()])
+    return Batch(body, len(points), partial(split_points, body))
+
+
+def encode_spans(resource: Attributes, spans: Sequence[Span]) -> Batch:
+    """Return an ExportTraceServiceRequest."""
+    body = _request(resource, [_span(span) for span in spans])
+    return Batch(body, len(spans), partial(split_body, body))
+
+
+def split_points(body: bytes) -> Sequence[Batch]:
+    """Split an encoded request into two, each with half of the points; return nothing for a single point."""
+    # Protobuf messages are slow to import, and most agents never get here.
+    from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
+
+    def cut(start: int, end: int) -> Batch:
+        request, position = ExportMetricsServiceRequest.FromString(body), 0
+        for resource in list(request.resource_metrics):
+            (scope,) = resource.scope_metrics
+            for metric in list(scope.metrics):
+                points = (metric.gauge if metric.HasField("gauge") else metric.sum).data_points
+                first, position = position, position + len(points)
+                del points[max(0, end - first) :]
+                del points[: max(0, start - first)]
+                if not points:
+                    scope.metrics.remove(metric)
+            if not scope.metrics:
+                request.resource_metrics.remove(resource)
+        part = request.SerializeToString()
+        return Batch(part, min(end, position) - start, partial(split_points, part))
+
+    count = cut(0, len(body)).spans
+    return (cut(0, count // 2), cut(count // 2, count)) if count > 1 else ()
+
+
+def _request(resource: Attributes, items: Sequence[bytes]) -> bytes:
+    scope = _SCOPE + _repeated(b"\x12", items)
+    return _message(b"\x0a", _message(b"\x0a", _attributes(b"\x0a", resource)), _message(b"\x12", scope))
+
+
+def _metric(metric: Metric, points: Sequence[bytes]) -> bytes:
+    tag, properties = _KINDS[metric.kind]
+    header = b"\x0a" + text(metric.name) + b"\x12" + text(metric.description) + b"\x1a" + text(metric.unit)
+    return header + _message(tag, _repeated(b"\x0a", points), properties)
+
+
+def _point(point: Point) -> bytes:
+    time = fixed64(point.at)
+    fields = [b"\x11" + fixed64(point.start) if point.start else b"", b"\x19", time]
+    fields.append(_NO_RECORDED_VALUE if point.value is None else b"\x21" + double(point.value))
+    if exemplar := point.exemplar:
+        ids = _message(b"\x22", exemplar.span_id) + _message(b"\x2a", exemplar.trace_id)
+        value = b"\x19" + double(point.value or 0)
+        fields.append(_message(b"\x2a", b"\x11", time, value, ids, _attributes(b"\x3a", exemplar.attributes)))
+    return b"".join(fields) + _attributes(b"\x3a", point.attributes)
+
+
+def _span(span: Span) -> bytes:
+    return b"".join(
+        (
+            _message(b"\x0a", span.trace_id),
+            _message(b"\x12", span.span_id),
+            b"\x2a" + text(span.name) + _CLIENT,
+            b"\x39" + fixed64(span.start) + b"\x41" + fixed64(span.end),
+            _attributes(b"\x4a", span.attributes),
+            *(_message(b"\x5a", b"\x09", fixed64(at), b"\x12", text(name)) for at, name in span.events),
+            _message(b"\x7a", b"\x12", text(span.error), _ERROR) if span.error else b"",
+            _SAMPLED,
+        )
+    )
+
+
+def _attributes(tag: bytes, attributes: Attributes) -> bytes:
+    return b"".join([_attribute(tag, key, value) for key, value in attributes.items()])
+
+
+@lru_cache(maxsize=4096, typed=True)
+def _attribute(tag: bytes, key: str, value: str | int) -> bytes:
+    if isinstance(value, str):
+        content = b"\x0a" + text(value)
+    else:
+        content = (b"\x10" if isinstance(value, bool) else b"\x18") + varint(value % 2**64)
+    return _message(tag, b"\x0a", text(key), _message(b"\x12", content))
+
+
+def _message(tag: bytes, *fields: bytes) -> bytes:
+    return tag + length_delimited(b"".join(fields))
+
+
+def _repeated(tag: bytes, messages: Sequence[bytes]) -> bytes:
+    return b"".join([tag + length_delimited(message) for message in messages])

@@ -1,0 +1,54 @@
+"""The endpoint of one collector for one signal."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+
+from spanhouse_instrumentation.export.http_endpoint import HttpEndpoint
+from spanhouse_instrumentation.export.response import ExportResponse, ExportResult
+
+from spanhouse_agent.delivery.access import CollectorAccess, visible_url
+
+_INVALID_DATA = "HTTP 400"
+_HINTS = {
+    "HTTP 401": "the key is missing, wrong or revoked",
+    "HTTP 404": "the URL must be that of the port for OTLP/HTTP, usually 4318",
+}
+
+
+class CollectorEndpoint:
+    """An endpoint that always uses the current key, and that treats all errors but invalid data as temporary.
+
+    After a wrong key or URL, the data is therefore stored until somebody corrects the cause.
+    problem: why the last request failed, or nothing. accepted_at: unix seconds of the last success, or 0.
+    """
+
+    def __init__(self, collector: str, path: str, access: CollectorAccess) -> None:
+        self.name = visible_url(collector)
+        self.problem = ""
+        self.accepted_at = 0.0
+        self._access = access
+        self._destination = access.destination(collector + path)
+        self._http = HttpEndpoint(self._destination)
+
+    def send(self, compressed_body: bytes) -> ExportResponse:
+        if (destination := self._access.destination(self._destination.url)) != self._destination:
+            self._http.close()
+            self._http, self._destination = HttpEndpoint(destination), destination
+        response = self._http.send(compressed_body)
+        if response.status or response.result is ExportResult.SUCCESS:
+            self._access.record_response()
+        if response.result is ExportResult.SUCCESS:
+            self.problem, self.accepted_at = "", time.time()
+            return response
+        if response.result is ExportResult.TOO_LARGE:
+            return response
+        parts = (response.status, _HINTS.get(response.status, response.reason))
+        self.problem = ": ".join(dict.fromkeys(filter(None, parts)))
+        if response.status == _INVALID_DATA:
+            return response
+        return replace(response, result=ExportResult.RETRYABLE_ERROR, reason=self.problem)
+
+    def close(self) -> None:
+        self._http.close()
