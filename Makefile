@@ -107,6 +107,10 @@ test: $(TOOLS) ## Run the tests in two processes; TEST_EFFORT=full includes slow
 	$(BIN)/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder $(if $(filter full,$(TEST_EFFORT)),,-m "not slow") \
 		$(if $(COVERAGE),--cov --cov-report=term) $(ARGS)
 
+.PHONY: test-kafka
+test-kafka: $(TOOLS) ## Test the agent's Kafka checks with a real broker, which Maven downloads; needs Java 17
+	$(BIN)/python -m pytest tests/agent/checks/kafka_broker.py $(ARGS)
+
 .PHONY: fuzz
 fuzz: $(TOOLS) ## Send damaged requests of each kind for FUZZ_SECONDS (default 300); with atheris, try the parsers too
 	FUZZ_SECONDS=$(or $(FUZZ_SECONDS),300) $(BIN)/python -m pytest tests/collector/fuzz tests/native $(ARGS)

@@ -24,26 +24,23 @@ class LatenessMonitor:
     def watch(self) -> Iterator[Callable[[], bool]]:
         """Provide a function that returns whether the loop has been late since the start of the block."""
         if self._timer is None:
-            self._last_tick = self._clock()
             self._schedule()
-        delays = self._count_delays()
+        delays = self._delays
         self._watchers += 1
         try:
-            yield lambda: self._count_delays() > delays
+            yield lambda: self._delays > delays or self._is_overdue()
         finally:
             self._watchers -= 1
 
-    def _count_delays(self) -> int:
-        now = self._clock()
-        self._delays += now - self._last_tick > (_TICK_MS + MAX_LATENESS_MS) * 1_000_000
-        self._last_tick = now
-        return self._delays
+    def _is_overdue(self) -> bool:
+        return self._clock() - self._last_tick > (_TICK_MS + MAX_LATENESS_MS) * 1_000_000
 
     def _schedule(self) -> None:
+        self._last_tick = self._clock()
         self._timer = asyncio.get_running_loop().call_later(_TICK_MS / 1000, self._tick)
 
     def _tick(self) -> None:
-        self._count_delays()
+        self._delays += self._is_overdue()
         self._timer = None
         if self._watchers:
             self._schedule()
