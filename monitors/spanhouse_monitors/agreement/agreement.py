@@ -2,21 +2,160 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import logging
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, field
 
-from spanhouse_monitors.agreement.state import CheckState
+import anyio
+from spanhouse_query.store_access.reader import Reader
+from spanhouse_storage import StoreError
+
+from spanhouse_monitors.agreement.conditions import Failures, certificate_conditions
+from spanhouse_monitors.agreement.minutes import read_checkpoint, record_minutes
+from spanhouse_monitors.agreement.results import ResultReader, read_certificates
+from spanhouse_monitors.agreement.rules import assigned_until
+from spanhouse_monitors.agreement.state import DAY, HOUR, MINUTE, Checkpoint, CheckState
+from spanhouse_monitors.agreement.tally import Tally
+from spanhouse_monitors.checks.catalogue import Catalogue
+from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.condition import Condition
+from spanhouse_monitors.nodes.registry import Queries, Registry
+
+logger = logging.getLogger(__name__)
+
+_RECORDING_DELAY = 20_000
+_MAX_BACKLOG = 6 * HOUR
+# After an outage, agents need this long to notice that the collector is back and to send what they have spooled.
+_SPOOL_DELAY = MINUTE
+_CHECK_MINUTES_PER_STEP = 3_000
+_CERTIFICATES_MAX_AGE = 30_000
+_PAUSED = CheckState("paused", None, {})
+
+
+@dataclass(slots=True)
+class _Tenant:
+    """What is in memory about a tenant. checks: those for which `tally` and `results` were created."""
+
+    checks: Mapping[str, Check] = field(default_factory=dict)
+    tally: Tally = field(default_factory=lambda: Tally({}))
+    results: ResultReader = field(default_factory=ResultReader)
+    checkpoint: Checkpoint | None = None
+    certificates: Mapping[str, int] = field(default_factory=dict)
+    certificates_read_at: int = 0
+    failures: Failures = field(default_factory=Failures)
+    leading_since: int | None = None
+    lock: anyio.Lock = field(default_factory=anyio.Lock)
 
 
 class Agreement:
-    def __init__(self, catalogue: object, registry: object, queries: object) -> None:
-        self.catalogue, self.registry, self.queries = catalogue, registry, queries
+    """Evaluates checks. Every process can tell their states; the leader also records them and reports conditions.
+
+    Only the results of the last minutes are in memory. The start of an older state comes from the last recorded minute.
+    """
+
+    def __init__(self, catalogue: Catalogue, registry: Registry, queries: Queries) -> None:
+        self.catalogue = catalogue
+        self.registry = registry
+        self.queries = queries
+        self._tenants: dict[str, _Tenant] = {}
 
     async def states(self, tenant: str, now: int) -> Mapping[str, CheckState]:
-        return {}
+        """Return the state of each check. Raises StoreError."""
+        async with self._evaluate(tenant, now) as (own, _):
+            return {
+                name: _PAUSED if check.paused else own.tally.describe(name, now, own.checkpoint)
+                for name, check in own.checks.items()
+            }
+
+    async def certificates(self, tenant: str, now: int) -> Mapping[str, int]:
+        """Return when the certificate of each check expires, as of the last evaluation."""
+        own = self._tenants.get(tenant, _Tenant())
+        async with own.lock:
+            with self.queries(tenant).context(now) as context:
+                return await _read_certificates(own, context.reader, now)
 
     async def step(self, tenant: str, now: int) -> list[Condition]:
-        return []
+        """Record the minutes that are due, and return the conditions that exist. Raises StoreError."""
+        async with self._evaluate(tenant, now) as (own, reader):
+            tally = own.tally
+            if not tally.checks:
+                own.failures = Failures()
+                return []
+            failing = {
+                name: tally.describe(name, now, own.checkpoint)
+                for name in tally.checks
+                if tally.state(name, now, None)[0] in ("down", "partial")
+            }
+            conditions = await own.failures.conditions(reader, tally.checks, failing, now)
+            conditions += certificate_conditions(tally.checks, await _read_certificates(own, reader, now), now)
+            try:
+                await self._record(own, reader, now)
+            except StoreError as error:
+                logger.warning("cannot record the states of the checks of %s: %s; trying again", tenant, error)
+            return conditions
 
     def reset(self) -> None:
         """Forget what only the leader knows."""
+        for own in self._tenants.values():
+            own.failures, own.leading_since = Failures(), None
+
+    @asynccontextmanager
+    async def _evaluate(self, tenant: str, now: int) -> AsyncIterator[tuple[_Tenant, Reader]]:
+        """Bring a tenant up to date, and keep it from changing."""
+        if not self.catalogue.of(tenant):
+            self._tenants.pop(tenant, None)
+            own = _Tenant()
+        else:
+            own = self._tenants.setdefault(tenant, _Tenant())
+        async with own.lock:
+            with self.queries(tenant).context(now) as context:
+                await self._update(own, context.reader, now)
+                yield own, context.reader
+
+    async def _update(self, own: _Tenant, reader: Reader, now: int) -> None:
+        checks, due = dict(self.catalogue.of(reader.tenant)), _last_due_minute(now)
+        # A request that has waited for the lock may be a moment behind. Anything more means that the clock was set.
+        has_gone_back = now < own.tally.start
+        if checks != own.checks or has_gone_back:
+            own.checks, own.tally, own.results, own.certificates_read_at = checks, Tally(checks), ResultReader(), 0
+        if has_gone_back:
+            own.checkpoint = None
+        if not own.tally.checks:
+            return
+        if own.checkpoint is None or own.checkpoint.at < due:
+            after = own.checkpoint.at if own.checkpoint else due - DAY
+            own.checkpoint = await read_checkpoint(reader, after, now) or own.checkpoint
+        start = max(own.tally.start, due - MINUTE)
+        await self._count(own.tally, own.results, reader, start, now, now)
+
+    async def _count(self, tally: Tally, results: ResultReader, reader: Reader, start: int, end: int, now: int) -> None:
+        assigned = assigned_until(await self.registry.agents(reader.tenant), now)
+        tally.add(await results.read(reader, tally.checks.values(), start, end))
+        tally.evaluate(start, end, assigned)
+
+    async def _record(self, own: _Tenant, reader: Reader, now: int) -> None:
+        own.leading_since = min(own.leading_since or now, now)
+        tally, until = own.tally, _last_due_minute(now)
+        after = max(own.checkpoint.at, until - _MAX_BACKLOG) if own.checkpoint else until - MINUTE
+        if after >= until:
+            return
+        if after < tally.start:
+            if now < own.leading_since + _SPOOL_DELAY:
+                return
+            tally = Tally(own.checks)
+            until = min(until, after + max(2, _CHECK_MINUTES_PER_STEP // len(tally.checks)) * MINUTE)
+            await self._count(tally, ResultReader(), reader, after, until, now)
+        own.checkpoint = await record_minutes(reader, tally, after, until, own.checkpoint)
+
+
+def _last_due_minute(now: int) -> int:
+    """Return the end of the last minute that is to be recorded."""
+    return (now - _RECORDING_DELAY) // MINUTE * MINUTE
+
+
+async def _read_certificates(own: _Tenant, reader: Reader, now: int) -> Mapping[str, int]:
+    if abs(now - own.certificates_read_at) >= _CERTIFICATES_MAX_AGE:
+        checks = own.tally.checks.values()
+        own.certificates, own.certificates_read_at = await read_certificates(reader, checks, now) if checks else {}, now
+    return own.certificates

@@ -10,32 +10,28 @@ Outcome: TypeAlias = Literal["up", "down", "unknown"]
 State: TypeAlias = Literal["down", "partial", "unknown", "up", "paused"]
 """The states of a check, worst first."""
 
+MINUTE = 60_000
+HOUR = 60 * MINUTE
+DAY = 24 * HOUR
 
-class Result(NamedTuple):
-    """A run of a check by one agent.
 
-    at: when it was due. duration: in seconds. error, message, phase: why and where it failed, or why it is unknown.
-    """
+class Run(NamedTuple):
+    """A run of a check. agent: the id of its resource. at: when it was due."""
 
-    at: int
+    check: str
     location: str
-    agent: str
-    outcome: Outcome
-    duration: float | None = None
-    trace_id: str = ""
-    error: str = ""
-    message: str = ""
-    phase: str = ""
+    agent: int
+    at: int
 
 
 class Vote(NamedTuple):
     """What a location says about a check.
 
-    result: the one that decides, if any is fresh. is_faulty: whether it is ignored because of the location's failure.
+    run: the one that decides, if any is fresh. is_faulty: whether it is ignored because the location itself fails.
     """
 
     state: Outcome
-    result: Result | None = None
+    run: Run | None = None
     is_faulty: bool = False
 
 
@@ -43,10 +39,17 @@ class Vote(NamedTuple):
 class CheckState:
     """The state of a check.
 
-    since: when the result was due that caused the state, or when the last result expired; None if unknown.
+    since: when the result was due that caused the state, or when a result expired; None if there never was one.
     locations: the vote of each assigned location, sorted by name.
     """
 
     state: State
     since: int | None
     locations: Mapping[str, Vote]
+
+
+class Checkpoint(NamedTuple):
+    """The end of the last recorded minute, and each check's state at that time with its start."""
+
+    at: int
+    states: Mapping[str, tuple[State, int | None]]

@@ -1,0 +1,100 @@
+"""The conditions of checks that become alerts."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from urllib.parse import urlencode
+
+from spanhouse_query.store_access.reader import Reader
+
+from spanhouse_monitors.agreement.details import Details, read_details
+from spanhouse_monitors.agreement.state import MINUTE, CheckState, Run
+from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.condition import Condition
+
+# The pause before a retry, the delivery of a result, and its insertion.
+_RESULT_DELAY = 10_000
+_MAX_NAMED_LOCATIONS = 10
+
+
+class Failures:
+    """Turns the states of failing checks into conditions, which change only if the failing locations do."""
+
+    def __init__(self) -> None:
+        self._reported: dict[str, tuple[object, Condition]] = {}
+
+    async def conditions(
+        self, reader: Reader, checks: Mapping[str, Check], states: Mapping[str, CheckState], now: int
+    ) -> list[Condition]:
+        """Return the conditions for the states of all checks that are down or partial."""
+        reported, changed = {}, {}
+        for name, state in states.items():
+            runs = [vote.run for vote in state.locations.values() if vote.run and vote.state == "down"]
+            cause = (checks[name], state.state, state.since, [run.location for run in runs], len(state.locations))
+            previous = self._reported.get(name)
+            if _is_settling(checks[name], state, now) or (previous and previous[0] == cause):
+                if previous:
+                    reported[name] = previous
+            else:
+                changed[name] = cause, runs
+        details = await read_details(reader, [run for _, runs in changed.values() for run in runs])
+        for name, (cause, runs) in changed.items():
+            # The duration of a run may be stored after its outcome. The next evaluation then adds its error.
+            is_complete = all(run in details for run in runs)
+            reported[name] = cause if is_complete else None, _failure(checks[name], states[name], runs, details, now)
+        self._reported = reported
+        return [condition for _, condition in reported.values()]
+
+
+def _is_settling(check: Check, state: CheckState, now: int) -> bool:
+    """Return whether a check may be partial only on its way between up and down.
+
+    The results of one run arrive at different times, and some locations notice a change only with their next run.
+    """
+    settling_time = min(check.interval, MINUTE) + 2 * check.timeout + _RESULT_DELAY
+    return state.state == "partial" and now < (state.since or 0) + settling_time
+
+
+def _failure(check: Check, state: CheckState, runs: list[Run], details: Mapping[Run, Details], now: int) -> Condition:
+    causes = [details.get(run, Details()) for run in runs]
+    errors = [f"{run.location}: {_describe(cause)}" for run, cause in zip(runs, causes, strict=True)]
+    if len(errors) > _MAX_NAMED_LOCATIONS:
+        errors[_MAX_NAMED_LOCATIONS:] = [f"and {len(errors) - _MAX_NAMED_LOCATIONS} more"]
+    is_down, total = state.state == "down", len(state.locations)
+    where = f"{len(runs)} of {total} locations" if total > 1 else runs[0].location
+    annotations = {
+        "summary": f"Check {check.name} {'is down' if is_down else 'fails'} in {where}",
+        "description": f"{check.target} fails in {'; '.join(errors)}",
+    }
+    if trace_id := next((cause.trace_id for cause in causes if cause.trace_id), None):
+        annotations["trace_id"] = trace_id
+    name, severity = ("CheckDown", "critical") if is_down else ("CheckPartial", "warning")
+    return _condition(check, name, severity, annotations, state.since or now)
+
+
+def _describe(cause: Details) -> str:
+    return (cause.message or cause.error or "failed") + (f" ({cause.phase})" if cause.phase else "")
+
+
+def certificate_conditions(checks: Mapping[str, Check], expiries: Mapping[str, int], now: int) -> list[Condition]:
+    conditions = []
+    for name, expiry in expiries.items():
+        check = checks[name]
+        if check.certificate and (since := max(0, expiry - check.certificate)) <= now:
+            date = f"{datetime.fromtimestamp(expiry / 1000, UTC):%Y-%m-%d %H:%M} UTC"
+            verb = "expires" if now < expiry else "expired"
+            annotations = {
+                "summary": f"The certificate of check {name} {verb} on {date}",
+                "description": f"A certificate of {check.target} {verb} on {date}.",
+            }
+            conditions.append(_condition(check, "CertificateExpiring", "warning", annotations, since))
+    return conditions
+
+
+def _condition(check: Check, name: str, severity: str, annotations: Mapping[str, str], since: int) -> Condition:
+    identity = {"alertname": name, "check_name": check.name, "check_type": check.type}
+    service = {"service": check.service} if check.service else {}
+    labels = {"severity": severity, **check.labels, **service, **identity}
+    path = "/checks?" + urlencode({"check": check.name})
+    return Condition(labels=labels, annotations=annotations, since=since, path=path)

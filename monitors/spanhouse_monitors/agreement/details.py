@@ -1,0 +1,70 @@
+"""Reading of the duration, error and trace of single runs."""
+
+from __future__ import annotations
+
+from base64 import b64decode
+from collections.abc import Collection
+from typing import Any, NamedTuple
+
+import orjson
+from opentelemetry.proto.common.v1.common_pb2 import AnyValue
+from spanhouse_query.store_access.reader import Reader
+
+from spanhouse_monitors.agreement.results import SERIES
+from spanhouse_monitors.agreement.state import Run
+
+_RUNS = """
+SELECT
+    name, location, agent, toUnixTimestamp64Milli(ts), value, lower(hex(exemplars[1].trace_id)),
+    arrayMap(a -> (a.key, base64Encode(a.value)), exemplars[1].attributes)
+FROM
+(
+    SELECT series, ts, value, exemplars
+    FROM metric_numbers
+    WHERE tenant = {{tenant:String}} AND metric = {{metric:String}}
+        AND ts >= fromUnixTimestamp64Milli({{start:Int64}}, 'UTC')
+        AND ts <= fromUnixTimestamp64Milli({{end:Int64}}, 'UTC')
+        AND series IN (SELECT series FROM ({series}) WHERE name IN {{names:Array(String)}})
+        AND {selection}
+) AS p
+INNER JOIN ({series}) AS s USING series
+"""
+_AT_TIMES = _RUNS.format(series=SERIES, selection="toUnixTimestamp64Milli(ts) IN {times:Array(Int64)}")
+_FAILURES = _RUNS.format(
+    series=SERIES,
+    selection="NOT isNaN(value) AND arrayExists(a -> a.key = 'error.type', exemplars[1].attributes)"
+    " ORDER BY ts DESC, series LIMIT 1 BY series, ts LIMIT {limit:UInt32}",
+)
+
+
+class Details(NamedTuple):
+    """What is known about a run. duration: in seconds. error, message, phase: why and where it was not up."""
+
+    duration: float | None = None
+    trace_id: str | None = None
+    error: str | None = None
+    message: str | None = None
+    phase: str | None = None
+
+
+async def read_details(reader: Reader, runs: Collection[Run]) -> dict[Run, Details]:
+    """Return the details of some runs, and possibly of others."""
+    if not runs:
+        return {}
+    times, names = sorted({run.at for run in runs}), sorted({run.check for run in runs})
+    return await _read(reader, _AT_TIMES, names=names, start=times[0], end=times[-1], times=times)
+
+
+async def read_failures(reader: Reader, name: str, start: int, end: int, limit: int) -> dict[Run, Details]:
+    """Return the latest failed runs of a check in a time range."""
+    return await _read(reader, _FAILURES, names=[name], start=start, end=end, limit=limit)
+
+
+async def _read(reader: Reader, sql: str, **parameters: Any) -> dict[Run, Details]:
+    details = {}
+    lines = await reader.json_lines(sql, metric="probe.duration", **parameters)
+    for name, location, agent, at, duration, trace_id, attributes in map(orjson.loads, lines):
+        texts = {key: AnyValue.FromString(b64decode(value)).string_value or None for key, value in attributes}
+        cause = map(texts.get, ("error.type", "error.message", "check.phase"))
+        details[Run(name, location, agent, at)] = Details(duration, trace_id or None, *cause)
+    return details

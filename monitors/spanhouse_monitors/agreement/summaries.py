@@ -1,0 +1,65 @@
+"""Descriptions of checks in their current state, for responses."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import get_args
+
+from spanhouse_alerting.http_api.answers import MILLISECOND
+from spanhouse_query.store_access.reader import Reader
+
+from spanhouse_monitors.agreement.answers import CheckSummary, Durations, LocationAnswer
+from spanhouse_monitors.agreement.details import Details, read_details
+from spanhouse_monitors.agreement.state import CheckState, Run, State, Vote
+from spanhouse_monitors.checks.check import Check
+
+_WORST_FIRST = get_args(State)
+
+
+def worst_first(checks: Iterable[Check], states: Mapping[str, CheckState]) -> list[Check]:
+    """Sort the checks that have a state. One that was created a moment ago may have none."""
+    evaluated = (check for check in checks if check.name in states)
+    return sorted(evaluated, key=lambda check: (_WORST_FIRST.index(states[check.name].state), check.name))
+
+
+async def summarize(reader: Reader, checks: list[Check], states: Mapping[str, CheckState]) -> list[CheckSummary]:
+    runs = [vote.run for check in checks for vote in states[check.name].locations.values() if vote.run]
+    details = await read_details(reader, runs)
+    return [_summary(check, states[check.name], details) for check in checks]
+
+
+def _summary(check: Check, state: CheckState, details: Mapping[Run, Details]) -> CheckSummary:
+    locations = [describe_vote(location, vote, details) for location, vote in state.locations.items()]
+    up = [location for location in locations if location.state == "up"]
+    times = [location.duration_ns for location in up if location.duration_ns is not None]
+    return CheckSummary(
+        name=check.name,
+        type=check.type,
+        target=check.target,
+        service=check.service or None,
+        source=check.source,
+        paused=check.paused,
+        interval_ns=check.interval * MILLISECOND,
+        labels=dict(check.labels),
+        state=state.state,
+        since=state.since,
+        locations_total=len(locations),
+        locations_up=len(up),
+        duration_ns=Durations(avg=sum(times) // len(times), min=min(times), max=max(times)) if times else None,
+        locations=locations,
+    )
+
+
+def describe_vote(location: str, vote: Vote, details: Mapping[Run, Details]) -> LocationAnswer:
+    run = details.get(vote.run, Details()) if vote.run else Details()
+    return LocationAnswer(
+        location=location,
+        state=vote.state,
+        faulty=vote.is_faulty,
+        at=vote.run.at if vote.run else None,
+        duration_ns=None if run.duration is None else round(run.duration * 1e9),
+        error=run.error,
+        message=run.message,
+        phase=run.phase,
+        trace_id=run.trace_id,
+    )

@@ -1,0 +1,110 @@
+"""The results of a tenant's checks in a time window, and the timelines that follow from them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+
+from spanhouse_monitors.agreement import rules
+from spanhouse_monitors.agreement.state import Checkpoint, CheckState, Outcome, Run, State, Vote
+from spanhouse_monitors.agreement.timeline import FOREVER, Timeline, change_at
+from spanhouse_monitors.checks.check import Check
+
+# Decides between points of one run that contradict each other, so that their order does not matter.
+_PRECEDENCE: dict[Outcome, int] = {"unknown": 0, "down": 1, "up": 2}
+_NO_VOTE: Timeline[Outcome] = [(0, "unknown")]
+
+
+class Tally:
+    """Applies the rules of agreement, and repeats only the work that new results affect.
+
+    Timelines are right from `start` to the time of the last evaluation.
+    """
+
+    def __init__(self, checks: Mapping[str, Check]) -> None:
+        self.checks = {name: check for name, check in checks.items() if not check.paused}
+        self.start = 0
+        self.timelines: dict[str, Timeline[State]] = {}
+        self._results: dict[str, dict[str, rules.Results]] = {name: {} for name in self.checks}
+        self._votes: dict[str, dict[str, Timeline[Outcome]]] = {name: {} for name in self.checks}
+        self._votes_by_location: defaultdict[str, list[rules.Votes]] = defaultdict(list)
+        self._faults: dict[str, Timeline[bool]] = {}
+        self._assigned: Mapping[str, int] | None = None
+        self._changed: set[tuple[str, str]] = set()
+
+    def add(self, results: Iterable[tuple[Run, Outcome]]) -> None:
+        """Add results. They may be late or repeated."""
+        for (name, location, agent, at), outcome in results:
+            check = self.checks.get(name)
+            if check is None or (check.locations and location not in check.locations):
+                continue
+            outcomes = self._results[name].setdefault(location, {}).setdefault(agent, {})
+            if at not in outcomes or _PRECEDENCE[outcome] > _PRECEDENCE[outcomes[at]]:
+                outcomes[at] = outcome
+                self._changed.add((name, location))
+
+    def evaluate(self, start: int, now: int, assigned: Mapping[str, int]) -> None:
+        """Update the timelines. start: never earlier than before. assigned: see `rules.assigned_until`."""
+        self.start = start
+        for name, location in self._changed:
+            self._update_vote(name, location)
+        faults = {
+            location: timeline
+            for location, checks in self._votes_by_location.items()
+            if (timeline := rules.find_faults(location, checks, start, now)) != rules.NEVER_FAULTY
+        }
+        is_same = (faults, assigned) == (self._faults, self._assigned)
+        self._faults, self._assigned = faults, assigned
+        for name in {name for name, _ in self._changed} if is_same else self.checks:
+            votes = [self.votes(name, location) for location in self._votes[name]]
+            self.timelines[name] = rules.agree(self.checks[name], votes, self._assigned_ends(name).values())
+        self._changed.clear()
+
+    def votes(self, name: str, location: str) -> Timeline[Outcome]:
+        """Return the votes of a location that count."""
+        votes = self._votes[name].get(location, _NO_VOTE)
+        return rules.without_faults(votes, self._faults.get(location, rules.NEVER_FAULTY))
+
+    def locations(self, name: str, time: int) -> list[str]:
+        """Return the locations that are assigned to a check or vote on it."""
+        assigned = {location for location, end in self._assigned_ends(name).items() if time < end}
+        others = (item for item in self._votes[name].items() if item[0] not in assigned)
+        return sorted(assigned | {location for location, votes in others if change_at(votes, time)[1] != "unknown"})
+
+    def state(self, name: str, time: int, checkpoint: Checkpoint | None) -> tuple[State, int | None]:
+        """Return the state of a check and its start. The checkpoint knows starts that lie before the window."""
+        since, state = change_at(self.timelines[name], time)
+        recorded = checkpoint.states.get(name) if checkpoint and since <= max(checkpoint.at, self.start) else None
+        return recorded if recorded and recorded[0] == state else (state, since or None)
+
+    def describe(self, name: str, time: int, checkpoint: Checkpoint | None) -> CheckState:
+        votes = {location: self._vote(name, location, time) for location in self.locations(name, time)}
+        return CheckState(*self.state(name, time, checkpoint), votes)
+
+    def _assigned_ends(self, name: str) -> Mapping[str, int]:
+        return dict.fromkeys(self.checks[name].locations, FOREVER) or self._assigned or {}
+
+    def _update_vote(self, name: str, location: str) -> None:
+        results, fresh_for = self._results[name][location], rules.freshness(self.checks[name])
+        expired = self.start - fresh_for
+        for agent, outcomes in list(results.items()):
+            if min(outcomes) < expired:
+                results[agent] = {at: outcome for at, outcome in outcomes.items() if at >= expired}
+                if not results[agent]:
+                    del results[agent]
+        if location not in self._votes[name]:
+            self._votes_by_location[location].append(self._votes[name])
+        self._votes[name][location] = rules.vote(results, fresh_for)
+
+    def _vote(self, name: str, location: str, time: int) -> Vote:
+        oldest = time - rules.freshness(self.checks[name])
+        latest = [
+            (_PRECEDENCE[outcomes[at]], at, agent, outcomes[at])
+            for agent, outcomes in self._results[name].get(location, {}).items()
+            if (at := max((at for at in outcomes if at <= time), default=oldest)) > oldest
+        ]
+        if not latest:
+            return Vote("unknown")
+        _, at, agent, outcome = max(latest)
+        is_faulty = change_at(self._faults.get(location, rules.NEVER_FAULTY), time)[1]
+        return Vote("unknown" if is_faulty else outcome, Run(name, location, agent, at), is_faulty)

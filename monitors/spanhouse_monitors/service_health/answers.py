@@ -1,0 +1,38 @@
+"""Response models for the health of a service."""
+
+from __future__ import annotations
+
+from pydantic import Field
+from spanhouse_alerting.http_api.answers import Answer
+from spanhouse_query.service_map.answer import NodeType
+from spanhouse_query.service_map.topology.answer import Status
+from spanhouse_query.services.percentiles import Latency
+from spanhouse_query.store_access.reader import Meta
+
+from spanhouse_monitors.agreement.answers import CheckSummary
+
+
+class Health(Answer):
+    """The health of a service, database, queue or external host, from its requests and its checks."""
+
+    name: str
+    type: NodeType
+    status: Status = Field(description="unknown if it has neither requests nor a check with a known state.")
+    reasons: list[str] = Field(description="Why it is not healthy, worst first.")
+    requests: int
+    errors: int
+    latency_ns: Latency
+    checks: list[CheckSummary] = Field(description="Its checks, worst first.")
+
+
+class Dependency(Health):
+    """Something that the service calls, directly or through others."""
+
+    depth: int = Field(description="Number of calls on the shortest path from the service to it.")
+
+
+class ServiceHealth(Health):
+    """The health of a service and of what it depends on."""
+
+    dependencies: list[Dependency] = Field(description="Worst first, then nearest first.")
+    meta: Meta

@@ -1,0 +1,131 @@
+"""The endpoint for the health of a service."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from pydantic import Field
+from spanhouse_alerting.http_api.declaration import declare_endpoint
+from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.parameters import Duration, Parameters
+from spanhouse_query.service_map.answer import Edge, Place
+from spanhouse_query.service_map.edges import align_window
+from spanhouse_query.service_map.node_names import check_name
+from spanhouse_query.service_map.nodes import ObservedNode, list_nodes, read_services
+from spanhouse_query.service_map.selection import read_map_edges
+from spanhouse_query.service_map.service_map import MAX_DEPTH, build_edges
+from spanhouse_query.service_map.topology.answer import Status
+from spanhouse_query.service_map.topology.health import find_problems
+from spanhouse_query.store_access.time_range import MILLISECOND, TimeRange
+from spanhouse_storage.concurrently import both
+from spanhouse_storage.leases import unix_milliseconds
+
+from spanhouse_monitors.agreement.agreement import Agreement
+from spanhouse_monitors.agreement.answers import CheckSummary
+from spanhouse_monitors.agreement.summaries import summarize, worst_first
+from spanhouse_monitors.service_health.answers import Dependency, Health, ServiceHealth
+
+_WORST_FIRST: tuple[Status, ...] = ("unhealthy", "degraded", "unknown", "healthy")
+
+
+class HealthParameters(Parameters):
+    service: str = Field(description="Name of the service.")
+    window: Duration = Field("5m", validate_default=True, gt=0, description="How far back requests count.")
+    depth: int = Field(MAX_DEPTH, ge=0, le=MAX_DEPTH, description="Maximum number of calls to a dependency.")
+    slow: Duration = Field("200ms", validate_default=True, description="This p95 or a higher one means degraded.")
+    min_calls: int = Field(10, ge=1, description="Number of requests from which errors and latency count.")
+
+
+@dataclass(frozen=True, slots=True)
+class _Api:
+    agreement: Agreement
+    clock: Callable[[], int]
+
+    async def show_health(self, context: RequestContext, parameters: HealthParameters) -> ServiceHealth:
+        reader, now = context.reader, self.clock()
+        end = now * MILLISECOND
+        window = align_window(TimeRange(max(0, end - parameters.window), end), reader.now, context.settings.retention)
+        map_edges, services = await both(read_map_edges(context, window, None), read_services(context, window))
+        nodes = {node.place: node for node in list_nodes(services, map_edges.table, ObservedNode)}
+        edges = build_edges(map_edges, reader.now)
+        all_checks = self.agreement.catalogue.of(reader.tenant).values()
+        checked = {check.service for check in all_checks if check.service}
+        await check_name(reader, parameters.service, checked | {place.name for place in nodes})
+        # Services come first among the nodes. A database or queue may have checks too.
+        center = next((place for place in nodes if place.name == parameters.service), None)
+        depths = _find_dependencies(center or Place(parameters.service, "service"), edges, parameters.depth)
+        names = {place.name for place in depths} & checked
+        states = await self.agreement.states(reader.tenant, now) if names else {}
+        checks = await summarize(reader, worst_first((c for c in all_checks if c.service in names), states), states)
+        own, *others = (
+            _judge(_observe(nodes.get(place) or ObservedNode(place=place), edges), checks, window, parameters)
+            for place in depths
+        )
+        dependencies = [Dependency(**vars(other), depth=depths[Place(other.name, other.type)]) for other in others]
+        dependencies.sort(key=lambda other: (_WORST_FIRST.index(other.status), other.depth, other.name))
+        return ServiceHealth(**vars(own), dependencies=dependencies, meta=await reader.meta(**map_edges.meta))
+
+
+def _find_dependencies(start: Place, edges: Iterable[Edge], max_depth: int) -> dict[Place, int]:
+    """Return the number of calls from `start` to itself and to everything that it depends on."""
+    callees = defaultdict(set)
+    for edge in edges:
+        # A producer depends on its queue, but not on the consumers. A consumer depends on its queue too.
+        client, server = edge.ends
+        if edge.connection != "messaging" or server.type == "messaging":
+            callees[client].add(server)
+        elif client.type == "messaging":
+            callees[server].add(client)
+    depths, frontier = {start: 0}, {start}
+    for depth in range(1, max_depth + 1):
+        frontier = {callee for place in frontier for callee in callees[place]} - depths.keys()
+        depths |= dict.fromkeys(frontier, depth)
+    return depths
+
+
+def _observe(node: ObservedNode, edges: Iterable[Edge]) -> ObservedNode:
+    """Add what its callers saw to a service without requests: one that is down sends no spans."""
+    if node.requests:
+        return node
+    incoming = [edge for edge in edges if edge.ends[1] == node.place]
+    calls = sum(edge.calls for edge in incoming)
+    return replace(node, stored_spans=calls, requests=calls, errors=sum(edge.errors for edge in incoming))
+
+
+def _judge(
+    node: ObservedNode, all_checks: Sequence[CheckSummary], window: TimeRange, parameters: HealthParameters
+) -> Health:
+    checks = [check for check in all_checks if check.service == node.place.name]
+    problems = [
+        *_check_problems(checks),
+        *find_problems(node, {}, window, slow=parameters.slow, min_calls=parameters.min_calls),
+    ]
+    if not (problems or node.requests or any(check.state == "up" for check in checks)):
+        problems.append(("unknown", "no requests, and no check with a known state"))
+    problems.sort(key=lambda problem: _WORST_FIRST.index(problem[0]))
+    return Health(
+        name=node.place.name,
+        type=node.place.type,
+        status=problems[0][0] if problems else "healthy",
+        reasons=[reason for _, reason in problems],
+        requests=round(node.requests),
+        errors=round(node.errors),
+        latency_ns=node.latency_ns,
+        checks=checks,
+    )
+
+
+def _check_problems(checks: Iterable[CheckSummary]) -> Iterator[tuple[Status, str]]:
+    for check in checks:
+        where = ", ".join(location.location for location in check.locations if location.state == "down")
+        if check.state == "down":
+            yield "unhealthy", f"check {check.name} is down in {where}"
+        elif check.state == "partial":
+            yield "degraded", f"check {check.name} fails in {where}"
+
+
+def health_endpoints(agreement: Agreement, *, clock: Callable[[], int] = unix_milliseconds) -> list[Endpoint]:
+    route, summary = "GET /services/{service:path}/health", "Health of a service, its checks and its dependencies"
+    return [declare_endpoint(_Api(agreement, clock), "/api/v1", route, _Api.show_health, summary)]
