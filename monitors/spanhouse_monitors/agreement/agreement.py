@@ -22,7 +22,7 @@ from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.condition import Condition
 from spanhouse_monitors.nodes.registry import Queries, Registry
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger("spanhouse")
 
 _RECORDING_DELAY = 20_000
 _MAX_BACKLOG = 6 * HOUR
@@ -103,21 +103,19 @@ class Agreement:
     @asynccontextmanager
     async def _evaluate(self, tenant: str, now: int) -> AsyncIterator[tuple[_Tenant, Reader]]:
         """Bring a tenant up to date, and keep it from changing."""
-        if not self.catalogue.of(tenant):
-            self._tenants.pop(tenant, None)
-            own = _Tenant()
-        else:
-            own = self._tenants.setdefault(tenant, _Tenant())
+        own = self._tenants.setdefault(tenant, _Tenant())
+        if not self.catalogue.of(tenant):  # requests may name any tenant
+            del self._tenants[tenant]
         async with own.lock:
             with self.queries(tenant).context(now) as context:
                 await self._update(own, context.reader, now)
                 yield own, context.reader
 
     async def _update(self, own: _Tenant, reader: Reader, now: int) -> None:
-        checks, due = dict(self.catalogue.of(reader.tenant)), _last_due_minute(now)
+        checks, due = self.catalogue.of(reader.tenant), _last_due_minute(now)
         # A request that has waited for the lock may be a moment behind. Anything more means that the clock was set.
         has_gone_back = now < own.tally.start
-        if checks != own.checks or has_gone_back:
+        if checks is not own.checks or has_gone_back:
             own.checks, own.tally, own.results, own.certificates_read_at = checks, Tally(checks), ResultReader(), 0
         if has_gone_back:
             own.checkpoint = None
@@ -138,7 +136,8 @@ class Agreement:
         own.leading_since = min(own.leading_since or now, now)
         tally, until = own.tally, _last_due_minute(now)
         after = max(own.checkpoint.at, until - _MAX_BACKLOG) if own.checkpoint else until - MINUTE
-        if after >= until:
+        # Without the stored checks, the minute would lose the starts of their states.
+        if after >= until or not self.catalogue.is_complete:
             return
         if after < tally.start:
             if now < own.leading_since + _SPOOL_DELAY:
