@@ -10,6 +10,7 @@ from spanhouse_alerting.alert import Alert, Severity, fingerprint
 from spanhouse_alerting.delivery.sending import deliver
 from spanhouse_alerting.notification import Notification, Reason
 from spanhouse_alerting.runtime import AlertingOptions
+from spanhouse_alerting.standby.member import GroupMember
 from spanhouse_alerting.tenant_scope import tenant_field
 
 logger = logging.getLogger("spanhouse")
@@ -46,37 +47,34 @@ def create_notice(tenant: str, receiver: str, reason: Reason, alert: Alert, now:
     )
 
 
-class StoreOutage:
-    """Tells the `fallback` receivers when the store has failed for two minutes, and when it has recovered.
+class Outage:
+    """Tells the `fallback` receivers when a problem has lasted for two minutes, and when it has ended.
 
-    Each process does this by itself, because there is no leader without the store. error: the current one, or empty.
+    Each process does this by itself, because there is no leader or primary then. name, labels: those of the alert.
     """
 
-    def __init__(self, options: AlertingOptions) -> None:
+    def __init__(self, options: AlertingOptions, name: str, **labels: str) -> None:
         self._options = options
-        self._since = 0
+        self._name = name
+        self._labels = labels
+        self._since: int | None = None
         self._alert: Alert | None = None
         self._unsent: dict[str, Notification] = {}
         self._attempted_at = 0
-        self.error = ""
 
-    def record_failure(self, error: Exception) -> None:
+    def record_problem(self, summary: str) -> None:
         now = self._options.clock()
-        if not self.error:
+        if self._since is None:
             self._since = now
-            logger.error("alerting cannot use the store, trying again (--no-alerting switches it off): %s", error)
-        self.error = str(error)
         if self._alert is None and now - self._since >= _OUTAGE_DELAY:
-            summary = f"Spanhouse evaluates no rules, because its store fails: {error}"
-            self._alert = create_alert("SpanhouseAlertingDown", summary, "critical", self._since)
+            alert = create_alert(self._name, summary, "critical", self._since)
+            self._alert = replace(alert, labels={**alert.labels, **self._labels})
             self._announce(self._alert)
 
     def record_success(self) -> None:
-        if self.error:
-            logger.info("alerting works again")
         if self._alert is not None:
             self._announce(resolve(self._alert, self._options.clock()))
-        self.error, self._alert = "", None
+        self._since = self._alert = None
 
     async def send_notices(self) -> None:
         now = self._options.clock()
@@ -95,3 +93,39 @@ class StoreOutage:
             self._unsent[tenant] = result
         else:
             del self._unsent[tenant]
+
+
+class StoreOutage(Outage):
+    """An outage of the store. error: the current one, or empty."""
+
+    def __init__(self, options: AlertingOptions) -> None:
+        super().__init__(options, "SpanhouseAlertingDown")
+        self.error = ""
+
+    def record_failure(self, error: Exception) -> None:
+        if not self.error:
+            logger.error("alerting cannot use the store, trying again (--no-alerting switches it off): %s", error)
+        self.error = str(error)
+        self.record_problem(f"Spanhouse evaluates no rules, because its store fails: {error}")
+
+    def record_success(self) -> None:
+        if self.error:
+            logger.info("alerting works again")
+        self.error = ""
+        super().record_success()
+
+
+class MissingPrimary(Outage):
+    """A time in which a member knows no primary."""
+
+    def __init__(self, options: AlertingOptions, member: GroupMember) -> None:
+        super().__init__(options, "SpanhouseNoPrimary", member=member.name)
+        self._member = member
+
+    async def check(self) -> None:
+        if self._member.primary() is None:
+            name = self._member.name
+            self.record_problem(f"The member {name} of Spanhouse knows no primary. Notifications may not be sent.")
+        else:
+            self.record_success()
+        await self.send_notices()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import ClassVar, Literal, TypeAlias
+from typing import ClassVar, Literal, NamedTuple, TypeAlias
 
 from spanhouse_alerting.alert import Alert, Labels
 from spanhouse_alerting.record import Record
@@ -11,11 +11,27 @@ from spanhouse_alerting.record import Record
 Reason: TypeAlias = Literal["changed", "resolved", "past", "repeated", "escalated", "flapping", "test", "failure"]
 """resolved: the only news is that alerts resolved, so integrations without `send_resolved` do not get it, even if other
 alerts still fire. past: alerts fired and resolved before the receiver was notified, so all integrations get it."""
-Outcome: TypeAlias = Literal["due", "delivered", "failed", "superseded"]
+Outcome: TypeAlias = Literal["due", "delivered", "failed", "superseded", "skipped"]
+"""skipped: this member of a group need not send it, usually because another one has."""
 
 MAX_ALERTS = 100
 FINISHED_RETENTION = 3_600_000
 """How long a notification with an outcome stays in the current state."""
+
+
+class Change(NamedTuple):
+    """What a notification reports about an alert.
+
+    subject: hash of the alert, its route and the receiver. alert: its fingerprint. start, end: when it fired and
+    resolved. since: a notification before this time did not report the change.
+    """
+
+    subject: str
+    alert: str
+    phase: str
+    start: int
+    end: int | None
+    since: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,7 +61,7 @@ class Notification(Record):
     id: derived from what changed and since when, so recipients can recognize a repetition. alerts: at most MAX_ALERTS,
     the most severe first. omitted_alerts: number of the others. title, cause: of the incident, if all alerts have the
     same. retry_interval: time between attempts after the first quick ones. held_integrations: those that wait until
-    they have delivered an earlier notification.
+    they have delivered an earlier notification. changes: its news or what it repeats, also of omitted alerts.
     """
 
     kind: ClassVar[str] = "notification"
@@ -65,6 +81,8 @@ class Notification(Record):
     finished_at: int | None = None
     attempts: tuple[Attempt, ...] = ()
     held_integrations: tuple[str, ...] = ()
+    changes: tuple[Change, ...] = ()
+    skip_reason: str = ""
 
     @property
     def key(self) -> str:

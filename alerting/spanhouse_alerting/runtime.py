@@ -18,8 +18,11 @@ from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.queries import TenantQueries
+from spanhouse_alerting.standby.member import GroupMember
 
 _EVALUATING_TENANTS = 2
+# A recipient has five seconds to respond. No other leader or primary must begin to send the same meanwhile.
+_MIN_LEASE_SECONDS = 6.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,13 +30,14 @@ class AlertingOptions:
     """Options of alerting.
 
     is_only_process: whether the store is embedded. catch_up: function that waits until the data that this process has
-    received is stored.
+    received is stored. member: set if instances with separate stores elect a primary.
     """
 
     configuration: Configuration = field(default_factory=lambda: Configuration(None))
     query: QueryConfig = field(default_factory=QueryConfig)
     is_only_process: bool = True
     catch_up: Callable[[], Awaitable[None]] | None = None
+    member: GroupMember | None = None
     clock: Callable[[], int] = unix_milliseconds
     monotonic: Callable[[], float] = time.monotonic
 
@@ -60,6 +64,15 @@ class Runtime:
         # The memory of the embedded engine is small, so `query_clients` remains its limit.
         if not self.options.is_only_process:
             self._rule_pool = self.store.open_pool(_EVALUATING_TENANTS, self.store.queries.limits)
+
+    @property
+    def is_primary(self) -> bool:
+        """Whether no other member can become the primary before a request ends that begins now."""
+        return self.options.member is None or self.options.member.seconds_left() >= _MIN_LEASE_SECONDS
+
+    @property
+    def may_send(self) -> bool:
+        return self.is_primary and self.journal.lease_seconds_left >= _MIN_LEASE_SECONDS
 
     def queries(self, tenant: str) -> TenantQueries:
         return TenantQueries(self.store, tenant, self.options.query, self.cache)

@@ -27,12 +27,13 @@ from spanhouse_alerting.files.stored_group import StoredGroup
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.leader.term import Term
 from spanhouse_alerting.metrics import AlertingMetrics
-from spanhouse_alerting.notices import StoreOutage, create_alert, create_notice, resolve
+from spanhouse_alerting.notices import MissingPrimary, StoreOutage, create_alert, create_notice, resolve
 from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing import dispatch
 from spanhouse_alerting.runtime import AlertingOptions, Runtime
+from spanhouse_alerting.standby.shared_acts import SharedActs
 from spanhouse_alerting.state import TenantState
 
 logger = logging.getLogger("spanhouse")
@@ -84,6 +85,8 @@ class Alerting:
         self._configuration = options.configuration
         self._outage = outage = StoreOutage(options)
         self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry), lambda: bool(outage.error))
+        self._shared_acts = SharedActs(options.member) if options.member else None
+        self._missing_primary = MissingPrimary(options, options.member) if options.member else None
         self._term: Term | None = None
         self._task: asyncio.Task[None] | None = None
         self._stopping: asyncio.Task[None] | None = None
@@ -136,6 +139,15 @@ class Alerting:
         worker = self._term.workers.get(tenant) if self._term else None
         return worker.periodic_requests.failures if worker else {}
 
+    def standby_reason(self) -> str | None:
+        """Return why this instance sends no notifications now, or None if it does."""
+        member = self._runtime.options.member
+        if member is None or self._runtime.is_primary:
+            return None
+        if (primary := member.primary()) in (None, member.name):
+            return "it waits for the election of a primary"
+        return f"{member.name} is a standby; only the primary, {primary}, sends notifications"
+
     def status(self) -> AlertingStatus:
         digest = self.journal.note.partition(" ")[2]
         return AlertingStatus(
@@ -149,6 +161,8 @@ class Alerting:
     async def write(self, tenant: str, records: Sequence[Record]) -> None:
         """Store what a user or another program has sent. Raises StoreError."""
         await self.journal.write(tenant, records)
+        if self._shared_acts:
+            self._shared_acts.share(tenant, records)
         if self._term is not None and tenant in self._term.workers:
             self._term.workers[tenant].wake()
         else:
@@ -193,6 +207,9 @@ class Alerting:
         self._log_new_warnings()
         changed_tenants: set[str] = set()
         try:
+            if self._shared_acts:
+                for tenant, records in self._shared_acts.exchange(self.journal.states, self.clock()).items():
+                    await self.journal.write(tenant, records)
             changed_tenants = await self.journal.refresh()
             await self._lead()
         except LeaseLost:
@@ -207,8 +224,12 @@ class Alerting:
             for tenant, worker in self._term.workers.items():
                 if is_reloaded or tenant in changed_tenants:
                     worker.wake()
+                elif self._runtime.options.member:  # it may have become the primary, or have heard of deliveries
+                    worker.outbox.wake()
         self._update_metrics()
         await self._outage.send_notices()
+        if self._missing_primary:
+            await self._missing_primary.check()
 
     def _log_new_warnings(self) -> None:
         warnings = {warning for config in self._configuration.tenants.values() for warning in config.warnings}

@@ -93,6 +93,7 @@ class NotificationAnswer(Answer):
     reason: Reason
     status: Literal["firing", "resolved"]
     outcome: Outcome
+    not_sent_because: str | None = Field(description="Why this member of a group has not sent it.")
     failing: bool = Field(description="Whether an integration has refused it and not accepted it since.")
     title: str
     cause: str

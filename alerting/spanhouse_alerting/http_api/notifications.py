@@ -44,7 +44,7 @@ async def list_notifications(
         order=lambda item: (not failed_attempts(item), -item.created_at),
     )
     return NotificationsAnswer(
-        notifications=[notification_answer(notification) for notification in notifications],
+        notifications=[notification_answer(notification, alerting.standby_reason()) for notification in notifications],
         receivers=list(alerting.config(tenant).alertmanager_file.receivers_by_name),
         meta=meta,
     )
@@ -64,13 +64,14 @@ def failed_attempts(notification: Notification) -> list[Attempt]:
     return [attempt for attempt in notification.attempts if attempt.integration not in accepted]
 
 
-def notification_answer(notification: Notification) -> NotificationAnswer:
+def notification_answer(notification: Notification, standby_reason: str | None = None) -> NotificationAnswer:
     return NotificationAnswer(
         id=notification.id,
         receiver=notification.receiver,
         reason=notification.reason,
         status=notification.status,
         outcome=notification.outcome,
+        not_sent_because=standby_reason if notification.outcome == "due" else notification.skip_reason or None,
         failing=bool(failed_attempts(notification)),
         title=notification.title,
         cause=notification.cause,

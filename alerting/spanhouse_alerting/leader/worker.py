@@ -76,6 +76,7 @@ class TenantWorker:
         """Do everything that is due, once."""
         await self._analyse()
         await self._advance()
+        await self.outbox.skip_needless()
         self.outbox.start_due()
         await asyncio.gather(*self.outbox.tasks.values())
         await self._send_requests()
@@ -121,8 +122,12 @@ class TenantWorker:
                 await self._new_exceptions.update(self._clock())
 
     async def _send_requests(self) -> None:
+        runtime = self._runtime
+        if not runtime.is_primary:
+            self.periodic_requests.failures.clear()
+            return
         await self.periodic_requests.forward_alerts(self._config, self._state, self._clock())
-        if self._has_advanced and self._runtime.journal.is_leader and not self._runtime.is_store_failing():
+        if self._has_advanced and runtime.is_primary and runtime.journal.is_leader and not runtime.is_store_failing():
             self._has_advanced = False
             await self.periodic_requests.send_heartbeat(self._config, self._clock())
 

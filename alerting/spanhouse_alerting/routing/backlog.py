@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from spanhouse_alerting.alert import SEVERITIES, Alert, fingerprint
-from spanhouse_alerting.notification import MAX_ALERTS, Notification
+from spanhouse_alerting.notification import MAX_ALERTS, Change, Notification
 
 MAX_PER_GROUP = 10
 """Undelivered notifications of a group, from which on a new one absorbs the last."""
@@ -75,6 +75,7 @@ class Backlog:
             omitted_alerts=omitted + len(ended) - len(alerts),
             title=f"{omitted + len(ended)} alerts fired and resolved while notifications could not be delivered",
             retry_interval=notifications[-1].retry_interval,
+            changes=_latest_changes(notifications),
         )
 
     def _supersede(self, notifications: Iterable[Notification]) -> None:
@@ -84,6 +85,10 @@ class Backlog:
 
 def _facts(notification: Notification) -> set[tuple[str, str, int | None]]:
     return {(alert.key, alert.state, alert.fired_at) for alert in notification.alerts}
+
+
+def _latest_changes(notifications: Iterable[Notification]) -> tuple[Change, ...]:
+    return tuple({change.subject: change for item in notifications for change in item.changes}.values())
 
 
 def _covers(newer: Notification, older: Notification) -> bool:
@@ -101,7 +106,7 @@ def _absorb(newer: Notification, older: Notification) -> Notification:
     reason = newer.reason
     if reason in ("repeated", "resolved") and older.reason != "resolved":
         reason = older.reason if newer.status == "firing" else "past"
-    return replace(newer, alerts=alerts, omitted_alerts=omitted, reason=reason)
+    return replace(newer, alerts=alerts, omitted_alerts=omitted, reason=reason, changes=_latest_changes([older, newer]))
 
 
 def _began_and_ended(queue: Sequence[Notification], down_since: int) -> bool:

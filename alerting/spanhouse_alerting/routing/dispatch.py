@@ -19,7 +19,7 @@ from spanhouse_storage.tenant import DEFAULT_TENANT
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert, fingerprint
 from spanhouse_alerting.incidents.incident import Incident
-from spanhouse_alerting.notification import Notification, Reason
+from spanhouse_alerting.notification import Change, Notification, Reason
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing.backlog import Backlog, most_important
 from spanhouse_alerting.routing.membership import Member, Membership
@@ -118,11 +118,15 @@ def _notification(
     news = [member for member in visible if member.is_news]
     alerts = most_important(member.alert for member in sorted(visible, key=lambda member: member.key))
     incident = _common_incident([member.alert for member in visible], state)
-    # The previous id distinguishes repetitions. The clock has no part, so every leader derives the same id.
-    facts = {member.key: f"{member.phase} {member.alert.fired_at}" for member in news or visible}
-    previous_id = group.notification_id if group else ""
+    # Neither the clock nor the incident has a part, so every leader and every member derives the same id.
+    facts = {member.key: f"{member.phase} {member.alert.fired_at} {member.withdrawals}" for member in news or visible}
+    repeated_id = group.notification_id if group and not news else ""
+    place = {"receiver": identity.receiver, "route": identity.route, **tenant_field(tenant)}
+    notification_id = fingerprint({**facts, **place, "repeats": repeated_id})
+    while notification_id in state[Notification]:  # Another program can send an alert again with the same start.
+        notification_id = fingerprint({notification_id: ""})
     return Notification(
-        id=fingerprint({**facts, "group": identity.id, "previous": previous_id, **tenant_field(tenant)}),
+        id=notification_id,
         receiver=identity.receiver,
         group_key=identity.key,
         group_labels=identity.labels,
@@ -133,7 +137,18 @@ def _notification(
         title=incident.title if incident else "",
         cause=incident.cause.summary if incident and incident.cause else "",
         retry_interval=members[0].node.group_interval,
+        changes=tuple(_change(member, group, now) for member in news or visible),
     )
+
+
+def _change(member: Member, group: NotificationGroup | None, now: int) -> Change:
+    start = member.alert.fired_at or 0
+    if member.is_news:
+        since = member.changed_at if member.announced or member.withdrawals else start
+    else:  # Members repeat at different times.
+        since = now if member.is_urgent or group is None else (group.notified_at + now) // 2
+    subject = fingerprint({"alert": member.key, "route": member.group.route, "receiver": member.group.receiver})
+    return Change(subject, member.key, member.phase, start, member.alert.resolved_at, since)
 
 
 def _common_incident(alerts: Sequence[Alert], state: TenantState) -> Incident | None:
@@ -178,7 +193,10 @@ def _record_announcement(
             if is_resolved or member.phase == "resolved":
                 del announced[identity.id]
             missed_by = tuple(name for name in announcement.missed_by if name != identity.receiver)
-            changed[member.key] = replace(announcement, announced=announced, missed_by=missed_by)
+            withdrawals = announcement.withdrawals + member.is_suppressed
+            changed[member.key] = replace(
+                announcement, announced=announced, missed_by=missed_by, withdrawals=withdrawals
+            )
     now = notification.created_at
     closed_at = now if all(member.phase == "resolved" and not member.is_suppressed for member in members) else None
     return NotificationGroup(identity=identity, notification_id=notification.id, notified_at=now, closed_at=closed_at)

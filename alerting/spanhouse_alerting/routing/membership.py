@@ -31,6 +31,7 @@ class Member:
     is_suppressed: bool
     is_acknowledged: bool
     is_urgent: bool
+    withdrawals: int
 
     @property
     def is_news(self) -> bool:
@@ -105,6 +106,7 @@ class Membership:
                     is_suppressed=bool(announcement.hold) or self._is_route_muted(node),
                     is_acknowledged=is_acknowledged,
                     is_urgent=was_silenced and phase != "resolved" and not (announced and is_acknowledged),
+                    withdrawals=announcement.withdrawals if phase != "resolved" else 0,
                 )
                 self.members[group.id].append(member)
 
@@ -130,6 +132,7 @@ class Membership:
             hold=hold,
             changed_at=self._now if is_change else previous.changed_at,
             released_at=self._now if is_released else previous.released_at,
+            withdrawals=previous.withdrawals if previous.alert.fired_at == alert.fired_at else 0,
         )
 
     def _place(self, routing: Routing, announcement: Announcement) -> list[Placement]:

@@ -49,7 +49,8 @@ class Announcement(Record):
     alert: its version when it last began or ceased to fire; this outlasts the alert until its end is reported.
     changed_at: when dispatch saw its phase change or its suppression end. announced: the phase that each group has
     reported, unless that was `resolved`. missed_by: receivers that must still hear that it fired in the past.
-    hold: what suppresses it. released_at: when a suppression last ended.
+    hold: what suppresses it. released_at: when a suppression last ended. withdrawals: how often a group has ended
+    while it was suppressed, after which it is news again.
     """
 
     kind: ClassVar[str] = "announcement"
@@ -61,6 +62,7 @@ class Announcement(Record):
     missed_by: tuple[str, ...] = ()
     hold: Hold = ""
     released_at: int = 0
+    withdrawals: int = 0
 
     @property
     def key(self) -> str:

@@ -134,6 +134,19 @@ def test_id_does_not_depend_on_the_leader_or_its_clock():
     assert dispatch(timeline.router, timeline.state, timeline.now + 20_000)[0].id == first.id
 
 
+def test_id_depends_neither_on_the_incident_nor_on_earlier_notifications():
+    first, second = Timeline("{group_by: [incident]}"), Timeline("{group_by: [incident]}")
+    first.fire("Earlier", "i1")
+    for timeline, incident in ((first, "i1"), (second, "i2")):
+        timeline.run("10m")
+        alert = timeline.fire("A", incident)
+        timeline.run("10m")
+        timeline.resolve(alert)
+        timeline.run("10m")
+    assert [item.id for item in first.sent[1:]] == [item.id for item in second.sent]
+    assert len({item.id for item in first.sent}) == 3
+
+
 def test_title_and_cause_are_those_of_the_incident():
     timeline = Timeline("{group_by: [alertname]}")
     first, second = timeline.fire("A", "i1"), timeline.fire("B", "i1")

@@ -95,7 +95,7 @@ export function MessageList({ messages }: { messages: readonly Notification[] })
 
 function Message({ message }: { message: Notification }) {
   const { outcome, failing, reason, attempts, incidents } = message;
-  const state = outcome !== "due" ? outcome : failing ? "retrying" : "sending";
+  const state = outcome !== "due" ? outcome : message.not_sent_because ? "waiting" : failing ? "retrying" : "sending";
   return (
     <details open={failing}>
       <summary>
@@ -106,6 +106,11 @@ function Message({ message }: { message: Notification }) {
           {formatTime(message.created)} · {formatPlural(attempts.length, "attempt")}
         </span>
       </summary>
+      {message.not_sent_because && (
+        <p>
+          Not sent from here: <bdi>{message.not_sent_because}</bdi>
+        </p>
+      )}
       {attempts.map(({ integration, at, delivered, response }) => (
         <p class={delivered ? "" : "bad"}>
           {formatTime(at)} {integration} {delivered ? "delivered" : "failed"}: <bdi>{response}</bdi>

@@ -69,7 +69,8 @@ export interface Notification {
   receiver: string;
   reason: string;
   status: "firing" | "resolved";
-  outcome: "due" | "delivered" | "failed" | "superseded";
+  outcome: "due" | "delivered" | "failed" | "superseded" | "skipped";
+  not_sent_because: string | null;
   failing: boolean;
   title: string;
   created: string;
