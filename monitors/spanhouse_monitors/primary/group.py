@@ -1,0 +1,235 @@
+"""A member of a group of instances, which takes part in the election over HTTP."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import logging
+import secrets
+import ssl
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+from typing import Any
+
+from prometheus_client import CollectorRegistry
+from pydantic import TypeAdapter
+from spanhouse_alerting.standby.member import Entry
+from spanhouse_storage.leases import unix_milliseconds
+from starlette import requests
+from starlette.responses import PlainTextResponse, Response
+
+from spanhouse_monitors.primary.connection import MAX_BODY_BYTES, Connection, MemberError
+from spanhouse_monitors.primary.election import Election
+from spanhouse_monitors.primary.epoch_file import EpochFile
+from spanhouse_monitors.primary.metrics import GroupMetrics
+from spanhouse_monitors.primary.shared_entries import Batch, SharedEntries
+from spanhouse_monitors.primary.votes import Reply, Request, Timing
+
+logger = logging.getLogger("spanhouse")
+
+_TICK_SECONDS = 0.2
+_SWEEP_SECONDS = 600.0
+
+
+def seconds_since_boot() -> float:
+    """Read a clock that keeps running while the machine sleeps, unlike `time.monotonic` on Linux and macOS."""
+    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
+
+
+@dataclass(frozen=True, slots=True)
+class _RequestBody:
+    recipient: str
+    members: list[str]
+    request: Request
+    shared: Batch
+
+
+@dataclass(frozen=True, slots=True)
+class _ReplyBody:
+    members: list[str]
+    reply: Reply
+    shared: Batch
+
+
+_REQUEST_BODY, _REPLY_BODY = TypeAdapter(_RequestBody), TypeAdapter(_ReplyBody)
+
+
+@dataclass(slots=True)
+class _Link:
+    """The way to another member. waiting: the next request. error: what was wrong with the last exchange."""
+
+    connection: Connection
+    waiting: Request | None = None
+    error: str | None = None
+    awake: asyncio.Event = field(default_factory=asyncio.Event)
+
+
+class Group:
+    """This instance as one of `members`, which are URLs by name in failover order.
+
+    directory: for the highest epoch. is_witness: whether it only votes. tls: returns the configuration for `https`.
+    changed_at: when this member last saw the primary change, on the clock `uptime`.
+    """
+
+    def __init__(
+        self,
+        member: str,
+        members: Mapping[str, str],
+        key: str,
+        directory: Path,
+        registry: CollectorRegistry,
+        *,
+        is_witness: bool = False,
+        tls: Callable[[], ssl.SSLContext] = ssl.create_default_context,
+        uptime: Callable[[], float] = seconds_since_boot,
+        clock: Callable[[], int] = unix_milliseconds,
+    ) -> None:
+        self.name, self.members = member, members
+        self.uptime, self.clock = uptime, clock
+        self.changed_at = uptime()
+        self._authorization = f"Bearer {key}".encode()
+        self._file = EpochFile(directory / "epoch")
+        self.election = Election(member, list(members), uptime(), self._file.epoch, Timing(), is_witness=is_witness)
+        self._links = {name: _Link(Connection(url, key, tls)) for name, url in members.items() if name != member}
+        self._shared = SharedEntries()
+        self._metrics = GroupMetrics(registry)
+        self._logged_primary: str | None = None
+
+    def epoch(self) -> int | None:
+        """Return the epoch while this member may act as the primary."""
+        now = self.uptime()
+        primary = self.election.primary(now)
+        return primary.epoch if primary and self.election.seconds_left(now) else None
+
+    def seconds_left(self) -> float:
+        return self.election.seconds_left(self.uptime())
+
+    def primary(self) -> str | None:
+        primary = self.election.primary(self.uptime())
+        return primary.name if primary else None
+
+    def error_of(self, member: str) -> str | None:
+        return self._links[member].error if member in self._links else None
+
+    def share(self, entry: Entry) -> None:
+        self._shared.put(entry)
+        self._broadcast(Request("status", self.name, self.uptime()))
+
+    def entries(self, topic: str) -> Mapping[str, Entry]:
+        return self._shared.of(topic)
+
+    def hand_over(self, successor: str) -> None:
+        """Ask the primary to return its votes in favour of another member."""
+        request = Request("hand over", self.name, self.uptime(), successor=successor)
+        self.election.answer(request, request.sent_at)
+        self._broadcast(request)
+
+    async def run(self) -> None:
+        """Take part in the election until the task is cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            for name in self._links:
+                tasks.create_task(self._serve_link(name))
+            tasks.create_task(self._remove_expired())
+            while True:
+                if request := self.election.tick(self.uptime()):
+                    await self._file.save(self.election.voter.highest_epoch)
+                    self._broadcast(request)
+                self._report()
+                await asyncio.sleep(_TICK_SECONDS)
+
+    async def leave(self) -> None:
+        """Let another member take over at once. Call this after `run` and all deliveries have ended."""
+        request = self.election.resign(self.uptime()) or Request("status", self.name, self.uptime())
+        try:
+            await asyncio.gather(*(self._exchange(name, request) for name in self._links), return_exceptions=True)
+        finally:
+            for link in self._links.values():
+                link.connection.close()
+
+    async def respond(self, request: requests.Request) -> Response:
+        """Answer `POST /group/vote`."""
+        if not secrets.compare_digest(request.headers.get("authorization", "").encode(), self._authorization):
+            return PlainTextResponse("the key differs from that in members_key_file", 401)
+        try:
+            body = _REQUEST_BODY.validate_python(json.loads(await _read_body(request)))
+        except (ValueError, RecursionError, requests.ClientDisconnect):
+            return PlainTextResponse("the body is not a request of a member", 400)
+        sender = body.request.sender
+        if body.recipient != self.name or sender == self.name:
+            return PlainTextResponse(f"this is the member {self.name}; check `member` and the URLs in `members`", 409)
+        # Majorities of lists that differ by one member still overlap.
+        if len(self.members.keys() ^ body.members) > 1:
+            return PlainTextResponse(f"the lists differ by more than one member: {', '.join(self.members)}", 409)
+        self._shared.merge(sender, body.shared)
+        reply = self.election.answer(body.request, self.uptime())
+        await self._file.save(reply.highest_epoch)
+        content = _encode(_ReplyBody(list(self.members), reply, self._shared.batch_for(sender)))
+        return Response(content, media_type="application/json")
+
+    def _broadcast(self, request: Request) -> None:
+        for link in self._links.values():
+            if link.waiting is None or request.kind != "status":
+                link.waiting = request
+                link.awake.set()
+
+    async def _serve_link(self, name: str) -> None:
+        link = self._links[name]
+        while await link.awake.wait():
+            link.awake.clear()
+            request, link.waiting = link.waiting or Request("status", self.name, self.uptime()), None
+            try:
+                members = await self._exchange(name, request)
+            except Exception as error:  # of any kind: the election must go on
+                problem = str(error) if isinstance(error, MemberError) else "its response is not that of a member"
+            else:
+                problem = "" if members == list(self.members) else f"its list of members differs: {', '.join(members)}"
+                if self._shared.has_news_for(name):
+                    link.awake.set()
+            if problem and not link.error:
+                logger.warning("problem with the member %s: %s", name, problem)
+            elif link.error and not problem:
+                logger.info("the member %s responds as expected", name)
+            link.error = problem or None
+
+    async def _exchange(self, name: str, request: Request) -> list[str]:
+        """Send a request to a member, apply its reply, and return its list of members."""
+        content = _encode(_RequestBody(name, list(self.members), request, self._shared.batch_for(name)))
+        body = _REPLY_BODY.validate_python(json.loads(await self._links[name].connection.post(content)))
+        self._shared.merge(name, body.shared)  # first, so that a new primary knows what its voters know
+        self.election.receive(name, request, body.reply, self.uptime())
+        return body.members
+
+    async def _remove_expired(self) -> None:
+        while True:
+            await asyncio.sleep(_SWEEP_SECONDS)
+            self._shared.remove_expired(self.clock())
+
+    def _report(self) -> None:
+        now = self.uptime()
+        primary = self.election.primary(now)
+        if (name := primary.name if primary else None) != self._logged_primary:
+            self._logged_primary, self.changed_at = name, now
+            if primary:
+                logger.info("the primary is %s", primary.name, extra={"epoch": primary.epoch})
+            else:
+                logger.warning("there is no primary; notifications wait until one is elected")
+        statuses = (self.election.status_of(member, now) for member in self.members)
+        self._metrics.primary.set(self.election.seconds_left(now) > 0)
+        self._metrics.epoch.set(primary.epoch if primary else 0)
+        self._metrics.voting.set(sum(status.is_voting for status in statuses if status))
+        self._metrics.errors.set(sum(link.error is not None for link in self._links.values()))
+
+
+def _encode(body: Any) -> bytes:
+    return json.dumps(asdict(body)).encode()
+
+
+async def _read_body(request: requests.Request) -> bytearray:
+    body = bytearray()
+    async for chunk in request.stream():
+        body += chunk
+        if len(body) > MAX_BODY_BYTES:
+            raise ValueError("too large")
+    return body
