@@ -70,7 +70,7 @@ class Connection:
 async def connect(attempt: Attempt, host: str, port: int, *, tls: bool, name: str = "") -> AsyncIterator[Connection]:
     """Go through the phases resolve, connect and tls. name: for the certificate, if it is not the host."""
     attempt.begin(None)
-    context = await asyncio.to_thread(tls_context, attempt.check.verify, attempt.check.ca_file) if tls else None
+    context = await tls_context(attempt.check.verify, attempt.check.ca_file) if tls else None
     attempt.peer = format_endpoint(host, port)
     attempt.begin("resolve")
     addresses = await attempt.resolver.resolve(host)

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import re
 import ssl
 import stat
-import threading
-from functools import lru_cache
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
 from spanhouse_agent.checks.failure import Failure
 
 SECRET = re.compile(r"\$\{file:([^}]*)\}")
 _MAX_SECRET_BYTES = 64 * 1024
-_loading = threading.Lock()
+_loader = ThreadPoolExecutor(1, "authorities")
+_contexts: dict[tuple[bool, str], tuple[int, Future[ssl.SSLContext]]] = {}
 
 
 def insert_secrets(text: str) -> str:
@@ -22,20 +23,23 @@ def insert_secrets(text: str) -> str:
     return SECRET.sub(lambda match: _read_secret(match[1].strip()), text)
 
 
-def tls_context(verify: bool, ca_file: str) -> ssl.SSLContext:
-    """Return a shared context. This blocks while it loads authorities, which it does again when the file changes."""
+async def tls_context(verify: bool, ca_file: str) -> ssl.SSLContext:
+    """Return a shared context. Loading authorities is slow, so a thread does it, and again only if the file changes."""
+    ca_file = ca_file if verify else ""
     try:
         version = _regular_file(ca_file).st_mtime_ns if ca_file else 0
-        with _loading:
-            return _load_context(verify, ca_file, version)
+        loaded_version, loading = _contexts.get((verify, ca_file), (0, None))
+        if loading is None or loaded_version != version or (loading.done() and loading.exception()):
+            loading = _loader.submit(_load_context, verify, ca_file)
+            _contexts[verify, ca_file] = version, loading
+        return loading.result() if loading.done() else await asyncio.shield(asyncio.wrap_future(loading))
     except ssl.SSLError:
         raise Failure("file", f"{ca_file} contains no certificate in PEM format") from None
     except OSError as error:
         raise _unreadable(ca_file, error) from None
 
 
-@lru_cache(maxsize=256)
-def _load_context(verify: bool, ca_file: str, version: int) -> ssl.SSLContext:
+def _load_context(verify: bool, ca_file: str) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # `ca_file` may contain an intermediate authority.
     if not verify:
