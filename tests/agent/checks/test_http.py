@@ -1,14 +1,17 @@
 import asyncio
 import gzip
+import itertools
 import socket
 import threading
 from contextlib import contextmanager
+from functools import partial
 from http.server import BaseHTTPRequestHandler
 from types import SimpleNamespace
 
 import pytest
 import uvicorn
 from spanhouse_agent.checks.probe import probe
+from spanhouse_agent.checks.scheduler import Scheduler
 from spanhouse_agent.checks.trial import try_check
 
 from tests.agent.checks.servers import attempt, cause, closed_port, fake_dns, new_attempt, replying, serving
@@ -215,3 +218,26 @@ def test_trial_prints_phases_and_returns_the_result(shop, capsys):
     assert try_check(check | {"target": f"{shop.url}/500"}, []) == 1
     assert try_check(check | {"target": shop.url}, ["127.0.0.2"]) == 2
     assert try_check({}, []) == 2
+
+
+def test_scheduler_reports_a_real_request_as_the_child_of_its_span(shop):
+    async def first_report():
+        reports = asyncio.Queue()
+        scheduler = Scheduler(
+            location="eu",
+            targets=["127.0.0.1"],
+            emit=lambda *report: reports.put_nowait(report),
+            clock=partial(next, itertools.count(0, 1_000_000)),
+            seconds_since_collector=lambda: 0,
+        )
+        check = {"name": "shop", "type": "http", "target": shop.url, "service": "shop"}
+        scheduler.update([check | {"interval_ms": 10, "timeout_ms": 900_000}])
+        task = asyncio.create_task(scheduler.run())
+        report = await reports.get()
+        task.cancel()
+        return report
+
+    points, (span,) = asyncio.run(first_report())
+    values = {point.metric.name: point.value for point in points}
+    assert (values["probe.success"], values["probe.http.status_code"]) == (1, 200)
+    assert shop.requests[0].headers["traceparent"] == f"00-{span.trace_id.hex()}-{span.span_id.hex()}-01"
