@@ -19,6 +19,9 @@ from opentelemetry.sdk.resources import Resource
 from spanhouse_agent.scrapers.deltas import Deltas
 from spanhouse_agent.telemetry import Attributes, Metric, Point
 
+# In PromQL, these labels describe the agent. Series that differed only in them would be merged.
+_RESERVED = ("job", "instance", "host")
+
 _Series = tuple[Metric, frozenset[tuple[str, str | int]]]
 
 
@@ -61,7 +64,8 @@ def _convert(metric: SdkMetric) -> Iterator[tuple[Metric, Attributes, float, boo
     name, unit, description, data = metric.name, metric.unit or "", metric.description or "", metric.data
     for point in data.data_points:
         attributes = {
-            key: value if type(value) is int else str(value) for key, value in (point.attributes or {}).items()
+            f"exported_{key}" if key in _RESERVED else key: value if type(value) is int else str(value)
+            for key, value in (point.attributes or {}).items()
         }
         if isinstance(point, HistogramDataPoint):
             yield Metric(f"{name}.count", "", description, "counter"), attributes, point.count, False

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import ClassVar, Literal, TypeAlias
 
+from spanhouse_query.metrics.clickhouse.target_labels import AGENT_JOB
+
 from spanhouse_alerting.alert import RESOLVED_RETENTION, Labels, Severity
 from spanhouse_alerting.record import Record
 
@@ -16,10 +18,12 @@ def nodes_of(labels: Labels) -> tuple[str, ...]:
     """Return the names of the services, databases, queues or hosts that an alert is about.
 
     `job` is `namespace/name`. An instance counts only if no service is named, because ids such as `0` are not unique.
+    Agents share a job, but the problems of their hosts are unrelated.
     """
     names = [labels.get("service") or labels.get("service_name"), labels.get("server")]
     if not any(names):
-        names = [labels.get("job", "").rpartition("/")[2] or labels.get("instance")]
+        job = labels.get("job", "")
+        names = [(labels.get("host") if job == AGENT_JOB else job.rpartition("/")[2]) or labels.get("instance")]
     return tuple(dict.fromkeys(name for name in names if name))
 
 

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
+from spanhouse_query.metrics.clickhouse.target_labels import AGENT_JOB
 from spanhouse_query.store_access.reader import Reader
 
 from spanhouse_monitors.condition import Condition
@@ -69,11 +70,11 @@ class _CachedQuery(Generic[T]):
 
 
 def _build_condition(node: Node) -> Condition:
-    """Return the condition of a silent node. It has no label `job`, which would put all nodes into one incident."""
     agent, is_down = node.agent, node.status == "down"
     labels = {
         "alertname": "NodeDown" if is_down else "NodeNotReporting",
         "severity": "error" if is_down else "warning",
+        "job": AGENT_JOB,
         "instance": agent.id,
         "host": agent.name,
         "location": agent.location,

@@ -6,11 +6,11 @@ import re
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
 
-from spanhouse_query.metrics.clickhouse.target_labels import INSTANCE, JOB, REPLICA_INSTANCE
+from spanhouse_query.metrics.clickhouse.target_labels import HOST, INSTANCE, JOB, REPLICA_INSTANCE
 from spanhouse_query.metrics.series.selector import Alternatives, Matcher
 from spanhouse_query.store_access.reader import Reader
 
-_RESOURCE_LABELS = {"job": JOB, "instance": INSTANCE}
+_RESOURCE_LABELS = {"job": JOB, "instance": INSTANCE, "host": HOST}
 _RESOURCES = "resource_id IN (SELECT id FROM resources WHERE tenant = {{tenant:String}} AND {condition})"
 HAS_RESOURCE = _RESOURCES.format(condition="true")
 # The labels of StoredSeries.distinguishing_labels.
@@ -69,7 +69,7 @@ class SeriesConditions:
         return self._compare(_SERIES_LABELS.get(matcher.name) or self._attribute(matcher.name), matcher)
 
     def _resource_condition(self, value: str, matcher: Matcher) -> str:
-        """Return an SQL condition for a matcher on the label `job` or `instance`.
+        """Return an SQL condition for a matcher on the label `job`, `instance` or `host`.
 
         The label comes from the resource that sends a series, or from the data points if the resource does not define
         it. value: SQL expression for the label's value in the resource.

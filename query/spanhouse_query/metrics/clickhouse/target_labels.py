@@ -11,6 +11,9 @@ from spanhouse_query.store_access.reader import Reader
 JOB = """if(attributes['service.name'] = '', '', if(attributes['service.namespace'] = '', attributes['service.name'],
     concat(attributes['service.namespace'], '/', attributes['service.name'])))"""
 INSTANCE = "attributes['service.instance.id']"
+AGENT_JOB = "spanhouse-agent"
+"""The job of all agents. Their instances are random ids, so their series also have the label `host`."""
+HOST = f"if({JOB} = '{AGENT_JOB}', attributes['host.name'], '')"
 
 _CACHE_NANOSECONDS = 15 * 10**9
 # Attributes that identify where a process runs, most specific first.
@@ -42,8 +45,10 @@ ORDER BY job
 
 
 def target_labels(resource: Mapping[str, str]) -> dict[str, str]:
-    """Return the labels `job` and `instance` of a resource, if it has the attributes for them."""
+    """Return the labels `job` and `instance` of a resource, and `host` of an agent, if it has their attributes."""
     labels = {"job": _job(resource), "instance": resource.get("service.instance.id", "")}
+    if labels["job"] == AGENT_JOB:
+        labels["host"] = resource.get("host.name", "")
     return {label: value for label, value in labels.items() if value}
 
 
