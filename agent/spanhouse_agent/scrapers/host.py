@@ -23,7 +23,7 @@ Scraper: TypeAlias = Callable[[int], Iterable[Point]]
 SCRAPERS = ("cpu", "load", "memory", "filesystem", "disk", "network", "system")
 """The names of the built-in scrapers."""
 MAX_SERIES = 10
-MAX_POINTS = 92
+MAX_POINTS = 95
 """Leaves room for the agent's own metrics in a report of 100 points."""
 _ENTRY_POINTS = "spanhouse_agent_scrapers"
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 _MISSED_REPORTS = 3
 # A report is inserted and then read into the registry. With short intervals, that takes longer than three of them.
-_MAX_DELAY = 25_000
+_MAX_DELAY = 30_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

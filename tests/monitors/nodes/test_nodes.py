@@ -1,0 +1,237 @@
+import anyio
+import pytest
+from prometheus_client import CollectorRegistry
+from spanhouse_alerting.alert import Alert
+from spanhouse_alerting.incidents.call_graph import CallGraph
+from spanhouse_alerting.incidents.grouping import connect
+from spanhouse_monitors.nodes.agent import Agent
+from spanhouse_monitors.nodes.http_api import node_endpoints
+from spanhouse_query import create_app
+from spanhouse_query.http_api.endpoint import EndpointAdapter
+from starlette.testclient import TestClient
+
+from tests.alerting.clock import NOON
+from tests.monitors.nodes.reports import DAY, HOUR, MINUTE, SECOND, Network
+
+
+def test_restarted_agent_is_one_agent_with_its_latest_settings(network):
+    network.report("a", ago=HOUR, resource={"service.version": "1"})
+    network.report("a", ago=HOUR - SECOND, uptime=None, resource={"service.version": "1"})
+    resource = {
+        "service.version": "2",
+        "spanhouse.agent.location": "eu-west",
+        "spanhouse.agent.address": "10.0.0.1",
+        "spanhouse.agent.interval": 60_000,
+        "cloud.region": "eu",
+        "cloud.availability_zone": "eu-1",
+        "os.type": "linux",
+    }
+    network.report("a", checks="v2", resource=resource)
+    network.report("a", ago=MINUTE, resource=resource)
+    network.report("a", ago=-DAY, checks="from a wrong clock")
+    network.report("gone", ago=DAY + SECOND)
+    network.report("application", resource={"service.name": "shop"})
+
+    assert network.agents() == (
+        Agent(
+            id="a",
+            location="eu-west",
+            last_report=network.now,
+            host_name="a.example",
+            region="eu",
+            zone="eu-1",
+            address="10.0.0.1",
+            os="linux",
+            version="2",
+            interval=60_000,
+            collector="https://a.example",
+            checks_version="v2",
+        ),
+    )
+
+
+def test_registry_is_cached_and_keeps_silent_agents_for_a_day(network):
+    def ids(later):
+        network.now += later
+        return [agent.id for agent in network.agents()]
+
+    network.report("expiring", ago=DAY - MINUTE)
+    network.report("silent", ago=HOUR, resource={"spanhouse.agent.interval": "often"})
+    first = network.agents()
+    network.report("new")
+    network.report("late", ago=HOUR)
+
+    assert network.agents() is first
+    assert network.statements == 1
+    assert ids(10 * SECOND) == ["expiring", "new", "silent"]
+    assert ids(MINUTE) == ["new", "silent"]
+    assert ids(15 * MINUTE) == ["late", "new", "silent"]
+
+
+def test_concurrent_requests_share_one_read(network):
+    async def ask():
+        async with anyio.create_task_group() as tasks:
+            for _ in range(20):
+                tasks.start_soon(network.registry.agents, network.tenant)
+
+    anyio.run(ask)
+
+    assert network.statements == 1
+
+
+def test_tenant_is_listed_within_a_minute(network):
+    def is_listed():
+        return network.tenant in anyio.run(network.registry.tenants)
+
+    assert not is_listed()
+    network.report("a")
+    network.flush()
+    assert not is_listed()
+    network.now += MINUTE
+    assert is_listed()
+
+
+@pytest.fixture(scope="module")
+def judged(shared_store):
+    network = Network(shared_store)
+    network.report("fine", cpu=0.89, memory=0.5, disks={"/": 0.1}, packets=9950, errors=50)
+    network.report("fine", ago=6 * MINUTE, cpu=1.0)
+    network.report("spike", ago=MINUTE, cpu=0.5)
+    for _ in range(9):
+        network.report("spike", cpu=1.0)
+    network.report("busy", cpu=0.9)
+    network.report("full", memory=0.92, disks={"/": 0.5, "/data": 0.97})
+    network.report("noisy", packets=990, errors=10)
+    network.report("bad cable", packets=950, errors=50)
+    network.report("idle", packets=3, errors=1)
+    network.report("late", ago=89 * SECOND)
+    network.report("frequent", ago=20 * SECOND, resource={"spanhouse.agent.interval": 1000})
+    network.report("unwatched", ago=90 * SECOND)
+    network.report("stopped", ago=HOUR, uptime=None)
+    network.report("dead", ago=10 * MINUTE, resource={"cloud.region": "eu"})
+    network.report("tie", ago=2 * MINUTE, peers={"fine": 0})
+    network.report("unknown", ago=2 * MINUTE)
+    network.report("w1", ago=MINUTE, peers={"dead": 1})
+    network.report("w1", peers={"dead": 0, "tie": 0, "unknown": 0, "stopped": 0, "w2": 0})
+    network.report("w2", peers={"dead": 0, "tie": 1, "unknown": None, "w1": 1})
+    network.report("w3", peers={"dead": 1, "unknown": None, "isolated": 0, "w1": 1})
+    network.report("w3", ago=3 * MINUTE, peers={"tie": 0})
+    network.report("isolated", peers={"w3": 0})
+    network.flush()
+    return network
+
+
+@pytest.mark.parametrize(
+    ("name", "status", "reasons"),
+    [
+        ("fine", "healthy", []),
+        ("spike", "healthy", []),
+        ("busy", "degraded", ["CPU is 90.0% used"]),
+        ("full", "unhealthy", ["file system /data is 97.0% used", "memory is 92.0% used"]),
+        ("noisy", "degraded", ["1.0% of packets have errors"]),
+        ("bad cable", "unhealthy", ["5.0% of packets have errors"]),
+        ("idle", "healthy", []),
+        ("late", "healthy", []),
+        ("frequent", "healthy", []),
+        ("unwatched", "not_reporting", ["no report for 90 s"]),
+        ("stopped", "stopped", ["the agent was shut down"]),
+        ("dead", "down", ["no report for 10 min", "2 of 3 watchers cannot reach it"]),
+        ("tie", "not_reporting", ["no report for 2 min", "1 of 2 watchers cannot reach it"]),
+        ("unknown", "not_reporting", ["no report for 2 min", "1 of 3 watchers cannot reach it"]),
+        ("w1", "healthy", []),
+        ("w3", "degraded", ["1 of 2 peers are unreachable"]),
+        ("isolated", "unhealthy", ["1 of 1 peers are unreachable"]),
+    ],
+)
+def test_status_is_the_worst_signal(judged, name, status, reasons):
+    node = judged.read()[name]
+
+    assert (node.status, node.reasons) == (status, reasons)
+
+
+def test_silent_nodes_are_conditions_in_separate_incidents(judged):
+    conditions = {condition.labels["instance"]: condition for condition in judged.conditions()}
+
+    assert {name: condition.labels["alertname"] for name, condition in conditions.items()} == {
+        "dead": "NodeDown",
+        **dict.fromkeys(["tie", "unknown", "unwatched"], "NodeNotReporting"),
+    }
+    assert conditions["dead"].labels == {
+        "alertname": "NodeDown",
+        "severity": "error",
+        "job": "spanhouse-agent",
+        "instance": "dead",
+        "host": "dead.example",
+        "location": "office",
+        "region": "eu",
+    }
+    assert conditions["dead"].since == NOON - 10 * MINUTE + 90 * SECOND
+    assert conditions["tie"].labels["severity"] == "warning"
+    alerts = [[Alert(labels=item.labels, state="firing", active_at=item.since)] for item in conditions.values()]
+    assert len(connect(alerts, CallGraph())) == len(alerts)
+
+
+def test_condition_stays_the_same_until_the_node_reports(network):
+    network.report("a", ago=2 * MINUTE)
+    (first,) = network.conditions()
+    network.now += MINUTE
+    assert network.conditions() == [first]
+
+    network.report("a")
+    network.now += 10 * SECOND
+    statements = network.statements
+    assert network.conditions() == []
+    assert network.statements == statements + 1
+
+
+@pytest.fixture
+def get(network, monkeypatch):
+    monkeypatch.setattr("spanhouse_query.http_api.endpoint.time", type("Clock", (), {"time_ns": lambda: NOON * 10**6}))
+    app = create_app(
+        network.store, registry=CollectorRegistry(), more_endpoints={EndpointAdapter: node_endpoints(network.nodes)}
+    )
+    with TestClient(app, "http://localhost") as client:
+
+        def get(path, **parameters):
+            network.flush()
+            return client.get(path, params=parameters, headers={"X-Scope-OrgID": network.tenant})
+
+        yield get
+
+
+def test_nodes_are_listed_worst_first_and_filtered(network, get):
+    def ids(**parameters):
+        return [node["id"] for node in get("/api/v1/nodes", **parameters).json()["nodes"]]
+
+    network.report("a", uptime=None)
+    network.report("b", resource={"cloud.region": "eu", "cloud.availability_zone": "eu-1"})
+    network.report("c", cpu=0.95, resource={"cloud.region": "eu", "spanhouse.agent.location": "cloud"})
+    network.report("d", ago=HOUR, resource={"host.name": "Web-1"})
+
+    assert ids() == ["d", "c", "b", "a"]
+    assert [ids(region="eu"), ids(region=""), ids(zone="eu-1")] == [["c", "b"], ["d", "a"], ["b"]]
+    assert [ids(location="cloud"), ids(name="web"), ids(name="d")] == [["c"], ["d"], ["d"]]
+    assert get("/api/v1/nodes", limit=1).json()["meta"] == {"total": 4, "truncated": True}
+    answer = get("/api/v1/nodes", region="eu", status="healthy").json()
+    assert [node["id"] for node in answer["nodes"]] == ["b"]
+    assert {status: count for status, count in answer["statuses"].items() if count} == {"degraded": 1, "healthy": 1}
+    assert get("/api/v1/nodes", status="ill").status_code == 400
+
+
+def test_node_has_its_watchers_and_history(network, get):
+    network.report("rack/a", ago=2 * HOUR, cpu=1.0)
+    network.report("rack/a", ago=10 * MINUTE, cpu=0.25, disks={"/": 0.5, "/data": 0.75})
+    network.report("rack/a", ago=10 * MINUTE - 30 * SECOND, cpu=0.75)
+    network.report("rack/a", memory=0.5)
+    network.report("b", cpu=1.0, peers={"rack/a": 1})
+
+    node = get("/api/v1/nodes/rack%2Fa").json()
+
+    now, earlier = str(NOON * 10**6), str((NOON - 10 * MINUTE) * 10**6)
+    assert (node["status"], node["last_report"], node["interval_ns"]) == ("healthy", now, 30 * 10**9)
+    assert node["watchers"] == [{"id": "b", "name": "b.example", "location": "office", "reachable": True, "at": now}]
+    assert node["history"] == [
+        {"at": earlier, "cpu": 0.5, "memory": None, "disk": 0.75},
+        {"at": now, "cpu": None, "memory": 0.5, "disk": None},
+    ]
+    assert get("/api/v1/nodes/c").status_code == 404
