@@ -1,0 +1,1 @@
+"""Benchmarks of agents, checks and the primary."""
