@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 
@@ -38,13 +39,16 @@ class Leader:
         alerting: Alerting | None,
         catch_up: Callable[[], Awaitable[None]] | None = None,
         clock: Callable[[], int] = unix_milliseconds,
+        monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self._monitors = monitors
         self._alerting = alerting
         self._catch_up = catch_up
         self._clock = clock
         pool = monitors.store.open_pool(1, QueryLimits(seconds=30, threads=1))
-        self._lease = Lease(pool, "monitors", is_only_process=monitors.is_only_process, clock=clock)
+        self._lease = Lease(
+            pool, "monitors", is_only_process=monitors.is_only_process, clock=clock, monotonic=monotonic
+        )
         self._leading_since = clock()
 
     @property
