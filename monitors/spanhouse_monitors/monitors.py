@@ -11,6 +11,7 @@ from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_storage import Store
 
 from spanhouse_monitors.agreement.agreement import Agreement
+from spanhouse_monitors.agreement.http_api import check_endpoints
 from spanhouse_monitors.checks.assignment import Assignments
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.http_api import editing_endpoints
@@ -18,6 +19,7 @@ from spanhouse_monitors.nodes.http_api import node_endpoints
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
 from spanhouse_monitors.repetition import repeat
+from spanhouse_monitors.service_health.http_api import health_endpoints
 
 _REFRESH_SECONDS = 2.0
 
@@ -53,7 +55,9 @@ class Monitors:
     def endpoints(self) -> list[Endpoint]:
         return [
             *editing_endpoints(self.catalogue),
+            *check_endpoints(self.agreement),
             *node_endpoints(self.nodes),
+            *health_endpoints(self.agreement),
         ]
 
     async def follow_checks(self) -> None:
