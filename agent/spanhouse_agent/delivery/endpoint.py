@@ -31,12 +31,16 @@ class CollectorEndpoint:
         self._access = access
         self._destination = access.destination(collector + path)
         self._http = HttpEndpoint(self._destination)
+        self._is_closed = False
 
     def send(self, compressed_body: bytes) -> ExportResponse:
         if (destination := self._access.destination(self._destination.url)) != self._destination:
             self._http.close()
             self._http, self._destination = HttpEndpoint(destination), destination
-        response = self._http.send(compressed_body)
+        http = self._http
+        response = http.send(compressed_body)
+        if self._is_closed or http is not self._http:  # another thread has closed it during the request
+            http.close()
         if response.status or response.result is ExportResult.SUCCESS:
             self._access.record_response()
         if response.result is ExportResult.SUCCESS:
@@ -51,4 +55,5 @@ class CollectorEndpoint:
         return replace(response, result=ExportResult.RETRYABLE_ERROR, reason=self.problem)
 
     def close(self) -> None:
+        self._is_closed = True
         self._http.close()

@@ -102,6 +102,8 @@ class Stream:
 
     def close(self, timeout: float) -> None:
         """Deliver the queue, and store what no collector has accepted in time."""
+        if self._sender.closing.is_set():
+            return
         self._thread.flush(timeout * 0.6)
         self._sender.closing.set()
         self._replay.wake()
