@@ -27,7 +27,7 @@ from spanhouse_monitors.nodes.registry import Registry
 logger = logging.getLogger("spanhouse")
 
 _RETRY_DELAY = 5000
-_FEW_AGENTS = 20  # so few can ask more often, and then run a new check within seconds
+_FEW_AGENTS = 50  # so few can ask more often, and then run a new check within seconds
 
 
 @dataclass(frozen=True, slots=True)
