@@ -13,6 +13,7 @@ from spanhouse_cli.commands.config import config
 from spanhouse_cli.commands.demo import demo
 from spanhouse_cli.commands.keys import keys
 from spanhouse_cli.commands.migrate import migrate
+from spanhouse_cli.commands.primary import primary, witness
 from spanhouse_cli.commands.quarantine import quarantine
 from spanhouse_cli.commands.servers import collector, query, up
 from spanhouse_cli.commands.status import status
@@ -44,5 +45,8 @@ def main() -> None:
     """
 
 
-for command in (up, demo, status, alerts, checks, nodes, config, migrate, keys, quarantine, collector, query, agent):
+for command in (
+    *(up, demo, status, alerts, checks, nodes, primary),
+    *(config, migrate, keys, quarantine, collector, query, agent, witness),
+):
     main.add_command(command)

@@ -12,6 +12,9 @@ from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
 from spanhouse_monitors.leader import Leader
 from spanhouse_monitors.monitors import Monitors
+from spanhouse_monitors.primary.connection import PATH as VOTE_PATH
+from spanhouse_monitors.primary.group import Group
+from spanhouse_monitors.primary.http_api import primary_endpoints
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_storage import DataDirectory, Store, StoreError
@@ -30,13 +33,22 @@ class MonitorService:
     """The parts of a server process that concern checks and nodes. Whatever it starts adds its cleanup to `stack`."""
 
     def __init__(
-        self, settings: Settings, store: Store, config: QueryConfig, shutdown: Shutdown, stack: AsyncExitStack
+        self,
+        settings: Settings,
+        store: Store,
+        config: QueryConfig,
+        group: Group | None,
+        shutdown: Shutdown,
+        stack: AsyncExitStack,
     ) -> None:
         self._settings = settings
+        self._group = group
         self._shutdown = shutdown
         self._stack = stack
         try:
-            self._monitors = Monitors(store, config, settings.checks_file, is_only_process=settings.embedded)
+            self._monitors = Monitors(
+                store, config, settings.checks_file, is_only_process=settings.embedded, is_editable=group is None
+            )
         except InvalidFile as error:
             raise ConfigurationError(f"invalid checks_file\n\n{error}") from error
 
@@ -46,11 +58,13 @@ class MonitorService:
         self._run_in_background(self._monitors.follow_checks(), "checks")
 
     def endpoints(self) -> list[Endpoint]:
-        return self._monitors.endpoints()
+        return [*self._monitors.endpoints(), *primary_endpoints(self._group)]
 
     def add_routes(self, collector: Collector) -> ASGIApp:
-        """Return the web application of a collector, with the routes for agents."""
+        """Return the web application of a collector, with the routes for agents and other members."""
         routes = {("GET", "/checks"): checks_handler(collector, self._monitors.assignments)}
+        if self._group is not None:
+            routes["POST", VOTE_PATH] = self._group.respond
         return RoutesMiddleware(collector.http_app, routes)
 
     def start_leader(self, collector: Collector | None, alerting: Alerting | None) -> None:

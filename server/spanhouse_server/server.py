@@ -20,6 +20,7 @@ from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
 from spanhouse_collector.signals import METRICS, TRACES
+from spanhouse_monitors.primary.group import Group
 from spanhouse_query import QueryConfig, QueryMetrics, create_app
 from spanhouse_query.http_api.endpoint import EndpointAdapter
 from spanhouse_storage import (
@@ -49,6 +50,7 @@ from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from spanhouse_server.internal_telemetry.self_metrics import SelfMetrics
 from spanhouse_server.internal_telemetry.self_tracing import SelfTracing
 from spanhouse_server.logging_setup import configure_logging
+from spanhouse_server.membership import Membership
 from spanhouse_server.monitor_service import MonitorService
 from spanhouse_server.process_tuning import freeze_imports, keep_freed_memory, raise_file_limit
 from spanhouse_server.query_activity import QueryActivityInterceptor, QueryActivityMiddleware
@@ -131,16 +133,22 @@ class Server:
         self._listen()
         alerting_files = self._load_alerting_files()
         self._lock_data_directory()
+        membership = self._join_group()
+        group = membership.group if membership else None
         if not await self._open_store():
             return
         await asyncio.to_thread(self._prepare_schema)
         self._stack.push_async_callback(self._http_servers.stop)
-        self._monitors = MonitorService(self._settings, self._store, self._query_config(), self._shutdown, self._stack)
+        self._monitors = MonitorService(
+            self._settings, self._store, self._query_config(), group, self._shutdown, self._stack
+        )
         await self._monitors.start()
         if self._role.collects:
             await self._start_collector()
         if alerting_files is not None:
-            await self._start_alerting(alerting_files)
+            await self._start_alerting(alerting_files, group)
+        if membership is not None:
+            membership.start()
         if self._role.answers:
             self._monitors.start_leader(self._collector, self._alerting)
         await self._start_query_api()
@@ -182,6 +190,14 @@ class Server:
             self._data_directory.lock()
             self._stack.callback(self._data_directory.unlock)
             self._data_directory.runtime.unlink(missing_ok=True)  # left behind by a killed process
+
+    def _join_group(self) -> Membership | None:
+        if not self._settings.members:
+            return None
+        # As the primary, any other process would keep the others from sending notifications, and send none itself.
+        if self._role is not UP or not self._settings.alerting:
+            raise ConfigurationError("`members` is set, but only `spanhouse up` with `alerting` can be a member")
+        return Membership(self._settings, self._files.tls, self._registry, self._shutdown, self._stack)
 
     async def _open_store(self) -> bool:
         """Connect to the store, and wait for it if necessary. Return False if a shutdown is requested meanwhile."""
@@ -247,12 +263,13 @@ class Server:
         # The other half of the time is for the HTTP servers, the queries and the engine.
         await collector.stop(self._shutdown.remaining(share=0.5))
 
-    async def _start_alerting(self, files: Configuration) -> None:
+    async def _start_alerting(self, files: Configuration, group: Group | None) -> None:
         options = AlertingOptions(
             configuration=files,
             query=self._query_config(),
             is_only_process=self._settings.embedded,
             catch_up=self._collector.store_recent_data if self._collector else None,
+            member=group,
         )
         alerting = self._alerting = Alerting(self._store, options, self._registry)
         self._stack.push_async_callback(lambda: alerting.stop(self._shutdown.remaining(share=0.3)))

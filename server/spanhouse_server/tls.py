@@ -27,6 +27,7 @@ class Tls(ReloadableFile):
         contexts = {require: self._create_context(require_certificate=require) for require in (False, True)}
         self._certificate = self._read_certificate()
         self._contexts = contexts
+        self._client_context: ssl.SSLContext | None = None
         return {"tls_cert": str(self._cert)}
 
     def http_context(self, *, require_certificate: bool) -> ssl.SSLContext:
@@ -37,6 +38,21 @@ class Tls(ReloadableFile):
 
         context = self._create_context(require_certificate=require_certificate)
         context.sni_callback = use_current_certificate  # called at each handshake, also without a server name
+        return context
+
+    def client_context(self) -> ssl.SSLContext:
+        """Return the TLS configuration for requests to other members, which presents the certificate. Raises OSError.
+
+        It trusts the system's authorities, those of clients, and the file with the certificate itself.
+        """
+        if (context := self._client_context) is None:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+            context.load_default_certs()
+            for path in filter(None, (self._cert, self._client_ca)):
+                context.load_verify_locations(path)
+            context.load_cert_chain(self._cert, self._key, password=b"")
+            self._client_context = context
         return context
 
     def grpc_credentials(self) -> grpc.ServerCredentials:

@@ -8,8 +8,8 @@ from spanhouse_cli.main import main
 from spanhouse_server.configuration.settings import OPTIONS
 
 COMMANDS = [
-    *("up", "demo", "status", "alerts", "checks", "nodes"),
-    *("config", "migrate", "keys", "quarantine", "collector", "query", "agent"),
+    *("up", "demo", "status", "alerts", "checks", "nodes", "primary"),
+    *("config", "migrate", "keys", "quarantine", "collector", "query", "agent", "witness"),
 ]
 
 

@@ -5,13 +5,14 @@ from prometheus_client import CollectorRegistry
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector, CollectorConfig
+from spanhouse_monitors.primary.group import Group
 from spanhouse_query import create_app
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from spanhouse_storage import DataDirectory, EmbeddedConfig, StoreConfig, open_store
 
-from docs.tables import ALERTING_METRICS, COLLECTOR_METRICS, PROCESS_METRICS, QUERY_METRICS
+from docs.tables import ALERTING_METRICS, COLLECTOR_METRICS, GROUP_METRICS, PROCESS_METRICS, QUERY_METRICS
 
-DEFINITIONS = [*COLLECTOR_METRICS, *QUERY_METRICS, *ALERTING_METRICS, *PROCESS_METRICS]
+DEFINITIONS = [*COLLECTOR_METRICS, *QUERY_METRICS, *ALERTING_METRICS, *GROUP_METRICS, *PROCESS_METRICS]
 
 
 @pytest.mark.anyio
@@ -22,6 +23,7 @@ async def test_server_registers_exactly_the_documented_metrics(tmp_path):
         Collector(CollectorConfig(), store, DataDirectory(tmp_path / "data"), registry)
         create_app(store, registry=registry)
         Alerting(store, AlertingOptions(), registry)
+        Group("a", {"a": "http://127.0.0.1:1"}, "key", tmp_path, registry)
         ProcessMetrics(registry, service="spanhouse", version="1")
 
     families = [family for family in registry.collect() if family.name.startswith("spanhouse")]

@@ -23,7 +23,7 @@ QUERY_EXAMPLES = """
 spanhouse query --store http://clickhouse:8123
 spanhouse query --config /etc/spanhouse.yaml --http 0.0.0.0:8080
 """
-_UP_ONLY = ("engine_memory", "local_agent")
+_UP_ONLY = ("engine_memory", "local_agent", "member", "members", "members_key_file")
 _COLLECTOR_ONLY = ("data_dir", "otlp_grpc", "otlp_http", "zipkin", "keys_file", "cors_origins")
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from spanhouse_server.configuration import sources
+from spanhouse_server.configuration.members import MEMBERS
 from spanhouse_server.configuration.option_types import CLICKHOUSE_STORE, HTTP_URL, SECRET
 from spanhouse_server.configuration.settings import OPTIONS, Settings
 from spanhouse_server.configuration.sources import CONFIG_VARIABLE, DEFAULT, Origin, Problem
@@ -23,7 +24,10 @@ _PRECEDENCE = ("default", "file", "environment", "flag")
 # Everything before the host of a URL may contain a password, also in an invalid URL.
 _CREDENTIALS = re.compile(r"(\w+://)?.*@", re.DOTALL)
 _RETENTION = ("retention_spans", "retention_minutes", "retention_hours", "retention_days")
-_REQUIRED_WITH = (("tls_cert", "tls_key"), ("tls_key", "tls_cert"), ("tls_client_ca", "tls_cert"))
+_REQUIRED_WITH = (
+    *(("tls_cert", "tls_key"), ("tls_key", "tls_cert"), ("tls_client_ca", "tls_cert")),
+    *(("member", "members"), ("members", "members_key_file")),
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +88,7 @@ def load(
 
 def _invalid_value(name: str, text: str, origin: Origin) -> Problem:
     option_type = OPTIONS[name].type
-    if option_type in (CLICKHOUSE_STORE, HTTP_URL):
+    if option_type in (CLICKHOUSE_STORE, MEMBERS, HTTP_URL):
         text = _CREDENTIALS.sub(r"\1***@", text)
     value = "" if option_type is SECRET else f" {text!r}"
     return Problem(origin, f"invalid value{value} for {name}; expected {option_type.syntax}")
@@ -97,8 +101,10 @@ def _find_conflicts(settings: Settings, origins: Mapping[str, Origin]) -> Iterat
         yield Problem(origins["store_password_file"], f"store_password_file and store_password ({place}) are both set")
         return
     for name, other in _REQUIRED_WITH:
-        if getattr(settings, name) is not None and getattr(settings, other) is None:
+        if getattr(settings, name) and not getattr(settings, other):
             yield Problem(origins[name], f"{name} requires {other}")
+    if settings.member and settings.members and settings.member not in (names := dict(settings.members)):
+        yield Problem(origins["member"], f"members has no {settings.member!r}; it has: {', '.join(names)}")
     for finer, coarser in pairwise(_RETENTION):
         limit = getattr(settings, coarser)
         if limit is not None and limit < getattr(settings, finer):

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from spanhouse_server.configuration import option_types as types
 from spanhouse_server.configuration.address import Address, UnixAddress
+from spanhouse_server.configuration.members import MEMBERS
 from spanhouse_server.configuration.options import Option, OptionGroup
 from spanhouse_server.configuration.tenant_rates import TENANT_RATES, TenantRate
 
@@ -282,6 +283,16 @@ class Settings:
         types.SWITCH,
         True,
         "Let `spanhouse up` start an agent in the location `local` once a check may run there.",
+    )
+    member: str | None = MONITORS.option(types.TEXT, None, "Name of this instance in `members`.")
+    members: tuple[tuple[str, str], ...] = MONITORS.option(
+        MEMBERS,
+        (),
+        "Instances with separate stores that elect a primary, in failover order, each with the URL of its `otlp_http`. "
+        "Only the primary sends notifications.",
+    )
+    members_key_file: Path | None = MONITORS.option(
+        types.READABLE_FILE, None, "File with the key that all `members` share."
     )
 
     log_level: str = OPERATION.option(
