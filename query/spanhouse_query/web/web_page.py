@@ -19,6 +19,8 @@ PAGE_PATHS = (
     "/traces/{trace_id}",
     "/errors",
     "/alerts",
+    "/checks",
+    "/network",
     "/metric",
     "/status",
 )

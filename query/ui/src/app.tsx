@@ -9,10 +9,10 @@ import { Palette } from "./shell/command-palette";
 import { availablePages } from "./shell/pages";
 import { Sidebar } from "./shell/sidebar";
 import "./shell/shell.css";
-import { handleLinkClick, link, pathSegments } from "./state/location";
+import { handleLinkClick, link, parameter, pathSegments } from "./state/location";
 
-/** Pages that do not depend on the time range. */
-const PAGES_WITHOUT_TIME = ["status"];
+/** Pages that do not depend on the time range, unless they show the history of a check. */
+const PAGES_WITHOUT_TIME = ["checks", "network", "status"];
 
 const ServicePage = lazy(async () => (await import("./pages/service/page")).ServicePage);
 
@@ -37,7 +37,7 @@ export function App() {
             </a>
           )}
           <h1>{service ? <Name value={service} /> : rest.length ? "Trace" : (title ?? "Not found")}</h1>
-          {!PAGES_WITHOUT_TIME.includes(name) && <RangePicker />}
+          {(!PAGES_WITHOUT_TIME.includes(name) || parameter("check") !== "") && <RangePicker />}
         </header>
         {service ? <ServicePage /> : page ? <page.component /> : <p>This page does not exist.</p>}
       </main>

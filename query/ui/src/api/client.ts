@@ -45,6 +45,25 @@ export async function fetchJson<T>(
   );
 }
 
+/** The result of a request that changes something, or why it failed and which key of its body is invalid. */
+export interface Outcome<T> {
+  result?: T;
+  error?: string;
+  parameter?: string | undefined;
+}
+
+export async function sendJson<T>(method: string, path: string, body?: object): Promise<Outcome<T>> {
+  const options = { method, headers: { "Content-Type": "application/json" }, body: body ? JSON.stringify(body) : null };
+  const response = await fetch(path, options).catch(() => undefined);
+  if (!response) return { error: "the query service cannot be reached: it may be restarting" };
+  const json: unknown = await response.json().catch(() => undefined);
+  if (response.ok) return { result: json as T };
+  // The native API has `detail`, and Alertmanager's has `message` or only a text.
+  const { detail, message, parameter } = (json ?? {}) as { detail?: string; message?: string; parameter?: string };
+  const reason = typeof json === "string" ? json : (detail ?? message);
+  return { error: reason || `the service responded with status ${response.status}`, parameter };
+}
+
 export function requestUrl(...[path, parameters]: ApiRequest): string {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(parameters)) {

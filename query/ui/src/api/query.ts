@@ -31,11 +31,12 @@ export function withError<T>(last: StoredResult<T>, key: string, error: ApiError
  *
  * `refetchOnUpdate`: whether newly stored data can change the response, so that it has to be loaded again.
  * `revision`: when it changes, the path is loaded again while the last response stays current.
+ * `seconds`: the length of the time range, which determines the pause between two loads.
  */
 export function useQuery<T>(
   path: string,
   parameters: QueryParameters,
-  { refetchOnUpdate = isLive.value, revision = "" } = {},
+  { refetchOnUpdate = isLive.value, revision = "", seconds = rangeSeconds.peek() } = {},
 ): QueryResult<T> {
   const key = path && JSON.stringify([path, parameters]);
   const [result, setResult] = useState<StoredResult<T>>({ key: "" });
@@ -54,7 +55,7 @@ export function useQuery<T>(
         return true;
       }
     };
-    const scheduler = createRefreshScheduler(load, rangeSeconds.peek());
+    const scheduler = createRefreshScheduler(load, seconds);
     const unsubscribe = refetchOnUpdate ? liveUpdates.subscribe(scheduler.requestRefresh) : undefined;
     if (!refetchOnUpdate) scheduler.requestRefresh();
     return () => {
@@ -65,4 +66,9 @@ export function useQuery<T>(
   }, [key, refetchOnUpdate, revision]);
   const isCurrent = result.key === key;
   return { data: result.data, error: isCurrent ? result.error : undefined, isLoading: !isCurrent };
+}
+
+/** Load the present state of something, whatever time range is selected. It is at most a few seconds old. */
+export function usePresent<T>(path: string, parameters: QueryParameters = {}, revision = ""): QueryResult<T> {
+  return useQuery<T>(path, parameters, { refetchOnUpdate: true, revision, seconds: 2500 });
 }

@@ -5,12 +5,18 @@ const PATHS = {
   traces: "M2 3.5h8M4.5 8h8M7 12.5h7",
   errors: "M8 2.5l6.25 11H1.75zM8 6.75v3M8 11.5h.01",
   alerts: "M2.5 11.5h11L12 9.5v-3a4 4 0 0 0-8 0v3zM6.75 13.75h2.5",
+  checks: "M8 2a6 6 0 1 0 .01 0M5.4 8.2l1.8 1.8 3.4-3.8",
+  network: "M8 2a6 6 0 1 0 .01 0M2 8h12M8 2c-3.3 3.3-3.3 8.7 0 12M8 2c3.3 3.3 3.3 8.7 0 12",
   metrics: "M2 2.5v11h12M4.5 10.5l3-4 2.5 2 3.5-5",
   status: "M1.5 8.5h3l2-5.5 3 10.5 2-5h3",
   search: "M7 2.5a4.5 4.5 0 1 0 .01 0M10.3 10.3l3.5 3.5",
   keys: "M1.75 4h12.5v8H1.75zM4 6.5h.01M6.7 6.5h.01M9.3 6.5h.01M12 6.5h.01M5 9.5h6",
   table: "M2 3h12v10H2zM2 6.5h12M6 3v10",
   close: "M4 4l8 8M12 4l-8 8",
+  good: "M3.5 8.5l3 3 6-7",
+  warning: "M8 3.5v5.5M8 12.25h.01",
+  unknown: "M5.5 5.75a2.5 2.5 0 1 1 3.75 2.15C8.5 8.35 8 8.75 8 9.75M8 12.5h.01",
+  paused: "M6 4v8M10 4v8",
 } as const;
 
 export type IconName = keyof typeof PATHS;

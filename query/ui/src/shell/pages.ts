@@ -49,6 +49,20 @@ const PAGES: readonly Page[] = [
     component: lazy(async () => (await import("../pages/alerts/page")).AlertsPage),
   },
   {
+    name: "checks",
+    title: "Checks",
+    icon: "checks",
+    shortcut: "c",
+    component: lazy(async () => (await import("../pages/checks/page")).ChecksPage),
+  },
+  {
+    name: "network",
+    title: "Network",
+    icon: "network",
+    shortcut: "n",
+    component: lazy(async () => (await import("../pages/network/page")).NetworkPage),
+  },
+  {
     name: "metric",
     title: "Metrics",
     icon: "metrics",

@@ -31,6 +31,11 @@ export function link(to: string, parameters: Record<string, string> = {}): strin
   return target.pathname + target.search;
 }
 
+/** Return the URL of the current page with some other parameters. An empty value removes a parameter. */
+export function linkHere(parameters: Record<string, string>): string {
+  return link(url.value.pathname + url.value.search, parameters);
+}
+
 /** Go to another URL of this application. With `replace`, the back button skips the current one. */
 export function navigate(to: string, { replace = false } = {}): void {
   if (replace) window.history.replaceState(null, "", to);

@@ -33,6 +33,7 @@ export function AlertList({ alerts }: { alerts: readonly Alert[] }) {
 function AlertItem({ alert }: { alert: Alert }) {
   const [form, open, close] = useForm<"silence">();
   const { alertname: _name, severity: _severity, ...labels } = alert.labels;
+  const { trace_id: traceId, ...annotations } = alert.annotations;
   const isAcknowledged = alert.state === "acknowledged";
   const facts = [
     `${isAcknowledged ? "firing" : alert.state} since ${formatTime(alert.ended ?? alert.fired ?? alert.started)}`,
@@ -58,6 +59,8 @@ function AlertItem({ alert }: { alert: Alert }) {
           )}
         </strong>
         <span class="quiet grows">{facts.filter(Boolean).join(", ")}</span>
+        {labels["check_name"] && <a href={link("/checks", { check: labels["check_name"] })}>Open check</a>}
+        {traceId && <a href={link(`/traces/${encodeURIComponent(traceId)}`)}>Open trace</a>}
         {alert.state !== "resolved" && (
           <WriteButton label={`Silence alert ${alert.name}`} onClick={open("silence")}>
             Silence alert
@@ -65,7 +68,7 @@ function AlertItem({ alert }: { alert: Alert }) {
         )}
       </div>
       <code>{labelMatchers(labels)}</code>
-      {[...Object.entries(alert.annotations), ...source].map(([name, text]) => (
+      {[...Object.entries(annotations), ...source].map(([name, text]) => (
         <p key={name}>
           {name !== "summary" && <bdi class="quiet">{name}: </bdi>}
           <LinkedText value={text} />

@@ -1,4 +1,5 @@
 import { summaryLoadedAt } from "../../api/alert-summary";
+import { Age } from "../../components/age";
 import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
 import { SeverityBadge } from "../../components/severity";
@@ -7,7 +8,7 @@ import { link, parameter, setParameters } from "../../state/location";
 import { AlertList } from "./alert-list";
 import { IncidentPanel, useIncidentDetails } from "./incident-panel";
 import { listRange, useAlertQuery } from "./requests";
-import { Age, TruncationNotice } from "./text";
+import { TruncationNotice } from "./text";
 import type { Alert, Incident, ListMeta } from "./types";
 
 /** The value of the parameter `incident` that keeps the incident of a node closed. */

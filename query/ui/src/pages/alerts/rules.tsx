@@ -1,5 +1,6 @@
 import { summaryLoadedAt } from "../../api/alert-summary";
 import { useQuery } from "../../api/query";
+import { currentMinute } from "../../components/age";
 import { Name } from "../../components/name";
 import { ErrorNotice, QueryContent } from "../../components/query-content";
 import { SearchField, searchText } from "../../components/search-field";
@@ -7,7 +8,7 @@ import { type Column, Table } from "../../components/table";
 import { formatDuration, formatPercent } from "../../format";
 import { labelMatchers } from "./matchers";
 import { ReplayButton, ReplayResult, useReplay } from "./replay";
-import { currentMinute, useAlertQuery } from "./requests";
+import { useAlertQuery } from "./requests";
 import { TruncationNotice, formatValue } from "./text";
 import type { ListMeta, Objective, Rule, RuleGroup } from "./types";
 

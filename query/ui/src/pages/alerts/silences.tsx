@@ -1,9 +1,10 @@
+import { currentMinute } from "../../components/age";
 import { QueryContent } from "../../components/query-content";
 import { formatUnixTime } from "../../format";
 import { parameter, setParameters } from "../../state/location";
 import { ActionError, SilenceForm, WriteButton, useForm } from "./forms";
 import { formatMatchers } from "./matchers";
-import { currentMinute, useAction, useAlertQuery } from "./requests";
+import { useAction, useAlertQuery } from "./requests";
 import { LinkedText } from "./text";
 import type { Silence } from "./types";
 

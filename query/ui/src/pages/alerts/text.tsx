@@ -1,6 +1,5 @@
 /** Small texts that all views of alerts use. */
-import { formatCount, formatTime } from "../../format";
-import { currentMinute } from "./requests";
+import { formatCount } from "../../format";
 import type { ListMeta } from "./types";
 
 /** Text from users, in which http and https addresses are links. */
@@ -19,15 +18,6 @@ export function LinkedText({ value }: { value: string }) {
       )}
     </bdi>
   );
-}
-
-/** The time since an instant, in whole units. */
-export function Age({ since }: { since: string }) {
-  void currentMinute.value; // renders again every minute
-  const minutes = Math.floor((Date.now() - Number(since) / 1e6) / 60_000);
-  const hours = Math.floor(minutes / 60);
-  const age = hours >= 48 ? `${Math.floor(hours / 24)} d` : hours >= 2 ? `${hours} h` : `${minutes} min`;
-  return <span title={formatTime(since)}>{minutes < 1 ? "just now" : `${age} ago`}</span>;
 }
 
 export function TruncationNotice({ meta, hint }: { meta: ListMeta; hint: string }) {

@@ -1,0 +1,103 @@
+import { useQuery } from "../../api/query";
+import { Age } from "../../components/age";
+import { Name } from "../../components/name";
+import { QueryContent } from "../../components/query-content";
+import { ServiceLink } from "../../components/service-link";
+import { StateLabel } from "../../components/state";
+import { formatDuration, formatTime } from "../../format";
+import { link } from "../../state/location";
+import { range } from "../../state/range";
+import { labelMatchers } from "../alerts/matchers";
+import { AgentHint } from "./agent-hint";
+import { CheckActions } from "./check-actions";
+import { CheckHistory } from "./check-history";
+import { checkPath } from "./requests";
+import { Expiry, TYPE_NAMES, describeProblem, formatUptime } from "./text";
+import type { Check, CheckDetails, ChecksMeta, Result } from "./types";
+
+interface Props {
+  name: string;
+  /** From the list, so that both show the same state. */
+  check: Check | undefined;
+  meta: ChecksMeta;
+}
+
+/** The present state of a check, and its history in the time range. */
+export function CheckPanel({ name, check, meta }: Props) {
+  const query = useQuery<CheckDetails>(check ? checkPath(name) : "", range.value);
+  if (!check)
+    return (
+      <p class="notice">
+        There is no check <Name value={name} />.
+      </p>
+    );
+  const silent = check.locations.find(({ at }) => at === null);
+  return (
+    <>
+      <h2>
+        <Name value={name} />
+      </h2>
+      <p>
+        <StateLabel state={check.state} />{" "}
+        {check.since && (
+          <span class="quiet">
+            since {formatTime(check.since)} (<Age since={check.since} />)
+          </span>
+        )}
+      </p>
+      <CheckActions check={check} meta={meta} />
+      <Facts check={check} />
+      {!check.paused && (
+        <>
+          <h3>
+            Locations: {check.locations_up} of {check.locations_total} up
+          </h3>
+          <Results results={check.locations} label="Locations" />
+          {(silent || check.locations.length === 0) && <AgentHint location={silent?.location ?? ""} />}
+        </>
+      )}
+      <QueryContent query={query}>
+        {(details) => (
+          <>
+            <CheckHistory details={details} />
+            <h3>Latest failures</h3>
+            <Results results={details.failures} label="Failures" />
+            {details.failures.length === 0 && <p class="notice">No run has failed in this time range.</p>}
+          </>
+        )}
+      </QueryContent>
+    </>
+  );
+}
+
+function Facts({ check }: { check: Check }) {
+  const { type, target, interval_ns, uptime, certificate_expires, service, labels } = check;
+  const facts = {
+    [TYPE_NAMES[type] ?? type]: <Name value={target} />,
+    Interval: formatDuration(interval_ns),
+    Uptime: uptime["30d"] !== null && `${formatUptime(uptime["1d"])} in a day, ${formatUptime(uptime["30d"])} in 30 days`,
+    Certificate: certificate_expires && [<Expiry at={certificate_expires} />, `, until ${formatTime(certificate_expires)}`],
+    Service: service && <ServiceLink name={service} />,
+    Labels: Object.keys(labels).length > 0 && <code>{labelMatchers(labels)}</code>,
+  };
+  return <dl>{Object.entries(facts).map(([term, value]) => value && [<dt>{term}</dt>, <dd>{value}</dd>])}</dl>;
+}
+
+/** Runs with their errors, linked to their traces. */
+function Results({ results, label }: { results: readonly Result[]; label: string }) {
+  return (
+    <ul class="state-items results-of-runs" aria-label={label}>
+      {results.map((result) => (
+        <li>
+          <StateLabel state={result.state} />
+          <div>
+            <Name value={result.location} />{" "}
+            <span class="quiet">{result.at && `${formatTime(result.at)}, ${formatDuration(result.duration_ns)}`}</span>
+            <p>{describeProblem(result)}</p>
+          </div>
+          {result.trace_id && <a href={link(`/traces/${result.trace_id}`)}>Trace</a>}
+        </li>
+      ))}
+    </ul>
+  );
+}

@@ -1,0 +1,34 @@
+import { expect, test } from "vitest";
+
+import { draftType, suggestName, toDefinition, toDraft } from "./draft";
+
+test.each([
+  ["https://shop.example:8443", "http"],
+  ["shop.example/health", "http"],
+  ["db.example:5432", "tcp"],
+  ["[::1]:22", "tcp"],
+  [" 10.0.0.1 ", "ping"],
+  ["2001:db8::1", "ping"],
+])("%s is a check of the type %s", (target, type) => {
+  expect(draftType({ target })).toBe(type);
+});
+
+test("a host alone becomes a URL", () => {
+  expect(toDefinition({ target: "shop.example" })).toEqual({ http: "https://shop.example", expect: {} });
+});
+
+test("a suggested name is unused and has no secrets", () => {
+  expect(suggestName("https://me:secret@shop.example?token=1", ["shop.example"])).toBe("shop.example-2");
+});
+
+const STORED = { http: "https://a", verify: false, locations: ["a, b"], paused: true, expect: { status: ["200"] } };
+
+test("an edit keeps the keys that it does not change", () => {
+  const draft = { ...toDraft(STORED), "expect.status": "", headers: "Link:http://b\n\n" };
+  expect(toDefinition(draft, STORED)).toEqual({ ...STORED, expect: {}, headers: { Link: "http://b" } });
+});
+
+test("a change of the type drops the keys of the previous type", () => {
+  const draft = { ...toDraft(STORED), type: "ping", target: "a", locations: "eu" };
+  expect(toDefinition(draft, STORED)).toEqual({ ping: "a", locations: "eu", paused: true, expect: {} });
+});

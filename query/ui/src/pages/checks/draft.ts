@@ -1,0 +1,105 @@
+/** Converts between the texts of the form and the definition of a check. The server validates the values. */
+import type { Definition } from "./types";
+
+/** The texts of the form by key. Keys in `expect` are written as `expect.status`. */
+export type Draft = Readonly<Record<string, string>>;
+
+export interface Field {
+  key: string;
+  label: string;
+  placeholder: string;
+  /** The types that have this key; all by default. */
+  types?: readonly string[];
+}
+
+export const TYPES = ["http", "tcp", "tls", "ping", "kafka_producer", "kafka_consumer"];
+const HTTP = ["http"];
+const WITH_TLS = TYPES.filter((type) => type !== "ping");
+
+export const FIELDS: readonly Field[] = [
+  { key: "interval", label: "Interval", placeholder: "30s" },
+  { key: "locations", label: "Locations", placeholder: "all" },
+  { key: "group", label: "Consumer group", placeholder: "", types: ["kafka_consumer"] },
+  { key: "expect.status", label: "Expected status", placeholder: "such as 200, 3xx", types: HTTP },
+  { key: "expect.body", label: "Response contains", placeholder: "any text", types: HTTP },
+  { key: "expect.reads", label: "Response begins with", placeholder: "any text", types: ["tcp"] },
+  { key: "expect.lag", label: "Highest lag", placeholder: "any", types: ["kafka_consumer"] },
+  { key: "expect.within", label: "Responds within", placeholder: "such as 800ms" },
+  { key: "timeout", label: "Timeout", placeholder: "10s" },
+  { key: "expect.certificate", label: "Warn before certificate expires", placeholder: "14d", types: WITH_TLS },
+  { key: "service", label: "Service", placeholder: "none" },
+  { key: "down_when", label: "Locations that must fail", placeholder: "majority, any, all or a number" },
+  { key: "method", label: "Method", placeholder: "GET", types: HTTP },
+  { key: "headers", label: "Headers", placeholder: "Name: value", types: HTTP },
+  { key: "body", label: "Request body", placeholder: "none", types: HTTP },
+];
+/** Spaces at the ends of these values are a part of them. */
+const VERBATIM = ["expect.body", "expect.reads", "body"];
+
+export const fieldsOf = (type: string): Field[] => FIELDS.filter(({ types }) => types?.includes(type) ?? true);
+
+/** Return the selected type. Without one, `HOST:PORT` is a TCP check, an IP address a ping, and the rest a URL. */
+export function draftType({ type, target = "" }: Draft): string {
+  if (type) return type;
+  if (/^(\[.*\]|[^/:]+):\d+$/.test(target.trim())) return "tcp";
+  return /^([\d.]+|[\da-f]*(:[\da-f]*){2,})$/i.test(target.trim()) ? "ping" : "http";
+}
+
+/** Return an unused name for a target: its host and port, without credentials. */
+export function suggestName(target: string, usedNames: readonly string[]): string {
+  const host = /^(?:\w+:\/\/)?(?:[^/?#]*@)?([^/?#]*)/.exec(target.trim())?.[1]?.slice(0, 190) ?? "";
+  let name = host;
+  for (let number = 2; usedNames.includes(name); number++) name = `${host}-${number}`;
+  return name;
+}
+
+export function toDraft(definition: Definition): Draft {
+  const type = definitionType(definition);
+  const texts = FIELDS.map(({ key }) => {
+    const [section, name] = locate(definition, key);
+    return [key, toText(section[name])];
+  });
+  return { type, target: toText(definition[type]), ...Object.fromEntries(texts) };
+}
+
+/** Return the definition of a draft. Keys of `stored` that the form lacks are kept, if the type stays the same. */
+export function toDefinition(draft: Draft, stored: Definition = {}): Definition {
+  const type = draftType(draft);
+  const { labels, paused, reference } = stored;
+  const base: Definition = definitionType(stored) === type ? stored : { labels, paused, reference };
+  const definition = { ...base, expect: { ...base.expect }, [type]: completeTarget(type, draft["target"]?.trim() ?? "") };
+  const storedTexts = toDraft(base);
+  for (const { key } of fieldsOf(type)) {
+    const [section, name] = locate(definition, key);
+    const text = draft[key] ?? "";
+    if (text !== storedTexts[key]) section[name] = toValue(key, VERBATIM.includes(key) ? text : text.trim());
+  }
+  return definition;
+}
+
+function definitionType(definition: Definition): string {
+  return TYPES.find((type) => typeof definition[type] === "string") ?? "";
+}
+
+function completeTarget(type: string, target: string): string {
+  return type === "http" && target && !/^\w+:\/\//.test(target) ? `https://${target}` : target;
+}
+
+function locate(definition: Definition, key: string): [section: Record<string, unknown>, name: string] {
+  return key.startsWith("expect.") ? [definition.expect ?? {}, key.slice("expect.".length)] : [definition, key];
+}
+
+function toText(value: unknown): string {
+  if (Array.isArray(value)) return value.join(", ");
+  if (typeof value !== "object" || value === null) return String(value ?? "");
+  return Object.entries(value)
+    .map((header) => header.join(": "))
+    .join("\n");
+}
+
+function toValue(key: string, text: string): unknown {
+  if (!text) return undefined;
+  if (key !== "headers") return text;
+  const lines = text.split("\n").filter((line) => line.trim());
+  return Object.fromEntries(lines.map((line) => line.split(/:(.*)/)).map(([name = "", value = ""]) => [name.trim(), value]));
+}

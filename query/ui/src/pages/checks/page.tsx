@@ -1,0 +1,111 @@
+import { useState } from "preact/hooks";
+
+import { usePresent } from "../../api/query";
+import { QueryContent } from "../../components/query-content";
+import { SearchField, searchText } from "../../components/search-field";
+import { SelectionPanel } from "../../components/selection-panel";
+import { StateFilter } from "../../components/state";
+import { parameter } from "../../state/location";
+import { TruncationNotice } from "../alerts/text";
+import { AgentHint } from "./agent-hint";
+import { CheckForm } from "./check-form";
+import { CheckPanel } from "./check-panel";
+import { CheckTable } from "./check-table";
+import "./checks.css";
+import { checksRevision } from "./requests";
+import { type Check, type Checks, STATES } from "./types";
+
+const MAX_CHECKS = 10_000;
+
+/** All checks, worst first. The parameter `check` opens the side panel. */
+export function ChecksPage() {
+  const query = usePresent<Checks>("/api/v1/checks", { limit: MAX_CHECKS }, checksRevision.value);
+  return <QueryContent query={query}>{(data) => <CheckList {...data} />}</QueryContent>;
+}
+
+function CheckList({ checks, meta }: Checks) {
+  const [isCreating, setCreating] = useState(false);
+  const [name, state] = [parameter("check"), parameter("state")];
+  const matches = checks.filter(createMatcher(searchText()));
+  const count = (state: string) => matches.filter((check) => check.state === state).length;
+  const rows = matches.filter((check) => !state || check.state === state);
+  const createButton = (
+    <button
+      type="button"
+      class="main"
+      disabled={!meta.may_write}
+      aria-describedby={meta.may_write ? undefined : "read-only"}
+      onClick={() => setCreating(true)}
+    >
+      New check
+    </button>
+  );
+  return (
+    <div class="checks">
+      {meta.error && (
+        <div class="notice problem" role="alert">
+          <p>The checks file is invalid, so its previous version stays in use: {meta.error}</p>
+        </div>
+      )}
+      {checks.length > 0 ? (
+        <div class="tools">
+          <StateFilter counts={Object.fromEntries(STATES.map((state) => [state, count(state)]))} />
+          <SearchField label="Filter" isMainFilter />
+          {createButton}
+        </div>
+      ) : (
+        <section class="card first-step">
+          <h2>No checks yet</h2>
+          <p>
+            A check requests a URL, opens a port or pings a host at a fixed interval, from one or several locations. If it
+            fails, you get an alert with the trace of the request. A URL is enough to start.
+          </p>
+          <p>{createButton}</p>
+          <p class="quiet">
+            To keep checks in version control, write them in a file and set the option <code>checks_file</code>.
+          </p>
+        </section>
+      )}
+      {!meta.may_write && (
+        <p id="read-only" class="notice">
+          You can only read. To change checks, open this page as localhost on the machine of Spanhouse, or edit the
+          checks file. Instances with <code>members</code> take checks only from the file.
+        </p>
+      )}
+      {!name && checks.some(isWaiting) && checks.every((check) => check.paused || isWaiting(check)) && <AgentHint />}
+      <TruncationNotice meta={meta} hint="These are the worst." />
+      <div class="monitors">
+        <div>
+          {rows.length > 0 && <CheckTable checks={rows} meta={meta} />}
+          {rows.length === 0 && checks.length > 0 && <p class="notice">No check matches the filter.</p>}
+        </div>
+        {name && (
+          <SelectionPanel name="check">
+            <CheckPanel name={name} check={checks.find((check) => check.name === name)} meta={meta} />
+          </SelectionPanel>
+        )}
+      </div>
+      {isCreating && (
+        <CheckForm
+          usedNames={checks.map((check) => check.name)}
+          locations={meta.locations}
+          close={() => setCreating(false)}
+        />
+      )}
+    </div>
+  );
+}
+
+function isWaiting({ paused, locations }: Check): boolean {
+  return !paused && locations.every(({ at }) => at === null);
+}
+
+/** Return a test for checks that have each word in their name, type, target, service, labels or locations. */
+function createMatcher(search: string): (check: Check) => boolean {
+  const words = search.toLowerCase().split(/\s+/);
+  return ({ name, type, target, service, labels, locations }) => {
+    const pairs = Object.entries(labels).map((pair) => pair.join("="));
+    const text = [name, type, target, service, ...pairs, ...locations.map(({ location }) => location)].join(" ");
+    return words.every((word) => text.toLowerCase().includes(word));
+  };
+}

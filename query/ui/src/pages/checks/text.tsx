@@ -1,0 +1,49 @@
+/** Texts that the list and the panel share. */
+import { formatDuration, formatPlural, formatTime } from "../../format";
+import type { Result } from "./types";
+
+const DAY_MS = 86_400_000;
+/** The default of `expect.certificate`. */
+const WARNING_DAYS = 14;
+
+export const TYPE_NAMES: Readonly<Record<string, string>> = {
+  http: "HTTP",
+  tcp: "TCP",
+  tls: "TLS",
+  ping: "Ping",
+  kafka_producer: "Kafka producer",
+  kafka_consumer: "Kafka consumer",
+};
+
+/** Format an uptime. It is rounded down, so that only a check without downtime has 100 %. */
+export function formatUptime(ratio: number | null): string {
+  if (ratio === null) return "–";
+  const percent = Math.floor(ratio * 10_000 + 1e-6) / 100;
+  return `${percent % 100 ? percent.toFixed(2) : percent} %`;
+}
+
+/** Return why a result is not up, or "". */
+export function describeProblem({ at, faulty, error, message, phase }: Result): string {
+  if (at === null) return "no recent result";
+  const cause = [error && (phase ? `${error} in ${phase}` : error), message].filter(Boolean).join(": ");
+  return faulty ? `ignored, because all checks of this location fail (${cause})` : cause;
+}
+
+export function describeResult(result: Result): string {
+  return `${result.location}: ${result.state}, ${describeProblem(result) || formatDuration(result.duration_ns)}`;
+}
+
+/** The time until a certificate expires. */
+export function Expiry({ at }: { at: string | null }) {
+  if (at === null) return <span class="quiet">–</span>;
+  const days = Math.floor((Number(at) / 1e6 - Date.now()) / DAY_MS);
+  const text = days < 0 ? "expired" : days < 1 ? "< 1 day" : days > 999 ? "> 2 years" : formatPlural(days, "day");
+  const title = `The certificate is valid until ${formatTime(at)}`;
+  return days < WARNING_DAYS ? (
+    <strong class="bad" title={title}>
+      ! {text}
+    </strong>
+  ) : (
+    <span title={title}>{text}</span>
+  );
+}

@@ -1,0 +1,79 @@
+import { useMemo } from "preact/hooks";
+
+import { usePresent } from "../../api/query";
+import { Chart } from "../../components/chart";
+import { Name } from "../../components/name";
+import { QueryContent } from "../../components/query-content";
+import { StateLabel } from "../../components/state";
+import { formatPercent, formatTime } from "../../format";
+import { linkHere } from "../../state/location";
+import { type NodeDetails, RESOURCES } from "./types";
+
+const MINUTE_NS = 60e9;
+
+/** A node with the reasons for its health, its last hour and its watchers. */
+export function NodePanel({ id }: { id: string }) {
+  const query = usePresent<NodeDetails>(`/api/v1/nodes/${encodeURIComponent(id)}`);
+  return <QueryContent query={query}>{(node) => <Details node={node} />}</QueryContent>;
+}
+
+function Details({ node }: { node: NodeDetails }) {
+  const facts = {
+    Location: node.location,
+    Region: node.region,
+    Zone: node.zone,
+    Address: node.address,
+    System: node.os,
+    "Agent version": node.version,
+    "Agent id": node.id,
+    Collector: node.collector,
+    "Last report": formatTime(node.last_report),
+  };
+  return (
+    <>
+      <h2>
+        <Name value={node.name} />
+      </h2>
+      <p>
+        <StateLabel state={node.status} /> {node.reasons.join(", ")}
+      </p>
+      <dl>{Object.entries(facts).map(([term, text]) => text && [<dt>{term}</dt>, <dd>{text}</dd>])}</dl>
+      {node.history.length > 0 && <UsageChart history={node.history} />}
+      <h3>Watchers</h3>
+      <ul class="state-items" aria-label="Watchers">
+        {node.watchers.map(({ id, name, location, reachable, at }) => (
+          <li key={id}>
+            <div>
+              <a href={linkHere({ node: id })}>
+                <Name value={name} />
+              </a>
+              <p class="quiet">
+                <Name value={location} />, {formatTime(at)}
+              </p>
+            </div>
+            <StateLabel state={reachable === null ? "unknown" : reachable ? "reachable" : "unreachable"} />
+          </li>
+        ))}
+      </ul>
+      {node.watchers.length === 0 && (
+        <p class="notice">
+          No other agent checks this node. With <code>peers</code> in the checks file, agents watch one another.
+        </p>
+      )}
+    </>
+  );
+}
+
+function UsageChart({ history }: Pick<NodeDetails, "history">) {
+  const lines = useMemo(() => {
+    // Minutes without points are gaps in the lines.
+    const byMinute = new Map(history.map((usage) => [Math.round(Number(usage.at) / MINUTE_NS), usage]));
+    const [first, last] = [Math.min(...byMinute.keys()), Math.max(...byMinute.keys())];
+    const minutes = Array.from({ length: last - first + 1 }, (_, index) => first + index);
+    return {
+      times: minutes.map((minute) => minute * 60),
+      series: RESOURCES.map(([key, name]) => ({ name, values: minutes.map((at) => byMinute.get(at)?.[key] ?? null) })),
+    };
+  }, [history]);
+  return <Chart title="Usage in the last hour" format={formatPercent} {...lines} />;
+}

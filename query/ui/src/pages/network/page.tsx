@@ -1,0 +1,70 @@
+import { usePresent } from "../../api/query";
+import { QueryContent } from "../../components/query-content";
+import { SelectionPanel } from "../../components/selection-panel";
+import { link, parameter, setParameters } from "../../state/location";
+import { AgentCommand } from "./agent-command";
+import { Groups, Links } from "./groups";
+import { Instances } from "./instances";
+import "./network.css";
+import { NodeList } from "./node-list";
+import { NodePanel } from "./node-panel";
+import type { Fleet } from "./types";
+
+const LEVELS = [
+  ["", "Regions"],
+  ["zone", "Zones"],
+] as const;
+
+/** Regions or zones, their nodes, and the instances of Spanhouse. The parameter `node` opens the side panel. */
+export function NetworkPage() {
+  const level = parameter("level");
+  const query = usePresent<Fleet>("/api/v1/fleet", { level: level || "region" });
+  return (
+    <div class="monitors network">
+      <div>
+        <QueryContent query={query}>
+          {({ groups, links }) =>
+            groups.length > 0 && (
+              <>
+                <div class="choice" role="group" aria-label="Level">
+                  {LEVELS.map(([name, title]) => (
+                    <button
+                      key={name}
+                      type="button"
+                      aria-pressed={name === level}
+                      onClick={() => setParameters({ level: name, place: "" })}
+                    >
+                      {title}
+                    </button>
+                  ))}
+                </div>
+                <Groups groups={groups} />
+                {links.length > 0 && <Links links={links} />}
+              </>
+            )
+          }
+        </QueryContent>
+        <NodeList fallback={query.data?.groups.length ? null : <NoNodes />} />
+        <Instances />
+      </div>
+      {parameter("node") && (
+        <SelectionPanel name="node">
+          <NodePanel id={parameter("node")} />
+        </SelectionPanel>
+      )}
+    </div>
+  );
+}
+
+function NoNodes() {
+  return (
+    <section class="card first-step">
+      <h2>No nodes yet</h2>
+      <p>
+        An agent reports the CPU, memory, disks and network of its machine, and runs <a href={link("/checks")}>checks</a>{" "}
+        from there. Start one on each machine. With <code>--region</code> and <code>--zone</code>, nodes appear in groups.
+      </p>
+      <AgentCommand />
+    </section>
+  );
+}
