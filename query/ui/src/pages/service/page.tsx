@@ -10,6 +10,7 @@ import { type Column, Table } from "../../components/table";
 import { link, pathSegments } from "../../state/location";
 import { range } from "../../state/range";
 import { ServiceCharts } from "./service-charts";
+import { ServiceHealth } from "./service-health";
 
 /** The operations of the service that the URL names. */
 export function ServicePage() {
@@ -23,6 +24,7 @@ export function ServicePage() {
         <a href={link("/errors", { q: spanFilter(name) })}>Exceptions</a> ·{" "}
         <a href={link("/map", { service: name })}>Service map</a>
       </p>
+      <ServiceHealth service={name} />
       <ServiceCharts service={name} />
       <QueryContent query={query}>
         {({ operations }) =>
