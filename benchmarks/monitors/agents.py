@@ -18,6 +18,7 @@ from collections import Counter
 from collections.abc import Mapping
 from statistics import median
 from typing import Any
+from urllib.error import HTTPError
 from urllib.parse import urlencode
 from urllib.request import urlopen
 
@@ -38,7 +39,7 @@ _CHECKS_FILE = {
     "peers": {"watchers": _PEERS},
 }
 # Encoding every report would cost as much as receiving it. These placeholders are replaced in the encoded bytes.
-_START, _AT = 0x1111111111111111, 0x2222222222222222
+_START, _AT = 0x0102030405060708, 0x0203040506070809
 _TEMPLATES = 16
 
 
@@ -152,8 +153,12 @@ async def _measure_delay(target: Spanhouse, agent: str, at: int) -> float:
 
 
 def _has_result(address: str, expression: str) -> bool:
-    with urlopen(f"http://{address}/prometheus/api/v1/query?{urlencode({'query': expression})}") as response:
-        return bool(json.load(response)["data"]["result"])
+    try:
+        with urlopen(f"http://{address}/prometheus/api/v1/query?{urlencode({'query': expression})}") as response:
+            return bool(json.load(response)["data"]["result"])
+    except HTTPError as error:  # An overloaded server is a result, which shows as a longer delay.
+        log_progress(f"a query returned {error.code}: {error.read().decode()}")
+        return False
 
 
 async def _measure(target: Spanhouse, agents: int, interval: int, seconds: int) -> dict[str, Any]:
