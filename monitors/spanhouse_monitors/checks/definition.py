@@ -42,7 +42,11 @@ class _Keys(Section):
     @classmethod
     def _omit_nulls(cls, keys: object) -> object:
         """Treat null in JSON like a key without a value in a file."""
-        return {key: value for key, value in keys.items() if value is not None} if isinstance(keys, dict) else keys
+        if isinstance(keys, cls):
+            return keys
+        if not isinstance(keys, dict):
+            raise ValueError("expected keys with values, such as {KEY: VALUE}")
+        return {key: value for key, value in keys.items() if value is not None}
 
     @property
     def written(self) -> dict[str, Any]:

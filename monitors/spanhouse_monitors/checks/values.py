@@ -18,14 +18,14 @@ _TOKEN = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]{1,200}")
 _BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
 
 
-def check_name(name: str) -> str:
+def _check_name(name: str) -> str:
     """Return the name of a check if it can be a segment of a URL."""
     if not 0 < len(name) <= 200 or not name.isprintable() or "/" in name or name != name.strip() or not name.strip("."):
         raise ValueError("a name has 1 to 200 printable characters other than /, and no space at its start or end")
     return name
 
 
-def check_location(name: str) -> str:
+def _check_location(name: str) -> str:
     if not 0 < len(name) <= 255 or not name.isprintable():
         raise ValueError("expected 1 to 255 printable characters")
     return name
@@ -108,17 +108,21 @@ def _check_label_name(name: str) -> str:
     return name
 
 
-Name = Annotated[str, AfterValidator(check_name)]
+Name = Annotated[str, AfterValidator(_check_name)]
 Text = Annotated[str, Field(max_length=65_536)]
 ShortText = Annotated[str, Field(max_length=1000)]
 Interval = Annotated[Duration, _between("1s", "1d")]
 Timeout = Annotated[Duration, _between("1ms", "10m")]
 Notice = Annotated[Duration, _between("0s", "10y")]
 Locations = Annotated[
-    tuple[Annotated[str, AfterValidator(check_location)], ...], BeforeValidator(_as_list), Field(max_length=1000)
+    tuple[Annotated[str, AfterValidator(_check_location)], ...],
+    Field(max_length=1000),
+    BeforeValidator(_as_list, json_schema_input_type=str | list[str]),
 ]
 Statuses = Annotated[
-    tuple[Annotated[str, AfterValidator(_check_status)], ...], BeforeValidator(_as_list), Field(max_length=1000)
+    tuple[Annotated[str, AfterValidator(_check_status)], ...],
+    Field(max_length=1000),
+    BeforeValidator(_as_list, json_schema_input_type=int | str | list[int | str]),
 ]
 Quorum = Annotated[DownWhen, BeforeValidator(_parse_down_when)]
 Tls = Annotated[bool | str, PlainValidator(_parse_tls), WithJsonSchema({"type": ["boolean", "string"]})]
