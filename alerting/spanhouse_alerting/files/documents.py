@@ -164,7 +164,8 @@ def _suggest_quotes(content: bytes | str, line: int) -> str:
 
 
 def _problem(details: ErrorDetails) -> Problem:
-    return details["loc"], _REASONS.get(details["type"], details["msg"].removeprefix("Value error, "))
+    location = tuple(step for step in details["loc"] if step != "[key]")  # pydantic's mark for an invalid key
+    return location, _REASONS.get(details["type"], details["msg"].removeprefix("Value error, "))
 
 
 def _describe(name: str, root: yaml.Node | None, problem: Problem) -> str:

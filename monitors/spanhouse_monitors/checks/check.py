@@ -17,6 +17,11 @@ Source: TypeAlias = Literal["file", "api"]
 _NO_DEFAULTS = Defaults()
 
 
+def offset_of(name: str, interval: int) -> int:
+    """Return an offset that is equal in all processes, and spreads the runs of different checks over the interval."""
+    return xxhash.xxh3_64_intdigest(name.encode()) % interval
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Check:
     """A valid check. Durations are milliseconds.
@@ -54,7 +59,7 @@ class Check:
             target=mask_url(effective.target),
             interval=effective.interval,
             timeout=effective.timeout,
-            offset=xxhash.xxh3_64_intdigest(name.encode()) % effective.interval,
+            offset=offset_of(name, effective.interval),
             locations=tuple(dict.fromkeys(effective.locations)),
             service=effective.service,
             reference=effective.reference,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import Annotated, Any, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
@@ -9,9 +10,9 @@ from spanhouse_alerting.files.alerting_file import TenantName
 from spanhouse_alerting.files.documents import Section, reject
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
-from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.check import Check, offset_of
 from spanhouse_monitors.checks.definition import Defaults, Definition
-from spanhouse_monitors.checks.targets import join_address, parse_host, parse_port
+from spanhouse_monitors.checks.targets import join_address, parse_port
 from spanhouse_monitors.checks.values import Interval, Name, Timeout
 
 
@@ -31,13 +32,22 @@ class Peers(Section):
     timeout: Timeout = 5000
 
     def for_agent(self, peer: str, host: str) -> dict[str, Any]:
-        """Return the check with which an agent watches a peer. Raises ValueError if the host is invalid."""
-        kind, _, port = self.by.partition(":")
-        target = join_address(parse_host(host), int(port)) if port else host
+        """Return the check with which an agent watches a peer. host: a result of `parse_host`."""
+        port = self.by.partition(":")[2]
+        name = f"peer/{peer}"  # other names have no slash
+        target = join_address(host, int(port)) if port else host
+        return self._template | {
+            "name": name,
+            "peer": peer,
+            "target": target,
+            "offset_ms": offset_of(name, self.interval),
+        }
+
+    @cached_property
+    def _template(self) -> dict[str, Any]:
+        definition = Definition(ping="peer") if self.by == "ping" else Definition(tcp="peer:1")
         defaults = Defaults.model_construct(interval=self.interval, timeout=self.timeout)
-        # Other names have no slash.
-        check = Check.define(f"peer/{peer}", Definition.model_validate({kind: target}), defaults=defaults)
-        return check.for_agent() | {"peer": peer}
+        return Check.define("peer", definition, defaults=defaults).for_agent()
 
 
 class TenantSection(Section):

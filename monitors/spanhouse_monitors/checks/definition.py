@@ -42,11 +42,7 @@ class _Keys(Section):
     @classmethod
     def _omit_nulls(cls, keys: object) -> object:
         """Treat null in JSON like a key without a value in a file."""
-        if isinstance(keys, cls):
-            return keys
-        if not isinstance(keys, dict):
-            raise ValueError("expected keys with values, such as {KEY: VALUE}")
-        return {key: value for key, value in keys.items() if value is not None}
+        return {key: value for key, value in keys.items() if value is not None} if isinstance(keys, dict) else keys
 
     @property
     def written(self) -> dict[str, Any]:
@@ -143,6 +139,8 @@ class Definition(Defaults):
         for path in sorted(paths):
             if not self._has(*path):
                 yield path, f"this key is for checks of the type {', '.join(_TYPES_BY_KEY[path])}, not {self.type}"
+            elif path[-1] in ("verify", "ca_file", "certificate") and not (self.http or self.tls):
+                yield path, "this key has no effect without `tls: true`"
         for key in ("http", "body", "writes"):
             if "${file:" in getattr(self, key):
                 yield (key,), "only headers can refer to files"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -22,7 +23,9 @@ _PUBLIC_HEADERS = {
 }
 # A user name without a password is usually a token.
 _URL_PASSWORD = re.compile(r"^(\w+://(?:[^/?#:]*:)?)([^/?#]+)(?=@)")
-_URL_PARAMETER = re.compile(r"([?&][\w.-]*(?:token|key|secret|pass|pwd|auth|sig)[\w.-]*=)([^&#]+)", re.IGNORECASE)
+_URL_PARAMETER = re.compile(
+    r"([?&][\w.-]{0,64}(?:token|key|secret|pass|pwd|auth|sig)[\w.-]{0,64}=)([^&#]+)", re.IGNORECASE
+)
 
 
 class MissingSecret(Exception):
@@ -62,8 +65,16 @@ def restore_secrets(definition: StoredDefinition, previous: Definition | None) -
         return secret
 
     def restore_url(pattern: re.Pattern[str], url: str) -> str:
-        secrets = {key.lstrip("?&"): secret for key, secret in pattern.findall(old.get("http", ""))}
-        return pattern.sub(lambda match: match[1] + restore("http", match[2], secrets.get(match[1].lstrip("?&"))), url)
+        # A URL may repeat a parameter.
+        secrets: defaultdict[str, list[str]] = defaultdict(list)
+        for prefix, secret in pattern.findall(old.get("http", "")):
+            secrets[prefix.lstrip("?&")].append(secret)
+
+        def replace(match: re.Match[str]) -> str:
+            unused = secrets[match[1].lstrip("?&")]
+            return match[1] + restore("http", match[2], unused.pop(0) if unused else None)
+
+        return pattern.sub(replace, url)
 
     old, keys = previous.written if previous else {}, definition.written
     changes: dict[str, Any] = {key: restore(key, keys[key], old.get(key)) for key in ("body", "writes") if key in keys}

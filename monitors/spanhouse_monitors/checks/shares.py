@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -69,11 +69,12 @@ class CheckShares:
     def of(self, agent: Member) -> NDArray[np.intp]:
         """Return the indexes of the documents for an agent."""
         is_local = self._is_everywhere.copy()
-        is_local[self._indexes.get(agent.location, [])] = True
+        if agent.location in self._indexes:
+            is_local[self._indexes[agent.location]] = True
         is_assigned = is_local & (self._items.scores(Candidate(agent.id)) >= self._thresholds.get(agent.location, 0))
         if (is_assigned & ~self._is_reference).any():  # the agent judges its own failures by the references
             is_assigned |= is_local & self._is_reference
-        return np.flatnonzero(is_assigned)
+        return is_assigned.nonzero()[0]
 
 
 class PeerShares:
@@ -81,7 +82,7 @@ class PeerShares:
 
     def __init__(self, peers: Peers | None, watched: Sequence[Member], live: Sequence[Member]) -> None:
         count = peers.watchers if peers else 0
-        self._watched = [agent for agent in watched if _has_valid_address(agent)] if count else []
+        self._watched = list(_with_valid_addresses(watched)) if count else []
         self._items = Items([agent.id for agent in self._watched], [agent.candidate.zone for agent in self._watched])
         self._live = {agent.candidate for agent in live}
         self._thresholds = self._items.thresholds([agent.candidate for agent in live], count)
@@ -89,17 +90,16 @@ class PeerShares:
     def of(self, agent: Member) -> list[Member]:
         """Return the peers that an agent watches."""
         scores = self._items.scores(agent.candidate)
-        indexes = np.flatnonzero(scores >= self._thresholds)
+        indexes = (scores >= self._thresholds).nonzero()[0]
         if len(indexes) > _MAX_PEERS_OF_NEWCOMER and agent.candidate not in self._live:
             best = np.argpartition(scores[indexes], -_MAX_PEERS_OF_NEWCOMER)[-_MAX_PEERS_OF_NEWCOMER:]
             indexes = np.sort(indexes[best])
         return [self._watched[index] for index in indexes.tolist()]
 
 
-def _has_valid_address(agent: Member) -> bool:
-    try:
-        parse_host(agent.address)
-    except ValueError as error:
-        logger.warning("the agent %.80r is not watched, because its address is invalid: %s", agent.id, error)
-        return False
-    return True
+def _with_valid_addresses(agents: Sequence[Member]) -> Iterator[Member]:
+    for agent in agents:
+        try:
+            yield agent._replace(address=parse_host(agent.address))
+        except ValueError as error:
+            logger.warning("the agent %.80r is not watched, because its address is invalid: %s", agent.id, error)

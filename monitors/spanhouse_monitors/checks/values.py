@@ -43,7 +43,10 @@ def status_range(text: str) -> tuple[int, int]:
 
 def _as_list(value: object) -> object:
     """Accept a single item, and items that are separated by commas."""
-    return [item.strip() for item in str(value).split(",")] if isinstance(value, str | int) else value
+    items = value if isinstance(value, list) else [value]
+    if not all(isinstance(item, str | int) for item in items):
+        return value
+    return [part.strip() for item in items for part in str(item).split(",")]
 
 
 def _check_status(text: str) -> str:
