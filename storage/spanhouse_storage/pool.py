@@ -136,11 +136,16 @@ class QueryPool:
         await self._run(run, limits)
 
     async def insert(
-        self, table: str, columns: Sequence[str], rows: bytes, *, limits: QueryLimits | None = None
+        self, table: str, columns: Sequence[str], rows: bytes, *, limits: QueryLimits | None = None, token: str = ""
     ) -> None:
-        """Insert rows in ClickHouse's format `Native`: all of them, or none if there is an error."""
+        """Insert rows in ClickHouse's format `Native`: all of them, or none if there is an error.
+
+        token: if given, a table that deduplicates ignores all further inserts with the same token.
+        """
 
         def run(client: Client, settings: dict[str, Any]) -> None:
+            if token:
+                settings["insert_deduplication_token"] = token
             client.raw_insert(table, columns, rows, settings, fmt="Native")
 
         await self._run(run, limits)

@@ -59,6 +59,7 @@ def _rules(retention: Retention) -> Iterator[tuple[str, str, int | None]]:
     yield "red_1d", "day", retention.days
     yield "service_edges_1d", "day", retention.days
     yield "edge_days", "day", None if retention.days is None else retention.days + _VERSION_MARGIN
+    yield "rollups_sent", "minute", retention.minutes + _VERSION_MARGIN
     yield "alert_changes", "retired", retention.alerts
     yield "alert_acts", "retired", retention.alerts
 

@@ -54,7 +54,7 @@ async def request_url(url: str) -> Attempt:
 def request(
     exchange: Exchange, url: str, config: HttpConfig, payload: object = None, headers: Mapping[str, str] | None = None
 ) -> str:
-    """POST a payload as JSON, or GET without one. Return the status. Raises DeliveryError unless it is 2xx."""
+    """POST bytes or a payload as JSON, or GET without either. Return the status. Raises DeliveryError unless 2xx."""
     return request_with_body(exchange, url, config, payload, headers, reads_json=False)[0]
 
 
@@ -71,14 +71,16 @@ def request_with_body(
     target = _parse(exchange, url)
     proxy = _find_proxy(exchange, target, config)
     all_headers = HTTPHeaderDict({"User-Agent": "Spanhouse", **(headers or {})})
-    if payload is not None:
-        all_headers["Content-Type"] = "application/json"
+    if payload is None or isinstance(payload, bytes):
+        content = payload
+    else:
+        content, all_headers["Content-Type"] = json.dumps(payload).encode(), "application/json"
     all_headers.update(_configured_headers(exchange, target, config))
     path = target.request_uri
     if proxy and target.scheme == "http":
         path = f"http://{target.netloc}{path}"
         all_headers.update(_proxy_headers(exchange, proxy))
-    method, content = ("GET", None) if payload is None else ("POST", json.dumps(payload).encode())
+    method = "GET" if content is None else "POST"
     with closing(_create_connection(exchange, target, proxy, config)) as connection:
         connection.request(method, path, content, all_headers, preload_content=False)
         with connection.getresponse() as response:
