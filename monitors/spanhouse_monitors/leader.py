@@ -17,10 +17,12 @@ from spanhouse_monitors.condition import Condition
 from spanhouse_monitors.condition_alerts import changed_alerts
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_monitors.repetition import repeat
+from spanhouse_monitors.upstream.upstream import Upstream
 
 _LEASE_SECONDS = 4.0
 _CHECKS_SECONDS = 5.0
 _NODES_SECONDS = 15.0
+_UPSTREAM_SECONDS = 5.0
 _CLEAN_UP_SECONDS = 3600.0
 # After Spanhouse itself was down, all nodes seem silent until their agents have delivered what waits on their disks.
 _NODES_DELAY = 120_000
@@ -55,13 +57,15 @@ class Leader:
     def is_leading(self) -> bool:
         return self._lease.seconds_left > 0
 
-    async def run(self) -> None:
-        """Work until the task is cancelled."""
+    async def run(self, upstream: Upstream | None = None) -> None:
+        """Work until the task is cancelled. upstream: the sender of histograms, if there is a next tier."""
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(repeat("renew the lease of monitors", _LEASE_SECONDS, self.take_lease))
             tasks.create_task(repeat("delete old leases of monitors", _CLEAN_UP_SECONDS, self._delete_old_epochs))
             tasks.create_task(repeat("decide on the states of checks", _CHECKS_SECONDS, self.report_checks))
             tasks.create_task(repeat("decide on the states of nodes", _NODES_SECONDS, self.report_nodes))
+            if upstream:
+                tasks.create_task(repeat("send histograms upstream", _UPSTREAM_SECONDS, lambda: self._send(upstream)))
 
     async def step_down(self) -> None:
         """Let another process lead at once. Call this after `run` has ended."""
@@ -129,6 +133,12 @@ class Leader:
             for tenant, state in states.items()
             if any(alert.source == source and alert.ends_at > now for alert in state[ExternalAlert].values())
         ]
+
+    async def _send(self, upstream: Upstream) -> None:
+        if self.is_leading:
+            if self._catch_up:
+                await self._catch_up()
+            await upstream.step(self._clock())
 
     async def _delete_old_epochs(self) -> None:
         if self.is_leading and not self._monitors.is_only_process:

@@ -15,6 +15,7 @@ from spanhouse_monitors.agreement.http_api import check_endpoints
 from spanhouse_monitors.checks.assignment import Assignments
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.http_api import editing_endpoints
+from spanhouse_monitors.fleet.http_api import fleet_endpoints
 from spanhouse_monitors.nodes.http_api import node_endpoints
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
@@ -57,6 +58,7 @@ class Monitors:
             *editing_endpoints(self.catalogue),
             *check_endpoints(self.agreement),
             *node_endpoints(self.nodes),
+            *fleet_endpoints(self.nodes, self.agreement),
             *health_endpoints(self.agreement),
         ]
 

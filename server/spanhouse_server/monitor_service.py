@@ -27,6 +27,7 @@ from spanhouse_server.http.agent_routes import RequiredKeyMiddleware, RoutesMidd
 from spanhouse_server.http.server import HttpServers
 from spanhouse_server.local_agent import LocalAgent
 from spanhouse_server.shutdown import Shutdown
+from spanhouse_server.upstream_setup import create_upstream
 
 
 class MonitorService:
@@ -70,7 +71,7 @@ class MonitorService:
     def start_leader(self, collector: Collector | None, alerting: Alerting | None) -> None:
         leader = Leader(self._monitors, alerting, collector.store_recent_data if collector else None)
         self._stack.push_async_callback(lambda: self._wait_briefly(asyncio.create_task(leader.step_down())))
-        self._run_in_background(leader.run(), "monitors")
+        self._run_in_background(leader.run(create_upstream(self._settings, self._monitors, self._group)), "monitors")
 
     def start_local_agent(self, collector: Collector, servers: HttpServers, data: DataDirectory) -> None:
         async def open_port() -> tuple[str, str]:

@@ -63,7 +63,7 @@ class LinkAnswer(Answer):
     target: PlaceAnswer
     watchers: int = Field(description="Number of pairs of a watcher and a node with a known result.")
     reachable: int = Field(description="Number of these pairs whose last check succeeded.")
-    duration_ns: int | None = Field(description="Mean duration of recent successful checks.")
+    duration_ns: int | None = Field(description="Mean duration of those that succeeded.")
 
 
 class FleetAnswer(Answer):

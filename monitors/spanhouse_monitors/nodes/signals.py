@@ -53,6 +53,12 @@ INNER JOIN ({_SERIES}) AS a USING series
 GROUP BY agent, peer
 ORDER BY agent, peer
 """
+_PEER_DURATIONS = f"""
+SELECT agent, attributes['peer.id'] AS peer, max(result).2
+FROM (SELECT series, max((ts, value)) AS result {_POINTS} AND isFinite(value) GROUP BY series) AS p
+INNER JOIN ({_SERIES}) AS a USING series
+GROUP BY agent, peer
+"""
 _HISTORY = f"""
 SELECT minute, metric, max(mean)
 FROM
@@ -112,6 +118,13 @@ async def read_peer_results(reader: Reader, now: int) -> PeerResults:
     lines = await reader.json_lines(_PEER_RESULTS, metrics=metrics, agent="", since=now - WINDOW, until=now)
     rows = map(orjson.loads, lines)
     return {(watcher, peer): (at, None if outcome < 0 else bool(outcome)) for watcher, peer, at, outcome in rows}
+
+
+async def read_peer_durations(reader: Reader, now: int) -> dict[tuple[str, str], float]:
+    """Return how many seconds the checks of `read_peer_results` took."""
+    metrics = ["probe.peer.duration"]
+    lines = await reader.json_lines(_PEER_DURATIONS, metrics=metrics, agent="", since=now - WINDOW, until=now)
+    return {(watcher, peer): seconds for watcher, peer, seconds in map(orjson.loads, lines)}
 
 
 def _record(usage: Usage, metric: str, value: float, mountpoint: str = "") -> None:

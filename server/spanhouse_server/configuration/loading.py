@@ -15,7 +15,7 @@ from typing import Any
 
 from spanhouse_server.configuration import sources
 from spanhouse_server.configuration.members import MEMBERS
-from spanhouse_server.configuration.option_types import CLICKHOUSE_STORE, HTTP_URL, SECRET
+from spanhouse_server.configuration.option_types import CLICKHOUSE_STORE, HTTP_URL, HTTP_URLS, SECRET
 from spanhouse_server.configuration.settings import OPTIONS, Settings
 from spanhouse_server.configuration.sources import CONFIG_VARIABLE, DEFAULT, Origin, Problem
 from spanhouse_server.errors import ConfigurationError
@@ -27,6 +27,7 @@ _RETENTION = ("retention_spans", "retention_minutes", "retention_hours", "retent
 _REQUIRED_WITH = (
     *(("tls_cert", "tls_key"), ("tls_key", "tls_cert"), ("tls_client_ca", "tls_cert")),
     *(("member", "members"), ("members", "members_key_file")),
+    ("upstream_key_file", "upstream"),
 )
 
 
@@ -88,7 +89,7 @@ def load(
 
 def _invalid_value(name: str, text: str, origin: Origin) -> Problem:
     option_type = OPTIONS[name].type
-    if option_type in (CLICKHOUSE_STORE, MEMBERS, HTTP_URL):
+    if option_type in (CLICKHOUSE_STORE, MEMBERS, HTTP_URL, HTTP_URLS):
         text = _CREDENTIALS.sub(r"\1***@", text)
     value = "" if option_type is SECRET else f" {text!r}"
     return Problem(origin, f"invalid value{value} for {name}; expected {option_type.syntax}")

@@ -225,6 +225,18 @@ HOST_NAMES = OptionType(
     ",".join,
 )
 HTTP_URL = OptionType("URL", "http[s]://HOST[:PORT][/PATH], such as http://127.0.0.1:4318", _parse_url)
+HTTP_URLS = OptionType(
+    "URLS",
+    "URLs separated by commas or spaces, such as https://a.example:4318,https://b.example:4318",
+    lambda text: tuple(map(_parse_url, text.replace(",", " ").split())),
+    ",".join,
+)
+METRIC_PATTERNS = OptionType(
+    "NAMES",
+    "names of metrics separated by commas or spaces, in which * stands for any text",
+    lambda text: tuple(text.replace(",", " ").split()),
+    ",".join,
+)
 CLICKHOUSE_STORE = OptionType(
     "embedded|URL",
     "embedded, or http[s]://HOST[:PORT] of a ClickHouse server (user and database are separate options)",

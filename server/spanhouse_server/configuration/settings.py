@@ -294,6 +294,24 @@ class Settings:
     members_key_file: Path | None = MONITORS.option(
         types.READABLE_FILE, None, "File with the key that all `members` share."
     )
+    upstream: tuple[str, ...] = MONITORS.option(
+        types.HTTP_URLS,
+        (),
+        "Collectors of the next tier, which get histograms every minute. The first that accepts is used.",
+    )
+    upstream_key_file: Path | None = MONITORS.option(types.READABLE_FILE, None, "File with the API key for `upstream`.")
+    upstream_tenant: str = MONITORS.option(types.TEXT, "default", "Tenant whose data is sent upstream.")
+    upstream_metrics: tuple[str, ...] = MONITORS.option(
+        types.METRIC_PATTERNS,
+        ("system.*", "check.*", "spanhouse.agent.*", "service.*"),
+        "Gauges and sums to send upstream. `service.duration` and `service.errors` are computed from spans.",
+    )
+    upstream_min_nodes: int = MONITORS.option(
+        types.count(1), 5, "Zones and regions with fewer nodes are sent upstream as part of the next larger group."
+    )
+    upstream_link: str | None = MONITORS.option(
+        types.HTTP_URL, None, "URL of this instance's web UI, to which the upper tiers link."
+    )
 
     log_level: str = OPERATION.option(
         types.choice("debug", "info", "warning", "error"),

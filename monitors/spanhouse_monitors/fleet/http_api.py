@@ -1,0 +1,33 @@
+"""The endpoint that shows regions and zones."""
+
+from __future__ import annotations
+
+from pydantic import Field
+from spanhouse_alerting.http_api.answers import MILLISECOND
+from spanhouse_alerting.http_api.declaration import declare_endpoint
+from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.parameters import Parameters
+
+from spanhouse_monitors.agreement.agreement import Agreement
+from spanhouse_monitors.fleet.answers import FleetAnswer, Level
+from spanhouse_monitors.fleet.lower_tiers import read_lower_tiers
+from spanhouse_monitors.fleet.snapshot import read_snapshot
+from spanhouse_monitors.fleet.summary import summarize
+from spanhouse_monitors.nodes.nodes import Nodes
+
+
+class FleetParameters(Parameters):
+    level: Level = Field("region", description="Whether the groups are regions or zones.")
+
+
+def fleet_endpoints(nodes: Nodes, agreement: Agreement) -> list[Endpoint]:
+    description = "Nodes and checks by region or zone, of this instance and of the tiers below it"
+    return [declare_endpoint((nodes, agreement), "/api/v1", "GET /fleet", get_fleet, description)]
+
+
+async def get_fleet(
+    local: tuple[Nodes, Agreement], context: RequestContext, parameters: FleetParameters
+) -> FleetAnswer:
+    now = context.reader.now // MILLISECOND
+    own, received = await read_snapshot(*local, context.reader, 1), await read_lower_tiers(context.reader, now)
+    return summarize([*own.items(), *received.items()], parameters.level, now)

@@ -1,0 +1,34 @@
+"""The last snapshot of each sender in the lower tiers."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from spanhouse_query.store_access.reader import Reader
+
+from spanhouse_monitors.fleet.snapshot import FLEET, REPORT
+from spanhouse_monitors.upstream.histogram import Histogram
+from spanhouse_monitors.upstream.received import POINTS, SERIES, ReceivedSource
+from spanhouse_monitors.upstream.rollups import MINUTE, PREFIX, Rollups
+from spanhouse_monitors.upstream.source import MINUTE_OF_POINT
+
+_MAX_AGE = 24 * 60 * MINUTE  # as for nodes
+_LAST_REPORTS = f"""
+SELECT sender, max(last) AS minute
+FROM (SELECT series, max({MINUTE_OF_POINT}) AS last {POINTS} GROUP BY series) AS p
+INNER JOIN ({SERIES}) AS s USING series
+GROUP BY sender
+"""
+
+
+async def read_lower_tiers(reader: Reader, now: int) -> Rollups:
+    """Return the histograms of the snapshots, each with its origin."""
+    rows = await reader.rows(_LAST_REPORTS, prefix=PREFIX + REPORT, since=now - _MAX_AGE, until=now + MINUTE)
+    last = {row["sender"]: row["minute"] for row in rows}
+    rollups: Rollups = defaultdict(Histogram)
+    if last:
+        for minute, reading in (await ReceivedSource(FLEET).read(reader, sorted(set(last.values())))).items():
+            for key, histogram in reading.histograms[None].items():
+                if key.origin and last.get(key.origin.sender) == minute:
+                    rollups[key] = histogram
+    return rollups

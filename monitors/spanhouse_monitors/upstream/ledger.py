@@ -1,0 +1,131 @@
+"""The tables `rollups_sent` and `rollups_accepted`, which schema/0014_rollups_sent.sql describes."""
+
+from __future__ import annotations
+
+import base64
+import secrets
+import struct
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import orjson
+from spanhouse_storage import QueryPool
+from spanhouse_storage.columns import native, native_text
+from spanhouse_storage.varint import encode_varint
+
+from spanhouse_monitors.upstream.places import Place
+
+SNAPSHOTS = "fleet"
+"""The source that has a row for each minute in which this store was sending."""
+
+_OWN = "FROM rollups_sent WHERE tenant = {tenant:String}"
+_END = "toInt64(toUnixTimestamp(minute)) * 1000"
+_ACCEPTED = "(SELECT max(batch) FROM rollups_accepted WHERE tenant = {tenant:String})"
+_HEAD = f"""
+SELECT greatest(max(batch), {_ACCEPTED}) AS last_batch, argMax(sender, batch) AS last_sender,
+    max(checked) AS last_checked, minIf({_END}, source = '{SNAPSHOTS}') AS first_minute
+{_OWN}
+"""
+_SINCE = "minute >= toDateTime(intDiv({since:Int64}, 1000), 'UTC')"
+_INPUTS = f"SELECT source, {_END} AS end, max(inputs) AS covered {_OWN} AND {_SINCE} GROUP BY source, end"
+_REVISIONS = f"""
+SELECT {_END} AS end, revision, inputs, places, base64Encode(body) AS encoded
+{_OWN} AND source = {{source:String}} AND {_SINCE} AND end IN {{minutes:Array(Int64)}}
+ORDER BY revision
+"""
+_WRITER = f"SELECT any(writer) AS winner {_OWN} AND batch = {{batch:UInt64}}"
+_WAITING = f"SELECT DISTINCT batch {_OWN} AND batch > {_ACCEPTED} ORDER BY batch LIMIT {{limit:UInt32}}"
+_BODY = f"SELECT base64Encode(body) AS encoded {_OWN} AND batch = {{batch:UInt64}} ORDER BY source, minute"
+_ACCEPT = "INSERT INTO rollups_accepted (tenant, batch) SELECT {tenant:String}, {batch:UInt64}"
+
+
+class Overtaken(Exception):
+    """Raised if another leader has stored a batch since the head was read."""
+
+
+@dataclass(slots=True)
+class Head:
+    """The state of the ledger. checked, first_minute: 0 if there are none yet."""
+
+    batch: int
+    sender: str
+    checked: int
+    first_minute: int
+
+
+@dataclass(frozen=True, slots=True)
+class Revision:
+    """What is sent at once for a source and a minute. number: from 0."""
+
+    source: str
+    minute: int
+    number: int
+    inputs: int
+    places: Mapping[Place, Place]
+    body: bytes
+
+
+class Ledger:
+    """The revisions of a tenant. It is also the spool, because processes that answer queries have no disk."""
+
+    def __init__(self, pool: QueryPool, tenant: str) -> None:
+        self._pool = pool
+        self._tenant = tenant
+
+    async def read_head(self) -> Head:
+        """Return the head. Read it before the revisions from which the next ones are computed."""
+        (row,) = await self._rows(_HEAD)
+        sender = row["last_sender"] or secrets.token_hex(8)
+        return Head(row["last_batch"], sender, row["last_checked"], row["first_minute"])
+
+    async def read_inputs(self, since: int) -> dict[tuple[str, int], int]:
+        """Return how many inputs the revisions cover, by source and minute."""
+        return {(row["source"], row["end"]): row["covered"] for row in await self._rows(_INPUTS, since=since)}
+
+    async def read_revisions(self, source: str, minutes: Collection[int]) -> Mapping[int, Sequence[Revision]]:
+        revisions: defaultdict[int, list[Revision]] = defaultdict(list)
+        if minutes:
+            for row in await self._rows(_REVISIONS, source=source, minutes=list(minutes), since=min(minutes)):
+                places = {Place(*place): Place(*group) for place, group in orjson.loads(row["places"])}
+                body = base64.b64decode(row["encoded"])
+                revisions[row["end"]].append(Revision(source, row["end"], row["revision"], row["inputs"], places, body))
+        return revisions
+
+    async def append(self, head: Head, revisions: Sequence[Revision]) -> None:
+        """Store revisions as the batch after the head, all or none, and advance the head. Raises Overtaken."""
+        batch, writer, rows = head.batch + 1, secrets.token_hex(8), len(revisions)
+        places = (orjson.dumps(list(revision.places.items()), default=list).decode() for revision in revisions)
+        columns = {
+            "tenant": ("String", native_text(self._tenant) * rows),
+            "batch": ("UInt64", struct.pack("<Q", batch) * rows),
+            "writer": ("String", native_text(writer) * rows),
+            "sender": ("String", native_text(head.sender) * rows),
+            "source": ("String", b"".join(native_text(revision.source) for revision in revisions)),
+            "minute": ("DateTime('UTC')", struct.pack(f"<{rows}I", *(r.minute // 1000 for r in revisions))),
+            "revision": ("UInt32", struct.pack(f"<{rows}I", *(revision.number for revision in revisions))),
+            "inputs": ("UInt64", struct.pack(f"<{rows}Q", *(revision.inputs for revision in revisions))),
+            "places": ("String", b"".join(map(native_text, places))),
+            "checked": ("Int64", struct.pack("<q", head.checked) * rows),
+            "body": ("String", b"".join(encode_varint(len(revision.body)) + revision.body for revision in revisions)),
+        }
+        await self._pool.insert("rollups_sent", list(columns), native(rows, columns), token=f"{self._tenant}/{batch}")
+        if (await self._rows(_WRITER, batch=batch))[0]["winner"] != writer:
+            raise Overtaken
+        head.batch = batch
+
+    async def list_waiting(self, limit: int) -> list[int]:
+        """Return the oldest batches that the next tier has not accepted."""
+        return [row["batch"] for row in await self._rows(_WAITING, limit=limit)]
+
+    async def read_body(self, batch: int) -> bytes | None:
+        """Return the OTLP request of a batch, or None if this replica lacks it."""
+        rows = await self._rows(_BODY, batch=batch)
+        return b"".join(base64.b64decode(row["encoded"]) for row in rows) if rows else None
+
+    async def accept(self, batch: int) -> None:
+        await self._pool.execute(_ACCEPT, {"tenant": self._tenant, "batch": batch})
+
+    async def _rows(self, sql: str, **parameters: Any) -> list[dict[str, Any]]:
+        return (await self._pool.rows(sql, {"tenant": self._tenant, **parameters})).rows

@@ -1,0 +1,123 @@
+"""Histograms of the values of gauges and sums, by zone."""
+
+from __future__ import annotations
+
+import logging
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+
+import orjson
+from spanhouse_query.store_access.reader import Reader
+
+from spanhouse_monitors.upstream.histogram import BUCKETS_PER_OCTAVE, KEY_OFFSET, Histogram
+from spanhouse_monitors.upstream.places import REGION, ZONE, Place
+from spanhouse_monitors.upstream.rollups import MINUTE, PREFIX, build_key
+from spanhouse_monitors.upstream.source import IN_CHANGED_HOURS, MINUTE_OF_POINT, TIME_RANGE, Reading
+
+logger = logging.getLogger("spanhouse")
+
+# Any other attribute could name a node, as a mount point or an address does. So can a location, by default.
+SENT_ATTRIBUTES = (
+    *("state", "status", "direction", "type", "mode", "phase", "check.name", "check.type", "cpu.mode"),
+    *("system.memory.state", "system.filesystem.state", "disk.io.direction", "network.io.direction"),
+    "process.executable.name",
+)
+
+# A late point of a cumulative counter would change increases that were sent, and deltas cannot be taken back.
+_IS_SUPPORTED = "(type = 'gauge' OR type = 'sum' AND (temporality = 'delta' OR NOT monotonic))"
+_METRICS = f"""
+SELECT metric, max({_IS_SUPPORTED}) AS is_supported, min({_IS_SUPPORTED}) AS is_complete
+FROM metric_series
+WHERE tenant = {{tenant:String}} AND match(metric, {{pattern:String}}) AND NOT startsWith(metric, '{PREFIX}')
+    AND last_seen >= fromUnixTimestamp64Milli({{since:Int64}} - 3600000, 'UTC')
+GROUP BY metric
+"""
+_SELECTED = "tenant = {tenant:String} AND metric IN {metrics:Array(String)}"
+_COUNTS = f"""
+SELECT {MINUTE_OF_POINT} AS minute, count() AS inputs
+FROM metric_numbers
+WHERE {_SELECTED} AND {TIME_RANGE} AND {IN_CHANGED_HOURS}
+GROUP BY minute
+"""
+_KEY = f"sign(amount) * (ceil(log2(abs(amount)) * {BUCKETS_PER_OCTAVE}) - 1 + {KEY_OFFSET})"
+# A point that is stored before its series is not among the inputs, so its minute is read again.
+_HISTOGRAMS = f"""
+SELECT
+    minute, metric, unit, region, zone, labels, sum(copies) AS inputs,
+    uniqExactIf(node, is_supported AND isFinite(amount) AS is_sent) AS nodes,
+    sumIf(amount, is_sent) AS total, minIf(amount, is_sent) AS smallest, maxIf(amount, is_sent) AS largest,
+    sumMapIf([toInt32(if(amount = 0 OR NOT is_sent, 0, {_KEY}))], [1::UInt64], is_sent) AS buckets
+FROM
+(
+    SELECT
+        series, {MINUTE_OF_POINT} AS minute, count() AS copies, max(if(isFinite(value), value, -inf)) AS amount
+    FROM metric_numbers
+    WHERE {_SELECTED} AND {TIME_RANGE} AND minute IN {{minutes:Array(Int64)}}
+    GROUP BY series, ts
+) AS p
+INNER JOIN
+(
+    SELECT
+        series, metric, toLowCardinality(unit::String) AS unit, resource_id, {_IS_SUPPORTED} AS is_supported,
+        toLowCardinality(toJSONString(mapFilter((k, v) -> has({{sent:Array(String)}}, k), attributes))) AS labels
+    FROM metric_series
+    WHERE {_SELECTED} AND last_seen >= fromUnixTimestamp64Milli({{since:Int64}} - 3600000, 'UTC')
+    LIMIT 1 BY series
+) AS s USING series
+INNER JOIN
+(
+    SELECT
+        id AS resource_id,
+        toLowCardinality(attributes['{REGION}']) AS region, toLowCardinality(attributes['{ZONE}']) AS zone,
+        cityHash64(coalesce(nullIf(attributes['host.name'], ''), attributes['service.instance.id'])) AS node
+    FROM resources
+    WHERE tenant = {{tenant:String}}
+    LIMIT 1 BY id
+) AS r USING resource_id
+GROUP BY minute, metric, unit, region, zone, labels
+"""
+
+
+def compile_patterns(patterns: Iterable[str]) -> str:
+    """Return a regular expression for names of metrics. In the patterns, `*` stands for any text."""
+    return "^(" + "|".join(".*".join(map(re.escape, pattern.split("*"))) for pattern in patterns) + ")$"
+
+
+class PointSource:
+    """Each point is a value of its group's histogram. Of points with the same series and time, the greatest counts."""
+
+    name = "points"
+    max_inputs = 1_000_000
+
+    def __init__(self, patterns: Iterable[str]) -> None:
+        self._pattern = compile_patterns(patterns)
+        self._metrics: list[str] = []
+        self._reported: set[str] = set()
+
+    async def count(self, reader: Reader, since: int, until: int, checked: int) -> Mapping[int, int]:
+        rows = await reader.rows(_METRICS, pattern=self._pattern, since=since)
+        self._metrics = [row["metric"] for row in rows if row["is_supported"]]
+        if unsupported := {row["metric"] for row in rows if not row["is_complete"]} - self._reported:
+            self._reported |= unsupported
+            logger.warning(
+                "upstream_metrics selects cumulative counters, histograms or summaries, which are not sent: %s",
+                ", ".join(map(repr, sorted(unsupported))),
+            )
+        if not self._metrics:
+            return {}
+        rows = await reader.rows(_COUNTS, metrics=self._metrics, since=since, until=until, checked=checked)
+        return {row["minute"]: row["inputs"] for row in rows}
+
+    async def read(self, reader: Reader, minutes: Sequence[int]) -> Mapping[int, Reading]:
+        times = {"minutes": list(minutes), "since": min(minutes) - MINUTE, "until": max(minutes)}
+        readings: defaultdict[int, Reading] = defaultdict(Reading)
+        for row in await reader.rows(_HISTOGRAMS, times, metrics=self._metrics, sent=list(SENT_ATTRIBUTES)):
+            reading, place = readings[row["minute"]], Place(row["region"], row["zone"])
+            reading.inputs += row["inputs"]
+            if row["nodes"]:
+                reading.nodes[place] = max(reading.nodes[place], row["nodes"])
+                buckets = Counter(dict(zip(*row["buckets"], strict=True)))
+                key = build_key(row["metric"], row["unit"], orjson.loads(row["labels"]))
+                reading.histograms[place][key].add(Histogram(buckets, row["total"], row["smallest"], row["largest"]))
+        return readings

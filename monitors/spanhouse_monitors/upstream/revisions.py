@@ -1,0 +1,31 @@
+"""The difference between what a minute has and what was sent for it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+
+from spanhouse_monitors.upstream.histogram import Histogram
+from spanhouse_monitors.upstream.ledger import Revision
+from spanhouse_monitors.upstream.options import UpstreamOptions
+from spanhouse_monitors.upstream.places import merge_small_places
+from spanhouse_monitors.upstream.rollups import Origin, Rollups, build_key, decode_rollups, encode_rollups
+from spanhouse_monitors.upstream.source import Reading
+
+
+def revise(
+    source: str, minute: int, reading: Reading, earlier: Sequence[Revision], sender: str, options: UpstreamOptions
+) -> Revision:
+    """Return the next revision of a minute. It is dated one millisecond before the previous one."""
+    # A zone stays in the group in which it was first sent, even if late nodes make it large enough for its own.
+    places = merge_small_places(reading.nodes, options.min_nodes) | dict(earlier[-1].places if earlier else {})
+    totals: Rollups = defaultdict(Histogram)
+    for place, rollups in reading.histograms.items():
+        for key, histogram in rollups.items():
+            attributes = dict(key.attributes) | ({} if place is None else places[place].attributes())
+            totals[build_key(key.metric, key.unit, attributes, key.origin)].add(histogram)
+    sent = decode_rollups((revision.body for revision in earlier), sender)
+    deltas = {key: delta for key, total in totals.items() if (delta := total.since(sent[key]))}
+    number = earlier[-1].number + 1 if earlier else 0
+    body = encode_rollups(deltas, Origin(sender, options.link, minute - number))
+    return Revision(source, minute, number, reading.inputs, places, body)

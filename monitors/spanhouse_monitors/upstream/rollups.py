@@ -1,0 +1,106 @@
+"""The histograms of one minute, and their form in OTLP."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple, TypeAlias
+
+from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
+from opentelemetry.proto.metrics.v1.metrics_pb2 import AGGREGATION_TEMPORALITY_DELTA, ExponentialHistogramDataPoint
+
+from spanhouse_monitors.upstream.histogram import KEY_OFFSET, SCALE, Histogram
+
+MINUTE = 60_000
+PREFIX = "rollup."
+SERVICE, SENDER, LINK = "spanhouse-upstream", "service.instance.id", "spanhouse.upstream.link"
+
+
+class Origin(NamedTuple):
+    """Who built a histogram. link: its page. at: time of the point, which differs between the revisions of a minute."""
+
+    sender: str
+    link: str
+    at: int
+
+
+class Key(NamedTuple):
+    """What distinguishes a histogram. metric: without PREFIX. origin: None unless it is from a lower tier."""
+
+    metric: str
+    unit: str
+    attributes: tuple[tuple[str, str], ...]
+    origin: Origin | None = None
+
+
+Rollups: TypeAlias = defaultdict[Key, Histogram]
+
+
+def build_key(metric: str, unit: str, attributes: Mapping[str, str], origin: Origin | None = None) -> Key:
+    return Key(metric, unit, tuple(sorted(pair for pair in attributes.items() if pair[1])), origin)
+
+
+def end_of_minute(at: int) -> int:
+    """Return the end of the minute that contains a time. As in queries, a minute includes its end, not its start."""
+    return -(-at // MINUTE) * MINUTE
+
+
+def build_buckets(zeros: int, positive: tuple[int, Sequence[int]], negative: tuple[int, Sequence[int]]) -> Counter[int]:
+    """Return the buckets of a histogram from the offset and the counts of each side."""
+    buckets = Counter({0: zeros} if zeros else {})
+    for sign, (offset, counts) in ((1, positive), (-1, negative)):
+        buckets.update({sign * key: count for key, count in enumerate(counts, offset + KEY_OFFSET) if count})
+    return buckets
+
+
+def encode_rollups(rollups: Mapping[Key, Histogram], own: Origin) -> bytes:
+    """Return an OTLP request.
+
+    Histograms from lower tiers keep their series and time. So they count once, on however many ways they arrive.
+    """
+    grouped: defaultdict[tuple[str, str], defaultdict[tuple[str, str], list[Key]]]
+    grouped = defaultdict(lambda: defaultdict(list))
+    for key in rollups:
+        origin = key.origin or own
+        grouped[origin.sender, origin.link][key.metric, key.unit].append(key)
+    request = ExportMetricsServiceRequest()
+    for (sender, link), keys_by_metric in grouped.items():
+        resource_metrics = request.resource_metrics.add()
+        for name, text in (("service.name", SERVICE), (SENDER, sender), (LINK, link)):
+            resource_metrics.resource.attributes.add(key=name).value.string_value = text
+        metrics = resource_metrics.scope_metrics.add().metrics
+        for (name, unit), keys in keys_by_metric.items():
+            data = metrics.add(name=PREFIX + name, unit=unit).exponential_histogram
+            data.aggregation_temporality = AGGREGATION_TEMPORALITY_DELTA
+            for key in keys:
+                _fill_point(data.data_points.add(), key, rollups[key], (key.origin or own).at)
+    return request.SerializeToString()
+
+
+def decode_rollups(bodies: Iterable[bytes], own_sender: str) -> Rollups:
+    """Return the sum of requests from `encode_rollups`."""
+    rollups: Rollups = defaultdict(Histogram)
+    for resource_metrics in ExportMetricsServiceRequest.FromString(b"".join(bodies)).resource_metrics:
+        _, sender, link = (attribute.value.string_value for attribute in resource_metrics.resource.attributes)
+        for metric in resource_metrics.scope_metrics[0].metrics:
+            for point in metric.exponential_histogram.data_points:
+                origin = None if sender == own_sender else Origin(sender, link, point.time_unix_nano // 1_000_000)
+                attributes = tuple((attribute.key, attribute.value.string_value) for attribute in point.attributes)
+                positive, negative = ((side.offset, side.bucket_counts) for side in (point.positive, point.negative))
+                histogram = Histogram(
+                    build_buckets(point.zero_count, positive, negative), point.sum, point.min, point.max
+                )
+                rollups[Key(metric.name.removeprefix(PREFIX), metric.unit, attributes, origin)].add(histogram)
+    return rollups
+
+
+def _fill_point(point: ExponentialHistogramDataPoint, key: Key, histogram: Histogram, at: int) -> None:
+    for name, text in key.attributes:
+        point.attributes.add(key=name).value.string_value = text
+    point.start_time_unix_nano, point.time_unix_nano = (end_of_minute(at) - MINUTE) * 1_000_000, at * 1_000_000
+    point.count, point.sum, point.min, point.max = histogram.count, histogram.sum, histogram.min, histogram.max
+    point.scale, point.zero_count = SCALE, histogram.buckets[0]
+    for sign, side in ((1, point.positive), (-1, point.negative)):
+        if counts := {sign * bucket: count for bucket, count in histogram.buckets.items() if sign * bucket > 0}:
+            side.offset = min(counts) - KEY_OFFSET
+            side.bucket_counts.extend([counts.get(bucket, 0) for bucket in range(min(counts), max(counts) + 1)])

@@ -1,0 +1,82 @@
+"""Histograms of the requests that services have handled."""
+
+from __future__ import annotations
+
+import re
+import zlib
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+
+from spanhouse_calls.sketches import ZERO_BUCKET
+from spanhouse_query.store_access.reader import Reader
+
+from spanhouse_monitors.upstream.histogram import KEY_OFFSET, Histogram
+from spanhouse_monitors.upstream.points import compile_patterns
+from spanhouse_monitors.upstream.rollups import MINUTE, build_key
+from spanhouse_monitors.upstream.source import Reading
+
+DURATION, ERRORS = "service.duration", "service.errors"
+# Not all ways of inserting spans record their arrival, so the rollups of this time are counted. They are small.
+_MAX_DELAY = 24 * 60 * MINUTE
+
+_ROWS = """
+FROM red_1m
+WHERE tenant = {tenant:String} AND entry
+    AND minute >= toDateTime(intDiv({since:Int64}, 1000), 'UTC')
+    AND minute < toDateTime(intDiv({until:Int64}, 1000), 'UTC')
+    AND toStartOfHour(minute) >= toStartOfHour(toDateTime(intDiv({since:Int64}, 1000), 'UTC'))
+"""
+_END = "(toInt64(toUnixTimestamp(minute)) + 60) * 1000 AS end"
+_COUNTS = f"SELECT {_END}, sum(spans) AS inputs {_ROWS} GROUP BY end"
+_HISTOGRAMS = f"""
+SELECT
+    {_END}, service, sum(spans) AS inputs, sum(errors) AS failures, sumMap(buckets) AS weights,
+    sum(duration_sum) AS total, min(duration_min) AS smallest, max(duration_max) AS largest
+{_ROWS} AND end IN {{minutes:Array(Int64)}}
+GROUP BY end, service
+"""
+
+
+class ServiceSource:
+    """The count of `service.duration` is the number of requests, that of `service.errors` the number that failed."""
+
+    name = "services"
+    max_inputs = 1 << 62  # spans are added up already
+
+    def __init__(self, patterns: Iterable[str]) -> None:
+        pattern = compile_patterns(patterns)
+        self._metrics = {metric for metric in (DURATION, ERRORS) if re.match(pattern, metric)}
+
+    async def count(self, reader: Reader, since: int, until: int, checked: int) -> Mapping[int, int]:
+        if not self._metrics:
+            return {}
+        rows = await reader.rows(
+            _COUNTS, since=max(since, min(until, checked) // MINUTE * MINUTE - _MAX_DELAY), until=until
+        )
+        return {row["end"]: row["inputs"] for row in rows}
+
+    async def read(self, reader: Reader, minutes: Sequence[int]) -> Mapping[int, Reading]:
+        readings: defaultdict[int, Reading] = defaultdict(Reading)
+        for row in await reader.rows(
+            _HISTOGRAMS, minutes=list(minutes), since=min(minutes) - MINUTE, until=max(minutes)
+        ):
+            reading, attributes = readings[row["end"]], {"service": row["service"]}
+            reading.inputs += row["inputs"]
+            rollups, seed = reading.histograms[None], f"{row['end']} {row['service']}"
+            if DURATION in self._metrics:
+                buckets = Counter(
+                    {
+                        0 if index == ZERO_BUCKET else index + KEY_OFFSET: _round(weight, f"{seed} {index}")
+                        for index, weight in row["weights"].items()
+                    }
+                )
+                histogram = Histogram(+buckets, row["total"], row["smallest"], row["largest"])
+                rollups[build_key(DURATION, "ns", attributes)] = histogram
+            if ERRORS in self._metrics and (failures := _round(row["failures"], seed)):
+                rollups[build_key(ERRORS, "{request}", attributes)].record(1, failures)
+        return readings
+
+
+def _round(weight: float, seed: str) -> int:
+    """Round the adjusted count of sampled spans: without bias, and never to less if the weight grows."""
+    return int(weight + (zlib.crc32(seed.encode()) % 1024 + 0.5) / 1024)

@@ -1,0 +1,140 @@
+"""The leader's work for the next tier: it stores a revision for each minute that has changed, and sends it."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from itertools import islice
+
+from anyio import to_thread
+from spanhouse_query.store_access.reader import Reader
+from spanhouse_storage import QueryLimits, Store
+
+from spanhouse_monitors.nodes.registry import Queries
+from spanhouse_monitors.upstream.delivery import Delivery
+from spanhouse_monitors.upstream.ledger import SNAPSHOTS, Head, Ledger, Overtaken, Revision
+from spanhouse_monitors.upstream.options import UpstreamOptions
+from spanhouse_monitors.upstream.points import PointSource
+from spanhouse_monitors.upstream.received import ReceivedSource
+from spanhouse_monitors.upstream.revisions import revise
+from spanhouse_monitors.upstream.rollups import MINUTE, Origin, Rollups, encode_rollups, end_of_minute
+from spanhouse_monitors.upstream.services import ServiceSource
+from spanhouse_monitors.upstream.source import Source
+
+_DELAY = 10_000
+_MAX_LATENESS = 14 * 24 * 60 * MINUTE  # as long as agents keep data
+# Changes of the last minutes are looked for every minute, those of older ones at this interval.
+_RECENT = 5 * MINUTE
+# Inserts may still be running, with arrival times up to this much earlier.
+_INSERT_MARGIN = 2 * MINUTE
+# A backlog must not delay the next minute.
+_MAX_BATCHES, _MAX_MINUTES_OF_BATCH = 10, 15
+_LIMITS = QueryLimits(seconds=120, threads=1)
+
+
+class Upstream:
+    """Sends the histograms of one tenant.
+
+    snapshot: function that returns the state of nodes and checks, given the size of the smallest group.
+    epoch: for members of a group, a function that returns a number while this member is the primary.
+    """
+
+    def __init__(
+        self,
+        store: Store,
+        queries: Queries,
+        options: UpstreamOptions,
+        snapshot: Callable[[Reader, int], Awaitable[Rollups]],
+        epoch: Callable[[], int | None] | None = None,
+    ) -> None:
+        pool = store.open_pool(1, _LIMITS)
+        self._queries = replace(queries(options.tenant), pool=pool)
+        self._options = options
+        self._snapshot = snapshot
+        self._epoch = epoch
+        self._ledger = Ledger(pool, options.tenant)
+        self._delivery = Delivery(self._ledger, options)
+        self._received = ReceivedSource()
+        self._sources: list[Source] = [self._received, ServiceSource(options.metrics), PointSource(options.metrics)]
+        self._term: tuple[int, int] | None = None  # as the primary: the epoch and the first minute
+        self._last_minute = 0
+        self._checked = 0
+        self._is_delivered = False
+
+    async def step(self, now: int) -> None:
+        """Store revisions once a minute, and send those that wait. Raises StoreError."""
+        self._follow_primary(now)
+        minute = (now - _DELAY) // MINUTE * MINUTE
+        try:
+            if minute != self._last_minute:
+                self._last_minute, self._is_delivered = minute, False
+                with suppress(Overtaken), self._queries.context(now, seconds=_LIMITS.seconds) as context:
+                    await self._store_revisions(context.reader, minute, now)
+        finally:
+            self._is_delivered = self._is_delivered or await self._delivery.send_waiting()
+
+    def _follow_primary(self, now: int) -> None:
+        epoch = self._epoch() if self._epoch else None
+        if epoch is None:
+            self._term = None
+        elif self._term is None or self._term[0] != epoch:
+            # The former primary may have sent each minute that has ended.
+            self._term = epoch, end_of_minute(now)
+
+    async def _store_revisions(self, reader: Reader, until: int, now: int) -> None:
+        head = await self._ledger.read_head()
+        head.sender = self._options.sender or head.sender
+        head.checked = max(head.checked, self._checked) or now - _INSERT_MARGIN
+        # The first minute that may be sent anew. Others are only corrected, because another member may have sent them.
+        first = (self._term[1] if self._term else until + 1) if self._epoch else head.first_minute or until
+        is_thorough = not self._checked or now - _INSERT_MARGIN - self._checked >= _RECENT
+        since = max(until - (_MAX_LATENESS if is_thorough else _RECENT), end_of_minute(reader.points_start))
+        if first <= until and not await self._ledger.read_revisions(SNAPSHOTS, [until]):
+            rollups = await self._snapshot(reader, self._options.min_nodes)
+            body = encode_rollups(rollups, Origin(head.sender, self._options.link, until))
+            await self._ledger.append(head, [Revision(SNAPSHOTS, until, 0, 0, {}, body)])
+        counts = {source: await source.count(reader, since, until, head.checked) for source in self._sources}
+        covered = await self._ledger.read_inputs(min((min(own) for own in counts.values() if own), default=until))
+        is_complete = True
+        for source, own in counts.items():
+            # Received histograms count once, whoever forwards them. And they may have reached only this member.
+            changed = {
+                minute: count
+                for minute, count in own.items()
+                if count > covered.get((source.name, minute), 0)
+                and (minute >= first or (source.name, minute) in covered or source is self._received)
+            }
+            batches = _split(changed, source.max_inputs)
+            for minutes in islice(batches, _MAX_BATCHES):
+                sent = [minute for minute in minutes if (source.name, minute) in covered]
+                await self._store_batch(reader, head, source, minutes, sent)
+            is_complete = is_complete and next(batches, None) is None
+        if is_thorough and is_complete:
+            self._checked = now - _INSERT_MARGIN
+
+    async def _store_batch(
+        self, reader: Reader, head: Head, source: Source, minutes: list[int], sent: list[int]
+    ) -> None:
+        readings = await source.read(reader, minutes)
+        earlier = await self._ledger.read_revisions(source.name, sent)
+        revisions = [
+            await to_thread.run_sync(revise, source.name, minute, reading, earlier[minute], head.sender, self._options)
+            for minute, reading in readings.items()
+        ]
+        if revisions:
+            await self._ledger.append(head, revisions)
+
+
+def _split(counts: Mapping[int, int], max_inputs: int) -> Iterator[list[int]]:
+    """Divide minutes into batches, newest first. counts: number of inputs by minute."""
+    minutes: list[int] = []
+    for minute in sorted(counts, reverse=True):
+        if minutes and (
+            len(minutes) == _MAX_MINUTES_OF_BATCH or sum(counts[m] for m in (*minutes, minute)) > max_inputs
+        ):
+            yield minutes
+            minutes = []
+        minutes.append(minute)
+    if minutes:
+        yield minutes
