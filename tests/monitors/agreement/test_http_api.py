@@ -1,0 +1,146 @@
+import pytest
+from opentelemetry.proto.trace.v1.trace_pb2 import Span
+
+from tests.monitors.agreement.checked_site import Api, at, nanoseconds, trace_id
+from tests.query.metrics.rollup import roll_up
+from tests.query.service import Service
+from tests.support.spans import group_by_service, request, span
+
+CHECKS = (
+    "{shop: {http: 'https://shop.example', locations: [eu, us], service: team/shop}, idle: {tcp: 'a.example:1'},"
+    " blog: {http: 'http://blog.example', locations: [eu]}, old: {ping: b.example, paused: true}}"
+)
+
+
+@pytest.fixture(scope="module")
+def shared_api(shared_store):
+    api = Api(shared_store)
+    with api.client:
+        yield api
+
+
+@pytest.fixture
+def api(shared_api, site):
+    shared_api.site = site
+    shared_api.call(site.start, CHECKS)
+    return shared_api
+
+
+def test_list_shows_the_worst_check_first_with_its_locations_and_its_day(api, site):
+    certificate = ("probe.ssl.earliest_cert_expiry", at(10**7) / 1000, {})
+    site.report("eu", {0: "up", 45: "down"})
+    site.report("us", {0: "up", 45: "down"}, more=[certificate])
+    site.report("eu", {45: "up"}, "blog")
+    site.register("ap", 45)
+    api.call(site.step, 80)
+    answer = api.get("/api/v1/checks")
+    shop, idle, blog, old = answer["checks"]
+    assert [check["state"] for check in answer["checks"]] == ["down", "unknown", "up", "paused"]
+    assert (shop["since"], shop["uptime"]) == (str(nanoseconds(45)), {"1d": 0.75, "30d": 0.75})
+    assert shop["certificate_expires"] == str(nanoseconds(10**7))
+    assert shop["locations"][0] == {
+        "location": "eu",
+        "state": "down",
+        "faulty": False,
+        "at": str(nanoseconds(45)),
+        "duration_ns": 250_000_000,
+        "error": "refused",
+        "message": "connection refused",
+        "phase": "connect",
+        "trace_id": trace_id("shop", "eu", 45),
+    }
+    assert shop["timeline"] == [None] * 47 + ["down"]
+    assert [check["timeline"][-1] for check in (idle, blog, old)] == ["unknown", "up", None]
+    assert (idle["uptime"]["1d"], idle["locations_total"], blog["duration_ns"]["max"]) == (None, 1, 250_000_000)
+    meta = answer["meta"]
+    assert (meta["locations"], meta["may_write"], meta["error"]) == (["ap", "eu", "us"], True, None)
+    assert meta["timeline_from"] == str(nanoseconds(-47 * 1800))
+
+
+def test_list_can_be_filtered_and_limited(api):
+    def names(**parameters):
+        return [check["name"] for check in api.get("/api/v1/checks", parameters)["checks"]]
+
+    assert names(state="paused") == ["old"]
+    assert names(type="http", search="BLOG.") == ["blog"]
+    assert names(service="team/shop") == names(location="us") == ["shop"]
+    meta = api.get("/api/v1/checks", {"limit": 1}, headers={"X-Forwarded-For": "192.0.2.1"})["meta"]
+    assert (meta["total"], meta["truncated"], meta["counts"]["unknown"], meta["may_write"]) == (4, True, 3, False)
+
+
+def test_tenant_without_checks_has_an_empty_list(api):
+    assert api.get("/api/v1/checks", headers={"X-Scope-OrgID": "nobody"})["checks"] == []
+
+
+def test_unknown_check_is_not_found(api):
+    assert api.get("/api/v1/checks/shpo", status=404)["allowed"][0] == "shop"
+
+
+def test_details_have_history_phases_and_failures(api, site):
+    site.report("eu", {1: "up", 16: "down", 31: "down", 46: "unknown"}, "blog", duration=0.5)
+    site.report(
+        "eu", {1: "up", 16: "down"}, "blog", duration=0.5, more=[("probe.http.duration", 0.125, {"phase": "tls"})]
+    )
+    api.call(site.step, 80)
+    answer = api.get("/api/v1/checks/blog", {"from": at(0), "to": at(120)})
+    assert (answer["times"], answer["step_ns"]) == ([str(nanoseconds(0)), str(nanoseconds(60))], 60 * 10**9)
+    assert answer["history"]["down"] == [pytest.approx(0.5), None]
+    assert answer["uptime"] == pytest.approx(1 / 3)
+    assert answer["series"] == [
+        {
+            "location": "eu",
+            "success": [pytest.approx(1 / 3), None],
+            "duration_ns": [500_000_000, None],
+            "phases_ns": {"tls": [125_000_000, None]},
+        }
+    ]
+    assert [failure["trace_id"] for failure in answer["failures"]] == [trace_id("blog", "eu", t) for t in (31, 16)]
+
+
+@pytest.mark.slow
+def test_uptime_of_30_days_is_read_from_tiers(api, site):
+    earlier = -3 * 86400
+    for start, outcome in ((earlier, "down"), (-7200, "up")):
+        site.report("eu", {start: outcome}, "blog")
+        api.call(site.restart)
+        api.call(site.step, start + 80)
+    roll_up(site, site.tenant)
+    site.store.command(f"ALTER TABLE metric_numbers DELETE WHERE tenant = '{site.tenant}' SETTINGS mutations_sync = 1")
+    site.now = at(0)
+    (blog,) = api.get("/api/v1/checks", {"search": "blog"})["checks"]
+    assert blog["uptime"] == {"1d": 1, "30d": 0.5}
+    assert blog["timeline"][-5] == "up"
+
+
+def calls(client, server, *, error=False, is_received=True):
+    for _ in range(10):
+        options = {"start": nanoseconds(1), "error": error}
+        root = span(kind=Span.SPAN_KIND_SERVER, start=nanoseconds(1))
+        call = span(kind=Span.SPAN_KIND_CLIENT, parent=root, attributes={"peer.service": server}, **options)
+        yield from ((client, root), (client, call))
+        if is_received:
+            yield server, span(kind=Span.SPAN_KIND_SERVER, parent=call, **options)
+
+
+def test_health_of_a_service_has_its_checks_and_dependencies_worst_first(api, site, tmp_path):
+    spans = [*calls("web", "team/shop"), *calls("team/shop", "cart"), *calls("cart", "stock", error=True)]
+    spans += calls("team/shop", "mail", error=True, is_received=False)
+    long_ago = span(kind=Span.SPAN_KIND_SERVER, start=nanoseconds(-3600))
+    Service(site.store, None, tmp_path).feed(
+        [request(group_by_service([*spans, ("mail", long_ago)]))], tenant=site.tenant
+    )
+    site.report("eu", {30: "down"})
+    site.now = at(60)
+    health = api.get("/api/v1/services/team%2Fshop/health")
+    assert (health["status"], health["reasons"]) == ("degraded", ["check shop fails in eu"])
+    assert [check["name"] for check in health["checks"]] == ["shop"]
+    assert [(other["name"], other["depth"], other["status"], other["reasons"]) for other in health["dependencies"]] == [
+        ("mail", 1, "unhealthy", ["100.0% of 10 requests failed"]),
+        ("stock", 2, "unhealthy", ["100.0% of 10 requests failed"]),
+        ("cart", 1, "healthy", []),
+    ]
+
+
+def test_service_that_has_only_checks_has_a_health(api):
+    assert api.get("/api/v1/services/team/shop/health")["status"] == "unknown"
+    api.get("/api/v1/services/nothing/health", status=404)
