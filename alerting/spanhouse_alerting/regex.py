@@ -14,12 +14,11 @@ import re2
 from pydantic import AfterValidator
 
 _MAX_LENGTH = 100_000
-_ESCAPE = re.compile(r"\\Q.*?(?:\\E|\Z)|\\.", re.DOTALL)
-
-_OPTIONS = re2.Options()
-_OPTIONS.log_errors = False
+_ESCAPE = re.compile(r"\\Q.*?(?:\\E|\Z)|(?P<unicode_class>\\[pP](?:\{\^?\w+\}|\w))|\\.", re.DOTALL)
 # About 40,000 instructions. The time for each byte of a text is at most proportional to their number.
-_OPTIONS.max_mem = 512 << 10
+_MAX_BYTES = 512 << 10
+# A class such as \pL has over 1,000 instructions, of which a character visits few.
+_MAX_BYTES_WITH_UNICODE_CLASSES = 8 << 20
 
 
 @lru_cache(maxsize=4096)
@@ -27,11 +26,13 @@ def compile_regex(expression: str) -> Any:
     """Return a pattern of `re2` for UTF-8 bytes. Raises ValueError."""
     if len(expression) > _MAX_LENGTH:
         reason = "it is too long"
-    elif r"\C" in _ESCAPE.findall(expression):  # it matches a part of a character, and Go rejects it too
-        reason = r"invalid escape sequence: \C"
+    elif any(escape[0] == r"\C" for escape in _ESCAPE.finditer(expression)):
+        reason = r"invalid escape sequence: \C"  # it matches a part of a character, and Go rejects it too
     else:
         try:
-            return re2.compile(encode(expression), _OPTIONS)
+            simplified = _ESCAPE.sub(lambda escape: r"\d" if escape["unicode_class"] else escape[0], expression)
+            pattern = _compile(simplified, _MAX_BYTES)
+            return pattern if simplified == expression else _compile(expression, _MAX_BYTES_WITH_UNICODE_CLASSES)
         except re2.error as error:
             reason = error.args[0].decode(errors="replace")[:200]
     raise ValueError(f"invalid regular expression {expression[:200]!r}: {reason}")
@@ -46,6 +47,13 @@ def matches_whole(expression: str, text: str) -> bool:
 
 def encode(text: str) -> bytes:
     return text.encode(errors="replace")
+
+
+def _compile(expression: str, max_bytes: int) -> Any:
+    options = re2.Options()
+    options.log_errors = False
+    options.max_mem = max_bytes
+    return re2.compile(encode(expression), options)
 
 
 def _check(expression: str) -> str:

@@ -32,7 +32,16 @@ def test_regular_expressions_do_not_backtrack(expression):
     assert matcher.accepts("a" * 10_000 + "b")
 
 
-@pytest.mark.parametrize("expression", ["[ab]{1000}c" * 100, "a" * 200_000, "(a" * 30_000 + ")" * 30_000], ids=len)
+def test_unicode_classes_can_be_repeated():
+    matcher = Matcher("name", "=~", r"[\pL\d-]{1,63}\.\p{Greek}")
+    assert [matcher.accepts(name) for name in ("größe-1.λ", "123.1", "ä" * 64 + ".λ")] == [True, False, False]
+
+
+@pytest.mark.parametrize(
+    "expression",
+    ["[ab]{1000}c" * 100, "[ab]{1000}c" * 100 + r"\pL", "a" * 200_000, "(a" * 30_000 + ")" * 30_000],
+    ids=len,
+)
 def test_huge_regular_expressions_are_rejected(expression):
     with pytest.raises(ValueError, match="invalid regular expression"):
         Matcher("name", "=~", expression)
