@@ -22,6 +22,8 @@ WHERE tenant = {{tenant:String}}
     AND metric IN {{metrics:Array(String)}}
     AND last_seen >= fromUnixTimestamp64Milli({{seen_from:Int64}}, 'UTC')
 """
+# Otherwise a resource that arrives between two subqueries makes an incomplete result final. The default from 25.12.
+_SETTINGS = {"enable_shared_storage_snapshot_in_query": 1}
 _HEADER = np.dtype([("version", "<u8"), ("is_final", "?")])
 
 
@@ -66,6 +68,7 @@ class SeriesSearch:
         answer = await self.reader.raw(
             _IDS.format(is_final=is_final, limit=self.limit + 1, conditions=conditions.sql),
             output="RowBinary",
+            settings=_SETTINGS,
             **conditions.parameters,
             metrics=list(metrics),
             seen_from=self.seen_from,
