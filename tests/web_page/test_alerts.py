@@ -213,6 +213,11 @@ def test_messages_show_failures_and_receivers_can_be_tested(session):
 
 
 def test_lists_are_loaded_again_only_after_a_change(session, server, directory):
+    def replace_rules(text):
+        # The server would take a file that is still empty for the deletion of all rules.
+        (directory / "draft").write_text(text)
+        (directory / "draft").replace(directory / "rules.yaml")
+
     summary = server.get_json("/api/v1/alerts/summary")
     urls = []
     session.page.on("request", lambda request: urls.append(request.url))
@@ -222,9 +227,9 @@ def test_lists_are_loaded_again_only_after_a_change(session, server, directory):
 
     summary["configuration_error"] = "rules.yaml: line 3"
     rules = (directory / "rules.yaml").read_text()
-    (directory / "rules.yaml").write_text("groups: 3")
+    replace_rules("groups: 3")
     expect(page.get_by_role("alert")).to_contain_text("rules.yaml: line 3")
-    (directory / "rules.yaml").write_text(rules)
+    replace_rules(rules)
     assert sum("/api/v1/incidents?" in url for url in urls) == 1
 
     page.unroute(SUMMARY)
