@@ -68,7 +68,7 @@ class NamedPart:
 
 
 async def read_catalogue(reader: Reader, names: Collection[str] | None = None) -> list[CatalogueEntry]:
-    """Return the metrics, sorted by name. names: names in PromQL, if other metrics may be left out."""
+    """Return the metrics, sorted by name. names: if given, metrics with other names in PromQL may be left out."""
     return [_entry(row) for row in await _read_rows(reader, _CATALOGUE, names)]
 
 
@@ -105,7 +105,7 @@ def metric_of(row: Mapping[str, Any]) -> Metric:
 async def _read_rows(
     reader: Reader, sql: str, names: Collection[str] | None, **parameters: int
 ) -> list[dict[str, Any]]:
-    """Run a query for at least the metrics that have one of some names in PromQL."""
+    """Run a query with a condition that selects the metrics with these names in PromQL, and possibly others."""
     stems = "".join(f" {re.sub(_CHANGED_BY_TRANSLATION, '', name)}" for name in names or ())
     if names is None or TARGET_INFO.name in names or len(stems) > _MAX_STEMS_LENGTH:
         return await reader.rows(sql % "", parameters)

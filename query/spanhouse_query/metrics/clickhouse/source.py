@@ -60,7 +60,7 @@ class StoredMetrics:
         return await select_series(search, selector, self._parts or list(named_parts(versions)))
 
     async def names(self, selector: Selector) -> set[str]:
-        """Return Prometheus names of stored metrics, which include all that a selector matches at any time."""
+        """Return the Prometheus names of the stored metrics that a selector can match, and possibly of others."""
         return {part.prometheus for part in named_parts(await self._read_versions(selector, 0))}
 
     async def evaluate(self, selection: Selection, query: WindowQuery, grouping: Grouping | None = None) -> Matrix:
