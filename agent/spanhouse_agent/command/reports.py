@@ -62,7 +62,7 @@ class OpenSeries:
     """The series of the last report. Queries show the last value of a series for minutes, unless it is ended."""
 
     def __init__(self) -> None:
-        self._points: dict[object, Point] = {}
+        self._points: dict[tuple[object, ...], Point] = {}
 
     def replace(self, points: Sequence[Point], now: int) -> list[Point]:
         """Return the points of a report, and a point without a value for each series that it no longer has."""

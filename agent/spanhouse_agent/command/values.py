@@ -40,7 +40,7 @@ def names(value: object) -> tuple[str, ...]:
     items = value if isinstance(value, list) else [value]
     if not all(isinstance(item, str) for item in items):
         raise ValueError("expected a list, such as [a, b]")
-    return tuple(dict.fromkeys(part.strip() for item in items for part in item.split(",") if part.strip()))
+    return tuple(dict.fromkeys(part.strip() for item in items for part in str(item).split(",") if part.strip()))
 
 
 def urls(value: object) -> tuple[str, ...]:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from spanhouse_instrumentation.errors import suppress_errors
-from spanhouse_instrumentation.export.counts import DROP_REASONS, ExportCounts
+from spanhouse_instrumentation.export.counts import DROP_REASONS, DropReason, ExportCounts, Outcome
 from spanhouse_instrumentation.export.spool_file import list_files, prepare_directory
 from spanhouse_instrumentation.threads import ExportThread
 
@@ -97,7 +97,8 @@ class Delivery:
 
     def dropped(self) -> dict[str, int]:
         """Return the numbers of points and spans that were lost since the start, by reason."""
-        return {reason: count for reason in ("rejected", *DROP_REASONS) if (count := self._counts.total(reason))}
+        reasons: list[Outcome | DropReason] = ["rejected", *DROP_REASONS]
+        return {reason: count for reason in reasons if (count := self._counts.total(reason))}
 
     def stored_bytes(self) -> int:
         with suppress(OSError):
