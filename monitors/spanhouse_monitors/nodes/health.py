@@ -71,8 +71,8 @@ def _find_overload(usage: Usage) -> Iterator[tuple[NodeStatus, str]]:
             yield "unhealthy" if share >= _UNHEALTHY_USAGE else "degraded", f"{name} is {share:.1%} used"
     # Linux does not count packets with errors as packets.
     packets = usage.packets + usage.packet_errors
-    if packets >= _MIN_PACKETS and (share := usage.packet_errors / packets) >= _DEGRADED_ERRORS:
-        yield "unhealthy" if share >= _UNHEALTHY_ERRORS else "degraded", f"{share:.1%} of packets have errors"
+    if packets >= _MIN_PACKETS and (ratio := usage.packet_errors / packets) >= _DEGRADED_ERRORS:
+        yield "unhealthy" if ratio >= _UNHEALTHY_ERRORS else "degraded", f"{ratio:.1%} of packets have errors"
 
 
 def _find_lost_peers(peers: Mapping[str, bool]) -> Iterator[tuple[NodeStatus, str]]:
