@@ -87,9 +87,7 @@ def _summarize(tally: Tally, name: str, end: int, last: Checkpoint | None) -> It
     yield "check.since", state, (since or 0) / 1000
 
 
-def _shares(
-    timelines: Iterable[Timeline[State] | Timeline[Outcome]], states: Iterable[str], end: int
-) -> list[tuple[str, float]]:
+def _shares(timelines: Iterable[Timeline[str]], states: Iterable[str], end: int) -> list[tuple[str, float]]:
     durations = dict.fromkeys(states, 0)
     for timeline in timelines:
         for since, until, state in periods(timeline, end - MINUTE, end):

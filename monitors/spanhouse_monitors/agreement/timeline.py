@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import TypeAlias, TypeVar
 
 T = TypeVar("T")
 
 FOREVER = 1 << 62
-Timeline: TypeAlias = list[tuple[int, T]]
+Timeline: TypeAlias = Sequence[tuple[int, T]]
 """The times at which a value changes, each with the new value. The first time is 0."""
 Period: TypeAlias = tuple[int, int, T]
 """Start, exclusive end and value."""
@@ -41,7 +41,7 @@ def combine(labelled: Iterable[Period[str]], decide: Callable[[Mapping[str, int]
         events += (start, label, 1), (end, label, -1)
     events.sort()
     counts: defaultdict[str, int] = defaultdict(int)
-    timeline: Timeline[T] = []
+    timeline: list[tuple[int, T]] = []
     previous = 0
     for time, label, change in [*events, (FOREVER, "", 0)]:
         if time > previous:
