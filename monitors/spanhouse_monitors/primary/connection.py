@@ -20,7 +20,7 @@ class MemberError(Exception):
 
 class _Response:
     def __init__(self) -> None:
-        self.parser = httptools.HttpResponseParser(self)  # type: ignore[arg-type]  # all callbacks are optional
+        self.parser = httptools.HttpResponseParser(self)
         self.body = bytearray()
         self.is_complete = self.keeps_alive = False
 
