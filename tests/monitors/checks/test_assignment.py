@@ -6,6 +6,8 @@ from urllib.parse import urlencode
 import pytest
 from spanhouse_monitors.checks.assignment import Assignments
 from spanhouse_monitors.checks.catalogue import Catalogue
+from spanhouse_monitors.checks.checks_file import Peers
+from spanhouse_monitors.checks.shares import Member, PeerShares
 from spanhouse_monitors.nodes.agent import Agent
 from spanhouse_storage import StoreUnavailable
 from starlette.requests import Request
@@ -189,3 +191,12 @@ async def test_invalid_parameters_are_rejected(start, query, detail):
     response = await start("").get(query)
     assert response.status_code == 400
     assert json.loads(response.body)["detail"].startswith(detail)
+
+
+def test_hundreds_of_agents_share_their_peers_evenly():
+    members = [Member(f"node-{number}", "eu", "", f"zone-{number % 3}", "127.0.0.1") for number in range(500)]
+    shares = PeerShares(Peers(), members, members)
+    pairs = [(watcher, peer) for watcher in members for peer in shares.of(watcher)]
+    assert Counter(peer for _, peer in pairs) == dict.fromkeys(members, 3)
+    assert all(watcher.zone != peer.zone for watcher, peer in pairs)
+    assert max(Counter(watcher for watcher, _ in pairs).values()) <= 12

@@ -46,6 +46,8 @@ async def test_file_is_reloaded_unless_it_is_invalid(shared_store, tmp_path, cap
     assert "blog" not in catalogue.tenants()
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("store_config", ["server"], indirect=True)
 async def test_processes_see_the_changes_of_one_another_even_with_wrong_clocks(store, tenant):
     ahead = Catalogue(store, None, is_only_process=False, clock=lambda: 9000)
     behind = Catalogue(store, None, is_only_process=False, clock=lambda: 1000)

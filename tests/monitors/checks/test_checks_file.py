@@ -105,6 +105,7 @@ def test_statuses_become_ranges(keys, ranges, follows_redirects):
         ("http: 'http://a', headers: {a: '${TOKEN}'}", ".headers.a: the only supported reference is"),
         ("http: 'http://a', headers: {a: '${file:token}'}", ".headers.a: the path must be absolute"),
         ("http: 'http://a', body: '${file:/token}'", ".body: only headers can refer to files"),
+        ("tcp: 'a:1', expect: {certificate: 7d}", ".expect.certificate: this key has no effect without `tls: true`"),
         ("ping: a, interval: 30", ".interval: '30' is not a duration such as 30s"),
         ("ping: a, interval: 10ms", ".interval: it must be from 1s to 1d"),
         ("ping: a, down_when: 0", ".down_when: expected majority, any, all or a number"),
@@ -122,7 +123,7 @@ def test_errors_name_line_key_and_cause_but_no_secret(keys, message):
     ("text", "message"),
     [
         ("checks:\n  - name: shop", "checks.yaml:1: checks: write each check under its name"),
-        ("checks:\n  shop: https://shop", "checks.yaml:2: checks.shop: expected keys with values, such as"),
+        ("checks:\n  shop: https://shop", "checks.yaml:2: checks.shop: expected a mapping of keys to values"),
         ("checks:\n  a: {ping: a}\n  a: {ping: b}", "checks.yaml:3: a key is repeated"),
         ("checks:\n  a/b: {ping: a}", "checks.yaml:2: checks.a/b: a name has"),
         ("checks:\n  a:\n    ping: a\n    timeout: 0", "checks.yaml:4: checks.a.timeout: it must be from 1ms"),

@@ -84,7 +84,7 @@ def test_forms_of_statuses_are_accepted_and_described_by_openapi(api, status):
     [
         ({"http": "shop.example"}, "http: a URL must begin with http:// or https://"),
         ({}, "body: a check needs exactly one target"),
-        ([], "body: expected keys with values"),
+        ([], "body: expected a JSON object"),
         ({"ping": "a", "body": "hunter2"}, "body: this key is for checks of the type http"),
         ({"http": "http://a", "headers": {"a": "${file:/run/token}"}}, "headers.a: only checks in checks_file"),
         ({"tls": "a", "ca_file": "/run/ca.pem"}, "ca_file: only checks in checks_file"),
@@ -112,7 +112,15 @@ def test_masked_definition_keeps_its_secrets(api):
     assert document["interval_ms"] == 5000
 
 
-@pytest.mark.parametrize("url", ["https://hunter2@shop/", "https://:hunter2@shop", "https://a:hunter:2@x@shop/a@b"])
+@pytest.mark.parametrize(
+    "url",
+    [
+        "https://hunter2@shop/",
+        "https://:hunter2@shop",
+        "https://a:hunter:2@x@shop/a@b",
+        "http://a?key=hunter2&key=hunter3",
+    ],
+)
 def test_all_forms_of_credentials_in_urls_are_masked_and_kept(api, url):
     api.request("PUT", "a", api.request("PUT", "a", {"http": url})["definition"])
     assert api.check("a").for_agent()["target"] == url
