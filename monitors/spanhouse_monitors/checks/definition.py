@@ -57,7 +57,7 @@ class Expectations(_Keys):
     body: values.Text | None = None
     reads: values.Text | None = None
     within: values.Timeout | None = None
-    lag: int | None = Field(None, ge=0, lt=2**63)
+    lag: int | None = Field(default=None, ge=0, lt=2**63)
     certificate: values.Notice = 14 * 86_400_000
 
 

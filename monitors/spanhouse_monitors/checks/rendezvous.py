@@ -59,7 +59,7 @@ class Items:
     def _score(self, items: tuple[slice | None, ...], ids: Scores | int, zones: Scores | int) -> Scores:
         """Return the scores of a vector of items for one candidate, or of a column of items for a row of candidates."""
         # The high bits of the product of two random odd numbers are uniform.
-        scores = self._keys[items] * ids
+        scores: Scores = np.multiply(self._keys[items], ids)
         if self._agents:
             own_ids, own_zones = self._agents
             scores >>= 1
