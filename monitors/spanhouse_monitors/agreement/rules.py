@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from typing import TypeAlias
@@ -18,13 +19,19 @@ Votes: TypeAlias = Mapping[str, Timeline[Outcome]]
 
 NEVER_FAULTY: Timeline[bool] = [(0, False)]
 _DELIVERY = 15_000
+_RETRY_PAUSE = 2_000
 _MIN_FAILING_CHECKS = 3
 _MAX_SILENCE = 15 * MINUTE
 
 
 def freshness(check: Check) -> int:
-    """Return for how long after its due time a result counts."""
-    return 2 * check.interval + check.timeout + _DELIVERY
+    """Return for how long after its due time a result counts.
+
+    A run whose two attempts time out can take several intervals, and the runs that are due meanwhile are skipped.
+    """
+    longest_run = 2 * check.timeout + _RETRY_PAUSE
+    next_run = math.ceil(longest_run / check.interval) * check.interval
+    return max(2 * check.interval + check.timeout, next_run + longest_run) + _DELIVERY
 
 
 def assigned_until(agents: Iterable[Agent], now: int) -> dict[str, int]:

@@ -163,3 +163,9 @@ def test_results_in_any_order_and_repeated_give_the_documented_states(rounds, ra
         described = tally.describe(name, at(300), None)
         assert described.locations == state.locations
         assert max(described.since or 0, at(100)) == max(state.since or 0, at(100))
+
+
+def test_check_stays_down_while_its_runs_time_out_and_overlap():
+    # The runs at 10 and 20 s are skipped, and the one at 30 s ends after 22 s.
+    state = evaluate([result("shop", "a", 0, "-")], 55, interval="10s", timeout="10s")["shop"].state
+    assert state == "down"
