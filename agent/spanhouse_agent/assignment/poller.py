@@ -73,7 +73,7 @@ class Poller:
                 break
         self._report(problems)
         is_new = self._clock.steady() - self._started_at < _FIRST_MINUTE
-        is_waiting = not is_other_backend and (is_new or not self.assignment.checks)
+        is_waiting = not is_other_backend and (is_new or not self.assignment.version)
         interval = min(self._interval_limit, _SHORT_INTERVAL if is_waiting else _INTERVAL)
         return interval * (1 + _JITTER * (2 * self._random_fraction() - 1))
 

@@ -79,7 +79,7 @@ def test_interval_is_short_at_first_without_checks_and_on_request(create, collec
         collector.headers["X-Spanhouse-Poll"] = header
         assert poller.poll() == seconds
     collector.assignment = {"version": "v2", "checks": []}
-    assert poller.poll() == 5
+    assert poller.poll() == 30
     assert [create(collector, fraction=fraction).poll() for fraction in (0, 1)] == pytest.approx([4.5, 5.5])
 
 
