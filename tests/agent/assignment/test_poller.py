@@ -70,7 +70,7 @@ def test_assignment_is_requested_with_its_etag_and_follows_changes(create, colle
     assert poller.assignment.version == "v2"
 
 
-def test_interval_is_short_at_first_without_checks_and_on_request(create, collector, host):
+def test_interval_is_short_at_first_and_on_request(create, collector, host):
     poller = create(collector)
     assert poller.poll() == 5
     host.wait(60)
