@@ -27,6 +27,7 @@ from spanhouse_monitors.nodes.registry import Registry
 logger = logging.getLogger("spanhouse")
 
 _RETRY_DELAY = 5000
+_LOOPBACK = ("127.", "::1")
 _FEW_AGENTS = 50  # so few can ask more often, and then run a new check within seconds
 
 
@@ -132,6 +133,8 @@ def _create_plan(
     else:
         live = [_member(agent) for agent in agents if agent.is_live(now)]
         watched = [_member(agent) for agent in agents if agent.address and not agent.has_stopped]
+        # At a loopback address, watchers on other hosts would reach themselves.
+        watched = [member for member in watched if not member.address.startswith(_LOOPBACK)] or watched
     if previous and previous.checks is checks and previous.live == live:
         check_shares = previous.check_shares
     else:

@@ -123,12 +123,18 @@ async def test_silent_agent_stays_watched_unlike_a_stopped_one(start, caplog):
         replace(silent, last_report=NOW - 3_600_000, address="::1"),
         replace(stopped, has_stopped=True),
         replace(hidden, address=""),
-        replace(invalid, address="http://a/"),
+        replace(invalid, address="127.0.0.1/a"),
     ]
     (check,) = (await start("peers: {by: 'tcp:22', interval: 2s}", agents).checks(watcher)).values()
     assert (check["peer"], check["type"], check["target"]) == (silent.id, "tcp", "[::1]:22")
     assert (check["interval_ms"], check["timeout_ms"]) == (2000, 2000)
     assert "its address is invalid" in caplog.text
+
+
+async def test_loopback_address_is_not_watched_from_other_hosts(start):
+    local, *remote = create_agents(3)
+    agents = [local, *(replace(agent, address=f"192.0.2.{number}") for number, agent in enumerate(remote, 1))]
+    assert set(await (await start("peers: {}", agents)).runners(agents)) == {agent.id for agent in remote}
 
 
 @pytest.mark.parametrize(
