@@ -13,7 +13,8 @@ EXCLUDED_PATHS = "/stream|/prometheus/|/tempo/"
 
 
 def test_generated_requests_get_documented_responses(tmp_path):
-    with running_server("up", tmp_path / "data") as server:
+    # Generated requests create checks of arbitrary hosts, which no agent must run.
+    with running_server("up", tmp_path / "data", "--no-local-agent") as server:
         command = [sys.executable, "-m", "schemathesis.cli", "run", f"{server.url}/openapi.json", "--no-color"]
         command += ["--checks", CHECKS, "--exclude-path-regex", EXCLUDED_PATHS, "--phases", "examples,fuzzing"]
         command += ["--max-examples", "5", "--generation-deterministic"]
