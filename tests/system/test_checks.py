@@ -80,7 +80,8 @@ def test_local_agent_has_a_private_port_and_ends_with_a_killed_server(tmp_path):
         flag = f"--checks-file={write_checks(tmp_path, shop={'http': target.url})}"
         with running_server("up", tmp_path / "data", flag, "--no-alerting") as server:
             agent = local_agent(server)
-            (url,) = [word for word in agent.cmdline() if word.startswith("--collector=")]
+            # A process has no arguments for a moment after its start.
+            (url,) = eventually(lambda: [word for word in agent.cmdline() if word.startswith("--collector=")])
             server.addresses["agent"] = url.rpartition("/")[2]
             assert server.get("/checks?agent=a&location=local", "agent")[0] == 401
             server.stop(signal.SIGKILL)
