@@ -56,6 +56,8 @@ def violations(page: Page) -> list[str]:
         "/errors",
         "/errors?chosen=ERROR",
         "/alerts",
+        "/checks",
+        "/network",
         "/metric",
         "/status",
     ],

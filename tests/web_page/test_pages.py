@@ -85,7 +85,7 @@ def test_zooming_into_chart_clears_selection(session: BrowserSession, server: Ru
 
 def test_every_page_is_reachable_by_keyboard(session: BrowserSession) -> None:
     page = session.open()
-    for title in ("Map", "Traces", "Errors", "Alerts", "Metrics", "Status"):
+    for title in ("Map", "Traces", "Errors", "Alerts", "Checks", "Network", "Metrics", "Status"):
         page.get_by_role("navigation").get_by_role("link", name=title).focus()
         page.keyboard.press("Enter")
         expect(page.get_by_role("heading", name=title, exact=True)).to_be_visible()

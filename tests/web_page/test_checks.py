@@ -1,0 +1,167 @@
+"""The pages Checks and Network, and what other pages show of checks. The local agent runs the checks."""
+
+from __future__ import annotations
+
+import re
+import socket
+import time
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.alerting.delivery.recipients import http_recipient
+from tests.support.command import running_server
+from tests.support.polling import eventually
+from tests.web_page.browsing import BrowserSession, wait_until_loaded
+from tests.web_page.test_accessibility import violations
+from tests.web_page.test_narrow_screens import fits
+
+pytestmark = pytest.mark.slow
+
+BROKEN = "<b>cart?#% " + "x" * 100
+CHECKS = """
+defaults: {{interval: 3s, service: cart}}
+checks:
+  "{broken}": {{http: "{url}/broken"}}
+  remote: {{http: "{url}", locations: [far away]}}
+"""
+
+
+@pytest.fixture(scope="module")
+def target():
+    with http_recipient() as recipient:
+        recipient.respond = lambda request: (500, "broken") if request.path == "/broken" else (200, "ok")
+        yield recipient
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory, target, built_page):
+    """Start a server with a check that is down, and one in a location without agents."""
+    directory = tmp_path_factory.mktemp("checks")
+    (directory / "checks.yaml").write_text(CHECKS.format(broken=BROKEN, url=target.url))
+    with running_server("up", directory / "data", f"--checks-file={directory / 'checks.yaml'}") as server:
+        eventually(lambda: server.get_json("/api/v1/checks", state="down")["checks"])
+        yield server
+
+
+@pytest.fixture
+def session(server, browser):
+    """Open a page in which axe can run."""
+    with browser.new_context(reduced_motion="reduce", bypass_csp=True) as context:
+        session = BrowserSession(context.new_page(), server.url)
+        yield session
+    assert session.problems == []
+
+
+def check_row(page, name):
+    return page.get_by_role("row").filter(has=page.get_by_role("link", name=name, exact=True))
+
+
+def test_check_is_created_changed_paused_and_deleted(session, server, target):
+    page = session.open("/checks")
+    dialog, panel = page.get_by_role("dialog"), page.get_by_role("complementary")
+    page.get_by_role("button", name="New check").click()
+    dialog.get_by_label("URL or address").fill(target.url)
+    dialog.get_by_label("Name", exact=True).fill("remote")
+    dialog.get_by_label("Interval").fill("0s")
+    page.keyboard.press("Enter")
+    expect(dialog.get_by_role("alert")).to_contain_text("already a check")
+
+    dialog.get_by_label("Name", exact=True).fill("shop")
+    page.keyboard.press("Enter")
+    expect(dialog.get_by_label("Interval")).to_have_accessible_description("it must be from 1s to 1d")
+    expect(dialog.get_by_label("Interval")).to_be_focused()
+    assert violations(page) == []
+
+    dialog.get_by_label("Interval").fill("2s")
+    page.keyboard.press("Enter")
+    expect(check_row(page, "shop").locator(".state-label")).to_have_text("up")
+
+    panel.get_by_role("button", name="Pause").click()
+    expect(check_row(page, "shop").locator(".state-label")).to_have_text("paused")
+    panel.get_by_role("button", name="Edit").click()
+    dialog.get_by_text("Expectations and more").click()
+    dialog.get_by_label("Response contains").fill("ok")
+    dialog.get_by_role("button", name="Save").click()
+    expect(dialog).to_have_count(0)
+    definition = server.get_json("/api/v1/checks/shop/definition")["definition"]
+    assert definition == {"http": target.url, "interval": "2s", "paused": True, "expect": {"body": "ok"}}
+
+    panel.get_by_role("button", name="Resume").click()
+    expect(panel.get_by_role("button", name="Pause")).to_be_visible()
+    panel.get_by_role("button", name="Delete").click()
+    dialog.get_by_role("button", name="Delete").click()
+    expect(panel).to_have_count(0)
+    expect(check_row(page, "shop")).to_have_count(0)
+
+
+def test_alert_and_service_lead_to_check_and_trace(session, server):
+    def incidents():
+        alerts = server.get_json("/api/v1/alerts")["alerts"]
+        return [alert["incident"] for alert in alerts if alert["labels"].get("check_name") == BROKEN]
+
+    page = session.open(f"/alerts?incident={eventually(lambda: next(filter(None, incidents()), None))}")
+    alert = page.get_by_role("listitem").filter(has_text=BROKEN).filter(has_text="Open trace").first
+    expect(alert.get_by_role("link", name="Open trace")).to_have_attribute("href", re.compile(r"^/traces/\w{32}$"))
+    alert.get_by_role("link", name="Open check").click()
+    panel = page.get_by_role("complementary")
+    expect(panel.get_by_role("heading", name=BROKEN)).to_be_visible()
+    expect(panel.get_by_role("button", name="Edit")).to_be_disabled()
+    expect(panel.get_by_role("button", name="Edit")).to_have_accessible_description(re.compile("checks file"))
+    failure = panel.get_by_role("list", name="Failures").get_by_role("listitem").filter(has_text="500").first
+    expect(failure).to_be_visible()
+    assert violations(page) == []
+
+    page.set_viewport_size({"width": 390, "height": 844})
+    eventually(lambda: fits(page, 390))
+    panel.get_by_role("link", name="cart", exact=True).click()
+    health = page.get_by_role("region", name="Health")
+    expect(health).to_contain_text("unhealthy")
+    health.get_by_role("link", name=BROKEN).click()
+
+    failure.get_by_role("link", name="Trace").click()
+    expect(page.get_by_role("treegrid")).to_be_visible()
+
+
+def test_check_without_agent_shows_command_and_proxied_client_only_reads(session, server):
+    session.page.set_extra_http_headers({"X-Forwarded-For": "127.0.0.2"})
+    page = session.open("/checks?check=remote")
+
+    expect(page.locator("pre")).to_have_text(f"spanhouse-agent --collector {server.http_url} --location 'far away'")
+    expect(page.get_by_role("button", name="New check")).to_be_disabled()
+    expect(page.get_by_role("main")).to_contain_text("You can only read")
+
+    page.keyboard.press("Escape")
+    expect(page.get_by_role("link", name="remote", exact=True)).to_be_focused()
+
+
+def test_long_list_draws_few_rows_and_can_be_filtered(session, server):
+    listed = server.get_json("/api/v1/checks", search="remote")
+    listed["checks"] = [listed["checks"][0] | {"name": f"check-{number}"} for number in range(1000)]
+    session.page.route(re.compile(r"/v1/checks\?"), lambda route: route.fulfill(json=listed))
+    page = session.open("/checks")
+
+    expect(page.get_by_role("table")).to_have_attribute("aria-rowcount", "1001")
+    assert page.get_by_role("row").count() < 100
+    page.get_by_label("Filter").fill("CHECK-999 http")
+    expect(page.get_by_role("table").get_by_role("link")).to_have_text(["check-999"])
+
+
+def test_network_shows_node_groups_and_missing_primary(session, server):
+    eventually(lambda: server.get_json("/api/v1/fleet")["groups"])
+    member = {"name": "us-1", "url": "https://us", "role": "unknown", "reachable": False, "error": "timed out"}
+    group = {"state": "no primary", "primary": None, "since": str(time.time_ns()), "majority": 2, "members": [member]}
+    session.page.route("**/api/v1/primary*", lambda route: route.fulfill(json=group))
+    page = session.open("/network")
+
+    expect(page.get_by_role("region", name="Instances")).to_contain_text(re.compile("no primary.*us-1.*timed out"))
+    page.get_by_role("article", name="No region").get_by_role("link", name="Show 1 node").click()
+    page.get_by_role("table", name="Nodes").get_by_role("link", name=socket.gethostname()).click()
+    expect(page.get_by_role("complementary")).to_contain_text("No other agent checks this node")
+    wait_until_loaded(page)
+    assert violations(page) == []
+
+    page.set_viewport_size({"width": 390, "height": 844})
+    page.keyboard.press("Escape")
+    expect(page.get_by_role("table", name="Nodes")).to_be_visible()
+    assert fits(page, 390)
