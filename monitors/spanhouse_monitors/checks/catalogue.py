@@ -47,7 +47,7 @@ class Catalogue:
     ) -> None:
         self._path = file
         self._is_shared = is_editable and not is_only_process
-        self._is_editable = is_editable
+        self.is_editable = is_editable
         self._stored = StoredChecks(store.queries, clock)
         self._lock = anyio.Lock()
         self._is_stale = True
@@ -94,7 +94,7 @@ class Catalogue:
         """
         if name in self._file_checks.get(tenant, ()):
             raise NotEditable(f"the check {name!r} is defined in {self._path} (checks_file); change it there")
-        if not self._is_editable:
+        if not self.is_editable:
             raise NotEditable("members have separate stores, so they need their checks in checks_file, on each member")
         async with self._lock:
             await self._read_store()
@@ -141,9 +141,9 @@ class Catalogue:
     def _combine(self, tenants: Iterable[str]) -> None:
         for tenant in tenants:
             of_file, stored = self._file_checks.get(tenant, {}), self._stored.by_tenant.get(tenant, {})
-            if ignored := sorted(stored.keys() & of_file.keys() if self._is_editable else stored):
+            if ignored := sorted(stored.keys() & of_file.keys() if self.is_editable else stored):
                 logger.warning("checks_file replaces stored checks of the tenant %s: %.200s", tenant, ignored)
-            checks = (stored if self._is_editable else {}) | of_file
+            checks = (stored if self.is_editable else {}) | of_file
             if not checks:
                 self._checks.pop(tenant, None)
             elif checks != self._checks.get(tenant):
