@@ -50,7 +50,7 @@ function columns(meta: ChecksMeta): readonly Column<Check>[] {
     {
       title: "Locations",
       cell: (check) => <LocationCells check={check} />,
-      width: meta.locations.length > 1 ? 19 : 8,
+      width: 2 + 6 * Math.min(MAX_NAMED_CELLS, meta.locations.length || 1),
       priority: 3,
     },
     {

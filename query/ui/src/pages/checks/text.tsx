@@ -25,8 +25,8 @@ export function formatUptime(ratio: number | null): string {
 /** Return why a result is not up, or "". */
 export function describeProblem({ at, faulty, error, message, phase }: Result): string {
   if (at === null) return "no recent result";
-  const cause = [error && (phase ? `${error} in ${phase}` : error), message].filter(Boolean).join(": ");
-  return faulty ? `ignored, because all checks of this location fail (${cause})` : cause;
+  const cause = [message ?? error, phase && `(phase: ${phase})`].filter(Boolean).join(" ");
+  return faulty ? `ignored, because all checks of this location fail: ${cause}` : cause;
 }
 
 export function describeResult(result: Result): string {

@@ -35,7 +35,7 @@ function Details({ node }: { node: NodeDetails }) {
         <Name value={node.name} />
       </h2>
       <p>
-        <StateLabel state={node.status} /> {node.reasons.join(", ")}
+        <StateLabel state={node.status} /> <span class="quiet">{node.reasons.join(", ")}</span>
       </p>
       <dl>{Object.entries(facts).map(([term, text]) => text && [<dt>{term}</dt>, <dd>{text}</dd>])}</dl>
       {node.history.length > 0 && <UsageChart history={node.history} />}
@@ -57,7 +57,7 @@ function Details({ node }: { node: NodeDetails }) {
       </ul>
       {node.watchers.length === 0 && (
         <p class="notice">
-          No other agent checks this node. With <code>peers</code> in the checks file, agents watch one another.
+          No other agent checks this node at present. With <code>peers</code> in the checks file, agents watch one another.
         </p>
       )}
     </>

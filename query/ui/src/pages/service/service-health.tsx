@@ -22,7 +22,7 @@ export function ServiceHealth({ service }: { service: string }) {
   const path = `/api/v1/services/${encodeURIComponent(service)}/health`;
   const { data, error, isLoading } = useQuery<Health & { dependencies: Health[] }>(path, {}, { refetchOnUpdate: true });
   if (error) return error.status === 404 ? null : <p class="notice">The health is not known: {error.detail}</p>;
-  if (!data || isLoading) return <div class="service-health" />;
+  if (!data || isLoading) return <div class="service-health loading" />;
   const { status, reasons, checks, dependencies } = data;
   return (
     <section class="service-health card" aria-label="Health">
