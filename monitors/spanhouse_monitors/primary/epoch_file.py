@@ -15,7 +15,6 @@ class EpochFile:
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self._lock = asyncio.Lock()
         self.epoch = 0
         try:
             self.epoch = int(path.read_bytes())
@@ -25,13 +24,12 @@ class EpochFile:
             logger.warning("cannot read %s, taking the epoch from the other members: %s", path, error)
 
     async def save(self, epoch: int) -> None:
-        async with self._lock:
-            if epoch > self.epoch:
-                self.epoch = epoch
-                try:
-                    await asyncio.to_thread(self._write, epoch)
-                except OSError as error:
-                    logger.warning("cannot write to %s, voting nevertheless: %s", self._path, error.strerror)
+        if epoch > self.epoch:
+            self.epoch = epoch
+            try:
+                await asyncio.to_thread(self._write, epoch)
+            except OSError as error:
+                logger.warning("cannot write to %s, voting nevertheless: %s", self._path, error.strerror)
 
     def _write(self, epoch: int) -> None:
         temporary = self._path.with_suffix(".new")

@@ -131,10 +131,10 @@ class Group:
         async with asyncio.TaskGroup() as tasks:
             for name in self._links:
                 tasks.create_task(self._serve_link(name))
+            tasks.create_task(self._save_epochs())
             tasks.create_task(self._remove_expired())
             while True:
                 if request := self.election.tick(self.uptime()):
-                    await self._file.save(self.election.voter.highest_epoch)
                     self._broadcast(request)
                 self._report()
                 await asyncio.sleep(_TICK_SECONDS)
@@ -164,7 +164,6 @@ class Group:
             return PlainTextResponse(f"the lists differ by more than one member: {', '.join(self.members)}", 409)
         self._shared.merge(sender, body.shared)
         reply = self.election.answer(body.request, self.uptime())
-        await self._file.save(reply.highest_epoch)
         content = _encode(_ReplyBody(list(self.members), reply, self._shared.batch_for(sender)))
         return Response(content, media_type="application/json")
 
@@ -200,6 +199,12 @@ class Group:
         self._shared.merge(name, body.shared)  # first, so that a new primary knows what its voters know
         self.election.receive(name, request, body.reply, self.uptime())
         return body.members
+
+    async def _save_epochs(self) -> None:
+        # Votes do not wait for this. With a slow disk, they would always arrive after the end of the campaign.
+        while True:
+            await self._file.save(self.election.voter.highest_epoch)
+            await asyncio.sleep(_TICK_SECONDS)
 
     async def _remove_expired(self) -> None:
         while True:

@@ -10,6 +10,7 @@ from prometheus_client import CollectorRegistry
 from spanhouse_alerting.standby.member import Entry
 from spanhouse_monitors.primary import connection, group
 from spanhouse_monitors.primary.connection import PATH, Connection, MemberError
+from spanhouse_monitors.primary.epoch_file import EpochFile
 from spanhouse_monitors.primary.group import Group
 from spanhouse_monitors.primary.http_api import HandoverBody, HandoverParameters, primary_endpoints
 from spanhouse_query.http_api.parameters import Parameters
@@ -114,12 +115,17 @@ async def test_members_elect_with_client_certificates_and_continue_from_the_stor
         (tmp_path / name / "epoch").write_text(content)
     members = await network.elect(tls=write_tls(tmp_path / "tls", authority, authority))
     assert [member.epoch() for member in members] == [42, None, None]
-    await until(lambda: [(tmp_path / name / "epoch").read_text() for name in "abc"] == ["42\n"] * 3)
+    await until(lambda: [file.read_text() for file in tmp_path.glob("*/epoch")] == ["42\n"] * 3)
     answer = await describe(members[1])
     assert (answer.state, answer.member, answer.primary, answer.epoch) == ("standby", "b", "a", 42)
     assert [member.role for member in answer.members] == ["primary", "standby", "witness"]
     network.now += 14
     assert members[0].epoch() is None
+
+
+async def test_election_does_not_wait_for_the_disk(network, monkeypatch):
+    monkeypatch.setattr(EpochFile, "save", lambda *_: asyncio.Event().wait())
+    assert [member.epoch() for member in await network.elect()] == [1, None, None]
 
 
 async def test_member_with_a_certificate_of_another_authority_is_rejected(network, tmp_path):
