@@ -177,6 +177,10 @@ bench-metrics: $(TOOLS) ## Measure ingest of metrics, and PromQL over 10,000 ser
 bench-alerting: $(TOOLS) ## Measure rounds of 10,000 rules and a replay; ARGS="--minutes 60" runs them live
 	@$(BIN)/python -m benchmarks.bench_alerting $(ARGS)
 
+.PHONY: bench-monitors
+bench-monitors: $(TOOLS) ## Run RUN=agents, agreement, assignment, checks, failover, idle_agent, locations, outage or upstream
+	@$(BIN)/python -m benchmarks.monitors.$(or $(RUN),agents) $(ARGS)
+
 .PHONY: bench-page
 bench-page: $(TOOLS) ## Measure the web page in a real browser, with large traces and a large map
 	@$(BIN)/python -m benchmarks.bench_page $(ARGS)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
 import random
 import secrets
 import subprocess
@@ -26,11 +25,11 @@ from typing import Any
 from urllib.parse import urlencode
 from urllib.request import ProxyHandler, build_opener
 
+from benchmarks.monitors.network import enter_namespace, filter_packets
 from benchmarks.reporting import log_progress
 from tests.alerting.delivery.recipients import HttpRecipient, http_recipient
 from tests.alerting.service.files import write_files
 
-_IN_NAMESPACE = "FAILOVER_IN_NAMESPACE"
 _FIRST_AGENT = 8  # clients are numbered: first the members, then the agents
 _WAIT_SECONDS = 300
 _OPENER = build_opener(ProxyHandler({}))
@@ -137,11 +136,7 @@ def _url(client: int, member: int) -> str:
 
 def cut(connections: Iterable[tuple[int, int]]) -> None:
     """Drop all packets of some connections, each from a client to a member, and of no others."""
-    rules = "".join(f"ip {side} {_address(*pair)} drop;" for pair in connections for side in ("saddr", "daddr"))
-    table = f"table ip failover {{ chain input {{ type filter hook input priority 0; {rules} }}; }}"
-    subprocess.run(
-        ["nft", "-f", "-"], input=f"add table ip failover\nflush table ip failover\n{table}\n".encode(), check=True
-    )
+    filter_packets(f"ip {side} {_address(*pair)} drop" for pair in connections for side in ("saddr", "daddr"))
 
 
 def kill_primaries(cluster: Cluster, rounds: int) -> dict[str, Any]:
@@ -221,11 +216,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=50, help="number of kills; each takes about a minute")
     parser.add_argument("--keep", type=Path, help="existing directory for logs and data, which then stay")
     arguments = parser.parse_args()
-    if os.environ.get(_IN_NAMESPACE) != str(os.getpid()):
-        command = ["unshare", "-rn", sys.executable, "-m", "benchmarks.monitors.failover", *sys.argv[1:]]
-        os.execvpe(command[0], command, {**os.environ, _IN_NAMESPACE: str(os.getpid())})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    cut([])
+    enter_namespace("benchmarks.monitors.failover")
     with ExitStack() as stack:
         directory = arguments.keep or Path(stack.enter_context(TemporaryDirectory()))
         if arguments.run == "kills":
