@@ -85,3 +85,9 @@ def closed_port(host="127.0.0.1", port=0):
     with socket.socket() as sock:
         sock.bind((host, port))
         yield sock.getsockname()[1]
+
+
+def has_ipv6():
+    with suppress(OSError), socket.create_server(("::1", 0), family=socket.AF_INET6):
+        return True
+    return False

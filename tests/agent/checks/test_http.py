@@ -14,7 +14,7 @@ from spanhouse_agent.checks.probe import probe
 from spanhouse_agent.checks.scheduler import Scheduler
 from spanhouse_agent.checks.trial import try_check
 
-from tests.agent.checks.servers import attempt, cause, closed_port, fake_dns, new_attempt, replying, serving
+from tests.agent.checks.servers import attempt, cause, closed_port, fake_dns, has_ipv6, new_attempt, replying, serving
 from tests.support.polling import eventually
 
 MIB = 1024 * 1024
@@ -195,6 +195,7 @@ def test_timeout_names_the_phase():
     assert cause(result) == ("timeout", f"no response from 127.0.0.1:{port} within 900 s")
 
 
+@pytest.mark.skipif(not has_ipv6(), reason="the loopback interface has no IPv6 address")
 def test_ipv6_address():
     with site("::1") as shop:
         assert cause(attempt("http", shop.url)) is None

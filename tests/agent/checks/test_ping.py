@@ -3,15 +3,18 @@
 import subprocess
 import sys
 
+import pytest
+
 from tests.support.programs import require_program
 
 PROGRAM = """
 import ctypes, fcntl, socket, struct
 from pathlib import Path
-from tests.agent.checks.servers import attempt
+from tests.agent.checks.servers import attempt, has_ipv6
 
 def report(case, *targets, **keys):
-    print(case, *[(failure := attempt("ping", target, **keys).failure) and failure.type for target in targets])
+    failures = [attempt("ping", target, **keys).failure for target in targets if ":" not in target or has_ipv6()]
+    print(case, *{failure and failure.type for failure in failures})
 
 with socket.socket() as sock:
     fcntl.ioctl(sock, 0x8914, struct.pack("16sH22x", b"lo", 1))  # SIOCSIFFLAGS, IFF_UP
@@ -29,11 +32,9 @@ report("unprivileged", "127.0.0.1", "[::1]")
 
 
 def test_ping_uses_either_kind_of_socket_and_is_unknown_without_permission(pytestconfig):
-    command = [require_program("unshare"), "-rn", sys.executable, "-c", PROGRAM]
-    output = subprocess.check_output(command, cwd=pytestconfig.rootpath, text=True)
-    assert output.splitlines() == [
-        "raw None None",
-        "silent timeout",
-        "forbidden permission permission",
-        "unprivileged None None",
-    ]
+    unshare = [require_program("unshare"), "-rn"]
+    trial = [*unshare, "sh", "-c", "echo 0 > /proc/sys/net/ipv4/icmp_echo_ignore_all"]
+    if (process := subprocess.run(trial, capture_output=True, text=True)).returncode:
+        pytest.skip(f"no permission to set up a network namespace: {process.stderr.strip()}")
+    output = subprocess.check_output([*unshare, sys.executable, "-c", PROGRAM], cwd=pytestconfig.rootpath, text=True)
+    assert output.splitlines() == ["raw None", "silent timeout", "forbidden permission", "unprivileged None"]
