@@ -9,8 +9,8 @@ from spanhouse_agent.checks.attempt import Attempt
 from spanhouse_agent.checks.check import Check
 from spanhouse_agent.checks.failure import Failure
 
-# Results are delivered every few seconds, so a shorter silence of the collectors means nothing.
-_MIN_SILENCE_SECONDS = 15
+# An agent that waits for timeouts may only talk to a collector when it asks for checks, up to 33 s apart.
+_MIN_SILENCE_SECONDS = 40
 
 
 class Connectivity:

@@ -175,6 +175,12 @@ def test_failure_is_unknown_when_nothing_has_responded_for_two_intervals():
     assert simulation.results() == {5: "refused", 35: "refused", 65: "isolated", 95: "isolated"}
 
 
+def test_pause_between_requests_for_checks_is_no_isolation():
+    simulation = Simulation(seconds_since_collector=33)
+    simulation.run(30, simulation.check(target=failing(error="timeout"), takes=10, interval_ms=10_000))
+    assert simulation.results() == {5: "timeout"}
+
+
 def test_update_adds_changes_and_removes_checks(simulation, caplog):
     kept, removed = simulation.check("kept"), simulation.check("removed")
     after = [kept, simulation.check(offset=20), simulation.check("new"), {"name": "broken", "interval_ms": "1s"}]
