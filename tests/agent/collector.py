@@ -29,7 +29,7 @@ def attributes_of(message, field="attributes"):
 
 
 class Collector:
-    """status: of all responses. key: the only one that is accepted. assignment: None if there is no `/checks`.
+    """status, error: of all responses. key: the only one that is accepted. assignment: None if there is no `/checks`.
 
     is_responding: while this event is not set, requests are read but neither accepted nor answered.
     clock_offset: seconds by which its time is ahead; None if it sends none.
@@ -38,6 +38,7 @@ class Collector:
     def __init__(self):
         self.url = ""
         self.status = 200
+        self.error = b""
         self.key = None
         self.max_points = None
         self.assignment = None
@@ -60,7 +61,7 @@ class Collector:
         if self.key and headers["authorization"] != f"Bearer {self.key}":
             return 401, {}, b""
         if self.status != 200:
-            return self.status, {}, b""
+            return self.status, {}, self.error
         if path == "/v1/metrics":
             points = decode_points(gzip.decompress(body))
             if self.max_points and len(points) > self.max_points:

@@ -50,7 +50,8 @@ class CollectorEndpoint:
             return response
         parts = (response.status, _HINTS.get(response.status, response.reason))
         self.problem = ": ".join(dict.fromkeys(filter(None, parts)))
-        if response.status == _INVALID_DATA:
+        # OTLP errors have a message. Proxies send 400 without one, for a wrong scheme or an expired client certificate.
+        if response.status == _INVALID_DATA and response.reason != response.status:
             return response
         return replace(response, result=ExportResult.RETRYABLE_ERROR, reason=self.problem)
 

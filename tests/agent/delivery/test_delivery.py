@@ -4,6 +4,7 @@ import time
 from contextlib import ExitStack
 
 import pytest
+from google.rpc.status_pb2 import Status
 from spanhouse_agent.delivery.access import CollectorAccess
 from spanhouse_agent.delivery.compaction import merge_small_files
 from spanhouse_agent.delivery.delivery import Delivery
@@ -98,9 +99,9 @@ def test_data_waits_on_disk_until_the_key_file_is_corrected(start, collector, tm
     assert delivery.dropped() == {}
 
 
-@pytest.mark.parametrize("status", [301, 403, 404, 500])
+@pytest.mark.parametrize("status", [301, 400, 403, 404, 500])
 def test_errors_that_an_operator_can_correct_drop_nothing(start, collector, status):
-    collector.status = status
+    collector.status, collector.error = status, b"<html>The SSL certificate error</html>"
     delivery = start([collector])
     send(delivery, 1)
     eventually(lambda: delivery.stored_bytes() and f"HTTP {status}" in delivery.problems()[0])
@@ -108,7 +109,7 @@ def test_errors_that_an_operator_can_correct_drop_nothing(start, collector, stat
 
 
 def test_invalid_data_is_dropped_and_counted(start, collector):
-    collector.status = 400
+    collector.status, collector.error = 400, Status(message="invalid protobuf").SerializeToString()
     delivery = start([collector])
     send(delivery, 1, 2)
     eventually(lambda: delivery.dropped() == {"refused": 2})
