@@ -29,7 +29,12 @@ class Response:
         self._remaining = MAX_RESPONSE_BYTES
         self._parser = httptools.HttpResponseParser(self)
         # Browsers accept these deviations, which are common in embedded servers.
-        self._parser.set_dangerous_leniencies(lenient_optional_cr_before_lf=True, lenient_chunked_length=True)
+        self._parser.set_dangerous_leniencies(
+            lenient_optional_cr_before_lf=True,
+            lenient_chunked_length=True,
+            lenient_spaces_after_chunk_size=True,
+            lenient_headers=True,
+        )
 
     async def read_headers(self, connection: Connection, attempt: Attempt) -> None:
         while not self.status:

@@ -145,8 +145,10 @@ def test_unusable_secret_is_unknown_and_is_not_shown(shop, tmp_path, content, er
         OK + b"Content-Type: text/html; charset=ISO-8859-1\r\n\r\ngr\xfcn",
         b"HTTP/1.1 103 Early Hints\r\nContent-Encoding: gzip\r\n\r\n" + OK + "\r\ngrün".encode(),
         "HTTP/1.0 200 OK\nServer: printer\n\ngrün".encode(),
+        OK + "Transfer-Encoding: chunked\r\n\r\n5  \r\ngrün\r\n0\r\n\r\n".encode(),
+        OK + "Set-Cookie: id=\x01\r\n\r\ngrün".encode(),
     ],
-    ids=["gzip", "charset", "interim", "line feeds"],
+    ids=["gzip", "charset", "interim", "line feeds", "padded chunk size", "control character"],
 )
 def test_body_is_decoded(response):
     assert cause(fetch(response, expect={"body": "grün"})) is None
