@@ -47,13 +47,12 @@ class Agent:
         lock_directory(directory)
         (directory / STATUS_FILE).unlink(missing_ok=True)
         self._id = read_id(directory)
-        self._address = options.address
         self._delivery = Delivery(
             [options.collectors, *options.copies],
             access,
             directory=directory / "spool",
             spool_size=options.spool_size,
-            resource=reports.describe_resource(options, self._id, self._address),
+            resource=reports.describe_resource(options, self._id, options.address),
         )
         self._scheduler = Scheduler(
             location=options.location,
@@ -79,13 +78,15 @@ class Agent:
             "agent %s (%s) in location %s reports to %s", self._id, __version__, self._options.location, collector
         )
         self._delivery.start()
-        has_polled = asyncio.Event()
+        has_polled, has_address = asyncio.Event(), asyncio.Event()
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._poll(has_polled))
+            tasks.create_task(self._follow_address(has_address))
             tasks.create_task(self._write_status())
-            await asyncio.wait(
-                [tasks.create_task(has_polled.wait()), tasks.create_task(self._find_address())], timeout=_START_SECONDS
-            )
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_START_SECONDS):
+                    await has_polled.wait()
+                    await has_address.wait()
             self._apply_assignment()
             tasks.create_task(self._scheduler.run())
             tasks.create_task(self._report())
@@ -111,11 +112,13 @@ class Agent:
             self._assignment = assignment
             self._scheduler.update(assignment.checks)
 
-    async def _find_address(self) -> None:
-        while not self._address:
-            self._address = await asyncio.to_thread(reports.find_address, self._options.collectors)
-            self._delivery.resource = reports.describe_resource(self._options, self._id, self._address)
-            await asyncio.sleep(0 if self._address else self._options.interval)
+    async def _follow_address(self, has_address: asyncio.Event) -> None:
+        if self._options.address:
+            has_address.set()
+            return
+        async for address in reports.follow_address(self._options.collectors, retry=self._options.interval):
+            self._delivery.resource = reports.describe_resource(self._options, self._id, address)
+            has_address.set()
 
     async def _report(self) -> None:
         while True:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import platform
 import socket
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from contextlib import suppress
 from urllib.parse import urlsplit
 
@@ -38,7 +39,16 @@ def describe_resource(options: Options, agent_id: str, address: str) -> Attribut
     return {key: value for key, value in attributes.items() if value}
 
 
-def find_address(collectors: Sequence[str]) -> str:
+async def follow_address(collectors: Sequence[str], *, retry: float, refresh: float = 300) -> AsyncIterator[str]:
+    """Yield the local address, and each later one: DHCP and temporary IPv6 addresses change it. Pauses are seconds."""
+    known = ""
+    while True:
+        if (address := await asyncio.to_thread(_find_address, collectors)) and address != known:
+            yield (known := address)
+        await asyncio.sleep(refresh if known else retry)
+
+
+def _find_address(collectors: Sequence[str]) -> str:
     """Return the local address of the route to the first collector that has one, or nothing. This blocks."""
     for url in map(urlsplit, collectors):
         with suppress(OSError, UnicodeError):
