@@ -44,8 +44,7 @@ def wrap(payload: Message, context: Context | None = None) -> Message:
         message: bytes | str = prefix + payload
     else:
         message = _encode_context(context, payload[:2] == MAGIC) + payload
-    if isinstance(metrics := get_value(_METRICS, context), ChannelMetrics):
-        metrics.count_sent_bytes(_size(message))
+    _count_sent_bytes(message, context)
     return cast("Message", message)
 
 
@@ -59,6 +58,12 @@ def split(data: Message) -> tuple[Context, Message]:
     context = MessageContext(values)
     context.size = _size(data)
     return context, cast("Message", data[length:]) if length else data
+
+
+@suppress_errors(default=None)
+def _count_sent_bytes(message: bytes | str, context: Context | None) -> None:
+    if isinstance(metrics := get_value(_METRICS, context), ChannelMetrics):
+        metrics.count_sent_bytes(_size(message))
 
 
 @suppress_errors(default=0)

@@ -35,6 +35,11 @@ def test_data_without_context_is_unchanged(data):
     assert dict(context) == {}
 
 
+def test_wrong_type_of_context_does_not_raise(monkeypatch):
+    monkeypatch.setenv("SPANHOUSE_OTEL_CONTAIN", "1")
+    assert wrap(b"ping", trace.INVALID_SPAN) == b"ping"
+
+
 def test_wrap_without_span_changes_nothing():
     assert (wrap(b"hello", Context()), wrap("hello", Context())) == (b"hello", "hello")
 
