@@ -11,6 +11,8 @@ from spanhouse_agent.checks.failure import Failure
 
 # An agent that waits for timeouts may only talk to a collector when it asks for checks, up to 33 s apart.
 _MIN_SILENCE_SECONDS = 40
+# A reference with a long interval must not hide all failures until its next run.
+_REFERENCE_RESULT_SECONDS = 60
 
 
 class Connectivity:
@@ -20,23 +22,25 @@ class Connectivity:
         self._attempt = attempt
         self._seconds_since_collector = seconds_since_collector
         self._references: dict[str, Check] = {}
-        self._reference_results: dict[str, Attempt] = {}
+        self._reference_results: dict[str, tuple[Attempt, float]] = {}
         self._last_responses: list[tuple[str, float]] = []
         self._last_test: tuple[float, asyncio.Task[bool]] | None = None
 
     def update(self, checks: Iterable[Check]) -> None:
         self._references = {check.name: check for check in checks if check.reference}
         results = self._reference_results.items()
-        self._reference_results = {name: last for name, last in results if last.check == self._references.get(name)}
+        self._reference_results = {
+            name: (last, at) for name, (last, at) in results if last.check == self._references.get(name)
+        }
 
     def record(self, attempt: Attempt) -> None:
-        name = attempt.check.name
+        name, now = attempt.check.name, asyncio.get_running_loop().time()
         if name in self._references:
-            self._reference_results[name] = attempt
+            self._reference_results[name] = attempt, now
         if attempt.failure is None or attempt.failure.is_response:
             # Of the last two checks with a response, one is always another check.
             others = [response for response in self._last_responses if response[0] != name]
-            self._last_responses = [(name, asyncio.get_running_loop().time()), *others[:1]]
+            self._last_responses = [(name, now), *others[:1]]
 
     def test_references(self, since: float) -> asyncio.Task[bool]:
         """Return a task whose result is whether all reference checks fail, started not before `since`.
@@ -61,7 +65,8 @@ class Connectivity:
 
     async def _do_references_fail(self) -> bool:
         # When the connection has just returned, a new attempt succeeds although the failure was caused by its loss.
-        last_results = list(self._reference_results.values())
+        since = asyncio.get_running_loop().time() - _REFERENCE_RESULT_SECONDS
+        last_results = [last for last, at in self._reference_results.values() if at >= since]
         if len(last_results) == len(self._references) and _all_fail(last_results):
             return True
         tasks = [asyncio.ensure_future(self._attempt(check)) for check in self._references.values()]

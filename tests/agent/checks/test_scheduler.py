@@ -163,6 +163,12 @@ def test_failure_counts_unless_all_usable_references_fail(simulation, errors, ex
     assert simulation.results() == {5: expected, 35: expected}
 
 
+def test_old_failure_of_a_reference_hides_no_outage(simulation):
+    reference = simulation.check("gw", failing(0, 10), offset=1, interval_ms=3_600_000, reference=True)
+    simulation.run(100, simulation.check(target=failing()), reference)
+    assert simulation.results() == {5: "isolated", 35: "isolated", 65: "refused", 95: "refused"}
+
+
 def test_failures_at_the_same_time_share_the_test_of_references(simulation):
     checks = [simulation.check(f"c{n}", failing()) for n in range(20)]
     simulation.run(15, *checks, simulation.check("gw", offset=20, reference=True))
