@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
+from functools import partial
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.external_alerts import ExternalAlert
@@ -13,6 +14,7 @@ from spanhouse_alerting.service import Alerting
 from spanhouse_storage import QueryLimits, StoreError
 from spanhouse_storage.leases import Lease, unix_milliseconds
 
+from spanhouse_monitors.agreement.conditions import PARTIAL_ALERT
 from spanhouse_monitors.condition import Condition
 from spanhouse_monitors.condition_alerts import changed_alerts
 from spanhouse_monitors.monitors import Monitors
@@ -24,8 +26,10 @@ _CHECKS_SECONDS = 5.0
 _NODES_SECONDS = 15.0
 _UPSTREAM_SECONDS = 5.0
 _CLEAN_UP_SECONDS = 3600.0
-# After Spanhouse itself was down, all nodes seem silent until their agents have delivered what waits on their disks.
-_NODES_DELAY = 120_000
+# After Spanhouse was down or suspended, all agents seem silent until they have delivered what waits on their disks.
+_RECOVERY_TIME = 120_000
+# A leader is active every few seconds. After a longer pause, its machine was suspended or its clock was set.
+_MAX_PAUSE = 30_000
 
 
 class Leader:
@@ -51,7 +55,7 @@ class Leader:
         self._lease = Lease(
             pool, "monitors", is_only_process=monitors.is_only_process, clock=clock, monotonic=monotonic
         )
-        self._leading_since = clock()
+        self._working_since = self._active_at = clock()
 
     @property
     def is_leading(self) -> bool:
@@ -74,12 +78,12 @@ class Leader:
 
     async def take_lease(self) -> None:
         """Acquire or renew the lease, if no other process has it."""
+        self._notice_pause()
         was_leading = self.is_leading
         if not self._monitors.is_only_process and not was_leading:
             await self._lease.read()
         if await self._lease.acquire() and not was_leading:
-            self._leading_since = self._clock()
-            self._monitors.agreement.reset()
+            self._begin_work()
 
     async def report_checks(self) -> None:
         tenants = self._monitors.catalogue.tenants()
@@ -88,16 +92,39 @@ class Leader:
         await self._for_each_tenant("checks", tenants, self._report_checks_of)
 
     async def report_nodes(self) -> None:
-        if self._alerting and self.is_leading and self._clock() - self._leading_since >= _NODES_DELAY:
+        self._notice_pause()
+        if self._alerting and self.is_leading and not self._is_recovering():
             await self._for_each_tenant("nodes", await self._monitors.registry.tenants(), self._report_nodes_of)
 
+    def _begin_work(self) -> None:
+        self._working_since = self._clock()
+        self._monitors.agreement.reset()
+
+    def _notice_pause(self) -> None:
+        previous, self._active_at = self._active_at, self._clock()
+        if abs(self._active_at - previous) > _MAX_PAUSE:
+            self._begin_work()
+
+    def _is_recovering(self) -> bool:
+        return self._clock() < self._working_since + _RECOVERY_TIME
+
     async def _report_checks_of(self, tenant: str) -> None:
-        agreement, now = self._monitors.agreement, self._clock()
-        conditions = await agreement.step(tenant, now)
-        checks, states = self._monitors.catalogue.of(tenant), await agreement.states(tenant, now)
-        unknown = {name for name, state in states.items() if state.state == "unknown"}
-        undecided = {name for name, check in checks.items() if name in unknown and not check.paused}
-        await self._report(tenant, "checks", conditions, lambda labels: labels.get("check_name") in undecided)
+        self._notice_pause()
+        now = self._clock()
+        is_undecided = partial(self._is_check_undecided, tenant, now)
+        conditions = await self._monitors.agreement.step(tenant, now)
+        if self._is_recovering():  # a check that is down seems partial until a second location has delivered
+            conditions = [c for c in conditions if c.labels["alertname"] != PARTIAL_ALERT or not is_undecided(c.labels)]
+        await self._report(tenant, "checks", conditions, is_undecided)
+
+    def _is_check_undecided(self, tenant: str, now: int, labels: Labels) -> bool:
+        """Return whether the alert with some labels may lack its condition only because data is missing."""
+        state = self._monitors.agreement.last_state(tenant, labels["check_name"], now)
+        if state is None:
+            return not self._monitors.catalogue.is_complete
+        votes = state.locations.values()
+        is_waiting = self._is_recovering() and any(vote.run is None for vote in votes)
+        return state.state != "down" and (is_waiting or all(vote.state != "up" for vote in votes))
 
     async def _report_nodes_of(self, tenant: str) -> None:
         conditions = await self._monitors.nodes.conditions(tenant, self._clock())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from pathlib import Path
 
 from spanhouse_alerting.queries import TenantQueries
@@ -9,6 +10,7 @@ from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_storage import Store
+from spanhouse_storage.leases import unix_milliseconds
 
 from spanhouse_monitors.agreement.agreement import Agreement
 from spanhouse_monitors.agreement.http_api import check_endpoints
@@ -39,13 +41,14 @@ class Monitors:
         *,
         is_only_process: bool,
         is_editable: bool = True,
+        clock: Callable[[], int] = unix_milliseconds,
     ) -> None:
         self.store = store
         self.is_only_process = is_only_process
         self._config = config
         self._cache = QueryCache()
         self.catalogue = Catalogue(store, checks_file, is_only_process=is_only_process, is_editable=is_editable)
-        self.registry = Registry(store, self.queries)
+        self.registry = Registry(store, self.queries, clock=clock)
         self.assignments = Assignments(self.catalogue, self.registry)
         self.agreement = Agreement(self.catalogue, self.registry, self.queries)
         self.nodes = Nodes(self.registry, self.queries)

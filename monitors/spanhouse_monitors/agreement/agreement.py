@@ -68,6 +68,11 @@ class Agreement:
                 for name, check in own.checks.items()
             }
 
+    def last_state(self, tenant: str, name: str, now: int) -> CheckState | None:
+        """Return the state of a check that is not paused, from the evaluation that has just ended."""
+        own = self._tenants.get(tenant)
+        return own.tally.describe(name, now, own.checkpoint) if own and name in own.tally.timelines else None
+
     async def certificates(self, tenant: str, now: int) -> Mapping[str, int]:
         """Return when the certificate of each check expires, as of the last evaluation."""
         own = self._tenants.get(tenant, _Tenant())

@@ -13,6 +13,8 @@ from spanhouse_monitors.agreement.state import MINUTE, CheckState, Run
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.condition import Condition
 
+PARTIAL_ALERT = "CheckPartial"
+
 # The pause before a retry, the delivery of a result, and its insertion.
 _RESULT_DELAY = 10_000
 _MAX_NAMED_LOCATIONS = 10
@@ -69,7 +71,7 @@ def _failure(check: Check, state: CheckState, runs: list[Run], details: Mapping[
     }
     if trace_id := next((cause.trace_id for cause in causes if cause.trace_id), None):
         annotations["trace_id"] = trace_id
-    name, severity = ("CheckDown", "critical") if is_down else ("CheckPartial", "warning")
+    name, severity = ("CheckDown", "critical") if is_down else (PARTIAL_ALERT, "warning")
     return _condition(check, name, severity, annotations, state.since or now)
 
 

@@ -1,0 +1,111 @@
+"""The alerts that the leader reports when data is missing."""
+
+import pytest
+from spanhouse_alerting.configuration import Configuration
+from spanhouse_alerting.external_alerts import ExternalAlert
+from spanhouse_monitors.leader import Leader
+from spanhouse_monitors.monitors import Monitors
+from spanhouse_query import QueryConfig
+
+from tests.monitors.agreement.checked_site import Site, at
+
+pytestmark = pytest.mark.anyio
+
+SHOP = "{shop: {http: 'https://shop.example', locations: [eu, us]}}"
+
+
+class Process:
+    """A leader with a clock that tests set. It stands in for alerting too, and keeps the alerts across restarts."""
+
+    def __init__(self, site):
+        self.site, self.alerts = site, {}
+        self.config = Configuration(None).of
+        self.journal, self.states = self, {site.tenant: {ExternalAlert: self.alerts}}
+        self.state = lambda tenant: self.states.get(tenant, {ExternalAlert: {}})
+
+    async def write(self, tenant, alerts):
+        self.state(tenant)[ExternalAlert].update({alert.key: alert for alert in alerts})
+
+    async def start(self, seconds, checks, *, reads_store=True):
+        site = self.site
+        site.now = at(seconds)
+        site.file.write_text(f"tenants: {{'{site.tenant}': {{checks: {checks}}}}}")
+        monitors = Monitors(site.store, QueryConfig(), site.file, is_only_process=True, clock=lambda: site.now)
+        if reads_store:
+            await monitors.catalogue.refresh()
+        self.leader = Leader(monitors, self, clock=lambda: site.now)
+        await self.leader.take_lease()
+
+    async def run_until(self, seconds):
+        while self.site.now < at(seconds):
+            self.site.now = min(at(seconds), self.site.now + 4000)
+            await self.leader.take_lease()
+        return await self.report()
+
+    async def report(self):
+        """Return the names of the alerts that fire."""
+        await self.leader.report_nodes()
+        await self.leader.report_checks()
+        return sorted(alert.labels["alertname"] for alert in self.alerts.values() if alert.ends_at > self.site.now)
+
+
+@pytest.fixture
+def anyio_backend():
+    return "asyncio"
+
+
+@pytest.fixture(scope="module")
+def shared_store(tmp_path_factory, embedded_stores):
+    with embedded_stores.open(tmp_path_factory.mktemp("leader") / "engine") as store:
+        yield store
+
+
+@pytest.fixture
+def site(shared_store, tmp_path):
+    return Site(shared_store, tmp_path / "checks.yaml")
+
+
+@pytest.fixture
+async def failing(site):
+    process = Process(site)
+    await process.start(0, SHOP)
+    site.report("eu", {0: "down"})
+    site.report("us", {0: "down"})
+    assert await process.run_until(5) == ["CheckDown"]
+    return process
+
+
+async def test_alert_stays_the_same_while_locations_deliver_one_by_one_after_an_outage(site, failing):
+    await failing.start(300, SHOP)
+    assert await failing.report() == ["CheckDown"]
+    site.report("eu", dict.fromkeys(range(30, 301, 30), "down"))
+    assert await failing.run_until(305) == ["CheckDown"]
+    site.report("eu", {310: "up"})
+    assert await failing.run_until(315) == ["CheckDown"]
+    site.report("us", {310: "up"})
+    assert await failing.run_until(320) == []
+
+
+async def test_silent_location_resolves_nothing_until_another_is_up(site, failing):
+    site.report("eu", dict.fromkeys(range(30, 151, 30), "down"))
+    assert await failing.run_until(150) == ["CheckDown", "CheckPartial"]
+    site.report("eu", {155: "up"})
+    assert await failing.run_until(160) == []
+
+
+@pytest.mark.parametrize("checks", ["{}", "{shop: {http: 'https://shop.example', paused: true}}"])
+async def test_alert_of_a_deleted_or_paused_check_ends_once_all_checks_are_known(failing, checks):
+    await failing.start(10, checks, reads_store=False)
+    assert await failing.report() == ["CheckDown"]
+    await failing.start(15, checks)
+    assert await failing.report() == []
+
+
+async def test_agents_have_two_minutes_to_report_after_a_suspension(site):
+    process = Process(site)
+    await process.start(0, "{}")
+    site.register("eu", 130)
+    assert await process.run_until(140) == []
+    site.now = at(3600)
+    assert await process.report() == await process.run_until(3719) == []
+    assert await process.run_until(3720) == ["NodeNotReporting"]
