@@ -106,7 +106,7 @@ def _check_path(path: str) -> str:
 def _check_label_name(name: str) -> str:
     if not re.fullmatch("[a-zA-Z_][a-zA-Z0-9_]{0,199}", name) or name.startswith("__"):
         raise ValueError("the name of a label has letters, digits and _, and begins with a letter")
-    if name in ("alertname", "check"):
+    if name in ("alertname", "check_name", "check_type"):
         raise ValueError("Spanhouse sets this label")
     return name
 

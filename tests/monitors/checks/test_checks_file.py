@@ -111,6 +111,7 @@ def test_statuses_become_ranges(keys, ranges, follows_redirects):
         ("ping: a, down_when: 0", ".down_when: expected majority, any, all or a number"),
         ("ping: a, down_when: 3, locations: [a, b]", ".down_when: the check has fewer than 3 locations"),
         ("ping: a, labels: {alertname: x}", ".labels.alertname: Spanhouse sets this label"),
+        ("ping: a, labels: {check_name: x}", ".labels.check_name: Spanhouse sets this label"),
     ],
 )
 def test_errors_name_line_key_and_cause_but_no_secret(keys, message):
