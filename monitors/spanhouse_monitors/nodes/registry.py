@@ -86,6 +86,8 @@ class Registry:
 
     async def agents(self, tenant: str) -> Sequence[Agent]:
         """Return the agents in the order of their ids. The result is the same object until it is read again."""
+        if tenant not in self._listings:
+            self._forget_empty_listings()
         listing = self._listings[tenant]
         age = abs(self._clock() - listing.read_at)
         # Hundreds of agents ask for their checks every second. They need not wait for the read of another.
@@ -101,11 +103,14 @@ class Registry:
         if abs(now - self._tenants_read_at) >= _MINUTE:
             result = await self._store.queries.rows(_TENANTS, {"since": now - _DAY})
             self._tenants, self._tenants_read_at = frozenset(row["tenant"] for row in result.rows), now
-            # Requests may name any tenant.
-            for tenant, listing in list(self._listings.items()):
-                if not listing.agents and not listing.lock.locked():
-                    del self._listings[tenant]
         return self._tenants | {tenant for tenant, listing in self._listings.items() if listing.agents}
+
+    def _forget_empty_listings(self) -> None:
+        """Limit the memory, because requests may name any tenant."""
+        now = self._clock()
+        for tenant, listing in list(self._listings.items()):
+            if not listing.agents and listing.read_at < now - _MINUTE and not listing.lock.locked():
+                del self._listings[tenant]
 
     async def _read(self, tenant: str, listing: _Listing) -> None:
         now = self._clock()
