@@ -136,7 +136,7 @@ class _Api:
             truncated=len(checks) > limit,
             counts={state: counts[state] for state in get_args(State)},
             locations=sorted(named | {location for location, end in assigned.items() if now < end}),
-            error=catalogue.error or None,
+            error=catalogue.error_for(tenant),
             may_write=catalogue.is_editable and context.request is not None and may_write(context.request),
             timeline_from=overview.day_start,
             timeline_step_ns=history.TIMELINE_STEP * MILLISECOND,

@@ -11,6 +11,7 @@ from anyio import to_thread
 from spanhouse_alerting.files.documents import InvalidFile, read_document
 from spanhouse_storage import Store, StoreError
 from spanhouse_storage.leases import unix_milliseconds
+from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.checks_file import ChecksFile, Peers
@@ -69,6 +70,12 @@ class Catalogue:
 
     def peers(self, tenant: str) -> Peers | None:
         return self._peers.get(tenant)
+
+    def error_for(self, tenant: str) -> str | None:
+        """Return what a tenant may know of `error`, which can name the checks of any tenant."""
+        if not self.error or tenant == DEFAULT_TENANT:
+            return self.error or None
+        return "the log of the server names the error" if tenant in self._file_checks else None
 
     async def refresh(self) -> None:
         """Read what has changed. If the file is invalid or the store fails, log it and keep the previous checks."""

@@ -34,6 +34,8 @@ async def test_file_is_reloaded_unless_it_is_invalid(shared_store, tmp_path, cap
     await catalogue.refresh()
     await catalogue.refresh()
     assert catalogue.error.startswith(f"{path}:3: checks.b.http")
+    errors = [catalogue.error_for(tenant) for tenant in ("default", "blog", "other")]
+    assert errors == [catalogue.error, "the log of the server names the error", None]
     assert caplog.text.count("cannot reload checks_file") == 1
     path.unlink()
     await catalogue.refresh()
