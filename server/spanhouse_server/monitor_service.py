@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import socket
 from collections.abc import Coroutine
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack
 
 from spanhouse_alerting.files.documents import InvalidFile
 from spanhouse_alerting.service import Alerting
@@ -17,7 +17,7 @@ from spanhouse_monitors.primary.group import Group
 from spanhouse_monitors.primary.http_api import primary_endpoints
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint
-from spanhouse_storage import DataDirectory, Store, StoreError
+from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.tenant import DEFAULT_TENANT
 from starlette.types import ASGIApp
 
@@ -54,8 +54,7 @@ class MonitorService:
             raise ConfigurationError(f"invalid checks_file\n\n{error}") from error
 
     async def start(self) -> None:
-        with suppress(StoreError):  # the background task tries again, and reports it
-            await self._monitors.catalogue.refresh()
+        await self._monitors.catalogue.refresh()
         self._run_in_background(self._monitors.follow_checks(), "checks")
 
     def endpoints(self) -> list[Endpoint]:

@@ -39,7 +39,7 @@ def list_(api: Api, as_json: bool) -> None:
     rows = [
         (
             check["name"],
-            "paused" if check["paused"] else check["state"],
+            check["state"],
             format_age(check["since"]) if check["since"] else "",
             f"{check['locations_up']}/{check['locations_total']}",
             _format_share(check["uptime"]["1d"], digits=2),

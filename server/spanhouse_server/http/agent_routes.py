@@ -8,17 +8,14 @@ from typing import TypeAlias
 
 from spanhouse_collector import Collector
 from spanhouse_collector.admission.authentication import AUTHORIZATION, TENANT_HEADER
-from spanhouse_collector.errors import RequestError, RetryableError, RetryCause, Unauthenticated
+from spanhouse_collector.errors import RequestError, Unauthenticated
 from spanhouse_collector.transports.otlp_http import JSON, error_response
 from spanhouse_monitors.checks.assignment import Assignments
-from spanhouse_storage import StoreError
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 Handler: TypeAlias = Callable[[Request], Awaitable[Response]]
-
-_RETRY_SECONDS = 5.0
 
 
 class RoutesMiddleware:
@@ -59,7 +56,5 @@ def checks_handler(collector: Collector, assignments: Assignments) -> Handler:
             return await assignments.respond(request, tenant)
         except RequestError as error:
             return error_response(error, JSON)
-        except StoreError:
-            return error_response(RetryableError("the store is unavailable", _RETRY_SECONDS, RetryCause.FAILURE), JSON)
 
     return get_checks
