@@ -39,7 +39,7 @@ class _Plan:
     peers: Peers | None
     agents: Sequence[Agent]
     live: Sequence[Member]
-    watched: Sequence[Member]
+    known: Sequence[Member]
     check_shares: CheckShares
     peer_shares: PeerShares
     version: str
@@ -129,22 +129,23 @@ def _create_plan(
 ) -> _Plan:
     """Return a plan that reuses the parts of the previous one whose inputs are the same."""
     if previous and previous.agents is agents:  # by now, old reports would make all agents look silent
-        live, watched = previous.live, previous.watched
+        live, known = previous.live, previous.known
     else:
         live = [_member(agent) for agent in agents if agent.is_live(now)]
-        watched = [_member(agent) for agent in agents if agent.address and not agent.has_stopped]
-        # At a loopback address, watchers on other hosts would reach themselves.
-        watched = [member for member in watched if not member.address.startswith(_LOOPBACK)] or watched
-    if previous and previous.checks is checks and previous.live == live:
+        known = [_member(agent) for agent in agents if not agent.has_stopped]
+    if previous and previous.checks is checks and (previous.known, previous.live) == (known, live):
         check_shares = previous.check_shares
     else:
-        check_shares = CheckShares(checks, live)
-    if previous and (previous.peers, previous.watched, previous.live) == (peers, watched, live):
+        check_shares = CheckShares(checks, known, live)
+    if previous and (previous.peers, previous.known, previous.live) == (peers, known, live):
         peer_shares = previous.peer_shares
     else:
+        watched = [member for member in known if member.address]
+        # At a loopback address, watchers on other hosts would reach themselves.
+        watched = [member for member in watched if not member.address.startswith(_LOOPBACK)] or watched
         peer_shares = PeerShares(peers, watched, live)
     version = xxhash.xxh3_64_hexdigest(f"{check_shares.digest} {peers.model_dump_json() if peers else ''}".encode())
-    return _Plan(checks, peers, agents, live, watched, check_shares, peer_shares, version)
+    return _Plan(checks, peers, agents, live, known, check_shares, peer_shares, version)
 
 
 def _member(agent: Agent) -> Member:

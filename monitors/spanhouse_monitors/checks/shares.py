@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.checks_file import Peers
-from spanhouse_monitors.checks.rendezvous import Candidate, Items
+from spanhouse_monitors.checks.rendezvous import Candidate, Items, Scores
 from spanhouse_monitors.checks.targets import parse_host
 
 logger = logging.getLogger("spanhouse")
@@ -41,10 +41,12 @@ class Member(NamedTuple):
 class CheckShares:
     """The checks of a tenant, divided among the live agents of each location.
 
+    known: the live and the silent agents. An agent that is not live gets its share among these: after an outage of
+    the collectors none is live, and each would otherwise run all checks.
     documents: the JSON of the checks that are not paused. digest: of all documents.
     """
 
-    def __init__(self, checks: Mapping[str, Check], live: Sequence[Member]) -> None:
+    def __init__(self, checks: Mapping[str, Check], known: Sequence[Member], live: Sequence[Member]) -> None:
         active = [check for _, check in sorted(checks.items()) if not check.paused]
         self.documents = [orjson.dumps(check.for_agent(), option=orjson.OPT_SORT_KEYS) for check in active]
         locations = orjson.dumps([check.locations for check in active])
@@ -57,24 +59,30 @@ class CheckShares:
             for location in check.locations:
                 indexes[location].append(index)
         self._indexes = {location: np.array(numbers) for location, numbers in indexes.items()}
-        candidates: defaultdict[str, list[Candidate]] = defaultdict(list)
-        for agent in live:
-            candidates[agent.location].append(Candidate(agent.id))
-        self._thresholds = {
-            location: self._items.thresholds(agents, _RUNNERS)
-            for location, agents in candidates.items()
-            if len(agents) >= _RUNNERS
-        }
+        self._live = {agent.id for agent in live}
+        self._live_thresholds = self._find_thresholds(live)
+        self._known_thresholds = self._live_thresholds if known == live else self._find_thresholds(known)
 
     def of(self, agent: Member) -> NDArray[np.intp]:
         """Return the indexes of the documents for an agent."""
         is_local = self._is_everywhere.copy()
         if agent.location in self._indexes:
             is_local[self._indexes[agent.location]] = True
-        is_assigned = is_local & (self._items.scores(Candidate(agent.id)) >= self._thresholds.get(agent.location, 0))
+        thresholds = self._live_thresholds if agent.id in self._live else self._known_thresholds
+        is_assigned = is_local & (self._items.scores(Candidate(agent.id)) >= thresholds.get(agent.location, 0))
         if (is_assigned & ~self._is_reference).any():  # the agent judges its own failures by the references
             is_assigned |= is_local & self._is_reference
         return is_assigned.nonzero()[0]
+
+    def _find_thresholds(self, members: Sequence[Member]) -> dict[str, Scores]:
+        candidates: defaultdict[str, list[Candidate]] = defaultdict(list)
+        for agent in members:
+            candidates[agent.location].append(Candidate(agent.id))
+        return {
+            location: self._items.thresholds(agents, _RUNNERS)
+            for location, agents in candidates.items()
+            if len(agents) >= _RUNNERS
+        }
 
 
 class PeerShares:

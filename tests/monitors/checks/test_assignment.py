@@ -84,6 +84,14 @@ async def test_only_the_checks_of_a_lost_agent_move(start, change):
     assert all(len(after[name]) == 2 and before[name] - {lost.id} <= after[name] for name in before)
 
 
+async def test_agents_keep_their_shares_after_an_outage_of_the_collectors(start):
+    agents = create_agents(10)
+    collector = start(MANY_CHECKS, agents)
+    before = await collector.runners(agents)
+    collector.known, collector.now = list(agents), NOW + 600_000
+    assert await collector.runners(agents) == before
+
+
 @pytest.mark.parametrize("known", [0, 1, 2, 8])
 async def test_new_agent_gets_the_same_checks_before_and_after_its_first_report(start, known):
     new, *others = create_agents(known + 1)
