@@ -120,7 +120,9 @@ class Agreement:
         checks, due = self.catalogue.of(reader.tenant), _last_due_minute(now)
         # A request that has waited for the lock may be a moment behind. Anything more means that the clock was set.
         has_gone_back = now < own.tally.start
-        if checks is not own.checks or has_gone_back:
+        # A tally keeps every location that it has seen, and locations can be the names of short-lived hosts.
+        is_new_day = 0 < own.tally.start // DAY < (due - MINUTE) // DAY
+        if checks is not own.checks or has_gone_back or is_new_day:
             own.checks, own.tally, own.results, own.certificates_read_at = checks, Tally(checks), ResultReader(), 0
         if has_gone_back:
             own.checkpoint = None

@@ -118,6 +118,16 @@ async def test_restart_keeps_the_start_of_a_state_and_fills_the_gap_with_spooled
     assert (await site.state(690)).since == at(10)
 
 
+async def test_new_day_keeps_the_start_of_a_state_and_forgets_old_locations(site):
+    midnight = -12 * 3600
+    await site.start("{shop: {http: 'https://shop.example'}}")
+    site.report("gone", {midnight - 150: "unknown"})
+    site.report("eu", every_30_seconds("down", midnight - 150, midnight + 90))
+    conditions = [await site.step(midnight + seconds) for seconds in (-90, -30, 30, 90)]
+    assert [[condition.since for condition in step] for step in conditions] == [[at(midnight - 150)]] * 4
+    assert list(site.agreement._tenants[site.tenant].tally._votes["shop"]) == ["eu"]
+
+
 async def test_gap_is_filled_for_at_most_six_hours(site):
     await site.start(ONE)
     await site.step(20)
