@@ -142,7 +142,7 @@ async def test_silent_agent_stays_watched_unlike_a_stopped_one(start, caplog):
 async def test_loopback_address_is_not_watched_from_other_hosts(start):
     local, *remote = create_agents(3)
     agents = [local, *(replace(agent, address=f"192.0.2.{number}") for number, agent in enumerate(remote, 1))]
-    assert set(await (await start("peers: {}", agents)).runners(agents)) == {agent.id for agent in remote}
+    assert set(await start("peers: {}", agents).runners(agents)) == {agent.id for agent in remote}
 
 
 @pytest.mark.parametrize(
