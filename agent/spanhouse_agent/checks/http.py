@@ -106,7 +106,7 @@ def _verify(attempt: Attempt, response: Response) -> None:
         expected = ", ".join(str(low) if low == high else f"{low}-{high}" for low, high in expect.status)
         status = f"{response.status} {responses.get(response.status, '')}".strip()
         raise Failure("status", f"the status is {status}, expected {expected}")
-    if expect.body and expect.body not in response.text():
+    if expect.body and not response.contains(expect.body):
         part = "the first MiB of the body" if response.is_cut else "the body"
         raise Failure("content", f"{part} does not contain {expect.body!r}")
 

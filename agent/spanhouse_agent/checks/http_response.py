@@ -12,7 +12,9 @@ from spanhouse_agent.checks.attempt import Attempt
 from spanhouse_agent.checks.connection import MAX_RESPONSE_BYTES, Connection
 from spanhouse_agent.checks.failure import Failure
 
-_CHARSET = re.compile(r"charset=[\"']?([\w-]+)", re.IGNORECASE)
+_CHARSET = re.compile(r"(?:charset|encoding)=[\"']?([\w-]+)", re.IGNORECASE)
+# Pages name these character sets, but use the larger ones that browsers take them for.
+_SUPERSETS = {"iso-8859-1": "cp1252", "gb2312": "gb18030", "shift_jis": "cp932", "euc-kr": "cp949"}
 _GZIP_OR_ZLIB = zlib.MAX_WBITS | 32
 
 
@@ -51,7 +53,17 @@ class Response:
                 return
         self.is_cut = not self._is_complete
 
-    def text(self) -> str:
+    def contains(self, text: str) -> bool:
+        """Search the body as UTF-8, and in the character set that its header or its beginning declares."""
+        body = self._decompress()
+        if text in body.decode(errors="replace"):
+            return True
+        if charset := _CHARSET.search(f"{self.headers.get('content-type', '')} {body[:1024].decode('latin-1')}"):
+            with suppress(LookupError, ValueError):
+                return text in body.decode(_SUPERSETS.get(charset[1].lower(), charset[1]), errors="replace")
+        return False
+
+    def _decompress(self) -> bytes:
         body = bytes(self._body)
         encoding = self.headers.get("content-encoding", "").lower()
         if encoding in ("gzip", "x-gzip", "deflate"):
@@ -62,10 +74,7 @@ class Response:
             self.is_cut |= len(body) == MAX_RESPONSE_BYTES
         elif encoding in ("br", "zstd"):
             raise Failure("unsupported", f"the agent cannot decompress {encoding}")
-        if charset := _CHARSET.search(self.headers.get("content-type", "")):
-            with suppress(LookupError, ValueError):
-                return body.decode(charset[1])
-        return body.decode(errors="replace")
+        return body
 
     async def _read(self, connection: Connection, attempt: Attempt) -> bool:
         data = await connection.receive(min(self._remaining, 64 * 1024))

@@ -154,6 +154,23 @@ def test_body_is_decoded(response):
     assert cause(fetch(response, expect={"body": "grün"})) is None
 
 
+@pytest.mark.parametrize(
+    ("charset", "start", "text", "codec"),
+    [
+        ("", '<meta charset="gbk">', "中文", "gbk"),
+        ("", "<?xml version='1.0' encoding='windows-1251'?>", "да", "cp1251"),
+        ("; charset=GB2312", "", "镕", "gbk"),
+        ("; charset=iso-8859-1", "", "5 €", "cp1252"),
+        ("; charset=iso-8859-1", "", "grün", "utf-8"),
+        ("; charset=unheard-of", "", "grün", "utf-8"),
+    ],
+)
+def test_text_is_found_in_the_character_set_that_the_page_uses(charset, start, text, codec):
+    response = OK + f"Content-Type: text/html{charset}\r\n\r\n{start}{text}".encode(codec) + b"\x81"
+    assert cause(fetch(response, expect={"body": text})) is None
+    assert fetch(response, expect={"body": text * 2}).failure.type == "content"
+
+
 @pytest.mark.parametrize("is_compressed", [False, True])
 def test_only_the_first_mib_is_read(is_compressed):
     body = b"first" + bytes(MIB) + b"last"
