@@ -15,6 +15,7 @@ from spanhouse_agent.checks.failure import Failure
 _CHARSET = re.compile(r"(?:charset|encoding)=[\"']?([\w-]+)", re.IGNORECASE)
 # Pages name these character sets, but use the larger ones that browsers take them for.
 _SUPERSETS = {"iso-8859-1": "cp1252", "gb2312": "gb18030", "shift_jis": "cp932", "euc-kr": "cp949"}
+_STREAMS = ("text/event-stream", "multipart/x-mixed-replace")
 _GZIP_OR_ZLIB = zlib.MAX_WBITS | 32
 
 
@@ -46,7 +47,11 @@ class Response:
                 raise Failure("closed", f"{attempt.peer} closed the connection without a response")
 
     async def read_body(self, connection: Connection, attempt: Attempt) -> None:
+        """Read to the end. A stream has none, so read it only until it contains the expected text."""
+        is_stream = self.headers.get("content-type", "").lower().startswith(_STREAMS)
         while not self._is_complete and self._remaining:
+            if is_stream and (not (text := attempt.check.expect.body) or self.contains(text)):
+                return
             if not await self._read(connection, attempt):
                 if "content-length" in self.headers or "chunked" in self.headers.get("transfer-encoding", "").lower():
                     raise Failure("closed", f"{attempt.peer} closed the connection before the end of the response")

@@ -179,6 +179,13 @@ def test_only_the_first_mib_is_read(is_compressed):
     assert fetch(*parts, expect={"body": "last"}).failure.message == "the first MiB of the body does not contain 'last'"
 
 
+def test_endless_stream_is_read_until_the_expected_text():
+    events = OK + b"Content-Type: text/event-stream\r\n\r\n" + b": wait\n" * 20_000
+    assert cause(fetch(events, b"data: ready\n\n", stays=True, expect={"body": "ready"})) is None
+    assert fetch(events, expect={"body": "ready"}).failure.type == "content"
+    assert cause(fetch(OK + b"Content-Type: multipart/x-mixed-replace; boundary=a\r\n\r\n", stays=True)) is None
+
+
 def test_response_to_head_ends_with_its_headers():
     assert cause(fetch(OK + b"Content-Length: 5\r\n\r\n", stays=True, method="HEAD")) is None
 
