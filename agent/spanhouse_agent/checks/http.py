@@ -38,20 +38,27 @@ async def check_http(attempt: Attempt) -> None:
     check = attempt.check
     headers = {name.lower(): value for name, value in check.headers.items()}
     request = _Request(check.method.upper(), check.target, _credentials(check.target) | headers, check.body.encode())
+    cookies_by_origin: dict[tuple[str, str, int], dict[str, str]] = {}
     for _ in range(_MAX_REDIRECTS + 1):
-        response, location = await _exchange(attempt, request)
+        cookies = cookies_by_origin.setdefault(_origin(request.url), {})
+        response, location = await _exchange(attempt, request, cookies)
         if not location:
             return _verify(attempt, response)
+        cookies |= response.cookies
         request = _redirect(request, response.status, location)
     raise Failure("protocol", f"more than {_MAX_REDIRECTS} redirects")
 
 
-async def _exchange(attempt: Attempt, request: _Request) -> tuple[Response, str]:
+async def _exchange(attempt: Attempt, request: _Request, cookies: dict[str, str]) -> tuple[Response, str]:
     """Return the response to a request, and the location to which it redirects."""
     scheme, host, port = _origin(request.url)
     authority = format_endpoint(host, port).removesuffix(f":{_PORTS[scheme]}")
     headers = {"host": authority} | _DEFAULT_HEADERS
     headers |= {name: insert_secrets(value).strip() for name, value in request.headers.items()}
+    if cookies:
+        own = [pair.strip() for pair in headers.get("cookie", "").split(";")]
+        kept = [pair for pair in own if pair and pair.partition("=")[0] not in cookies]
+        headers["cookie"] = "; ".join([*kept, *cookies.values()])
     if attempt.traceparent:
         headers["traceparent"] = attempt.traceparent
     message, response = _encode(request, headers), Response(request.method)

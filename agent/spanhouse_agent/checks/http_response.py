@@ -15,16 +15,21 @@ from spanhouse_agent.checks.failure import Failure
 _CHARSET = re.compile(r"(?:charset|encoding)=[\"']?([\w-]+)", re.IGNORECASE)
 # Pages name these character sets, but use the larger ones that browsers take them for.
 _SUPERSETS = {"iso-8859-1": "cp1252", "gb2312": "gb18030", "shift_jis": "cp932", "euc-kr": "cp949"}
+_COOKIE = re.compile(rb"\s*(([^\x00-\x20\x7f=;]+)=[^\x00-\x1f\x7f;]*)(?:;|$)")
 _STREAMS = ("text/event-stream", "multipart/x-mixed-replace")
 _GZIP_OR_ZLIB = zlib.MAX_WBITS | 32
 
 
 class Response:
-    """A response, which is also the receiver of the parser's callbacks. status: 0 until all headers have arrived."""
+    """A response, which is also the receiver of the parser's callbacks. status: 0 until all headers have arrived.
+
+    cookies: NAME=VALUE by name, without those that a request cannot carry.
+    """
 
     def __init__(self, method: str) -> None:
         self.status = 0
         self.headers: dict[str, str] = {}
+        self.cookies: dict[str, str] = {}
         self.is_cut = False
         self._has_body = method != "HEAD"
         self._is_complete = False
@@ -96,6 +101,8 @@ class Response:
     def on_header(self, name: bytes, value: bytes) -> None:
         if not self.status:
             self.headers[name.decode("latin-1").lower()] = value.decode(errors="surrogateescape").strip()
+            if name.lower() == b"set-cookie" and (cookie := _COOKIE.match(value)):
+                self.cookies[cookie[2].decode("latin-1")] = cookie[1].decode(errors="surrogateescape").strip()
 
     def on_headers_complete(self) -> None:
         status = self._parser.get_status_code()

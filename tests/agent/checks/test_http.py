@@ -116,6 +116,25 @@ def test_redirect_changes_the_method_as_browsers_do(shop, status, expected):
     assert (shop.requests[1].method, shop.requests[1].body) == expected
 
 
+def test_cookies_of_redirects_return_only_to_their_origin(shop):
+    received = []
+
+    class Login(BaseHTTPRequestHandler):
+        def do_GET(self):
+            received.append(self.headers["cookie"])
+            self.send_response_only(302)
+            for cookie in ("session=a=1; Path=/; HttpOnly", "test=1", "malformed=\x01", "nameless"):
+                self.send_header("Set-Cookie", cookie)
+            self.send_header("Location", shop.url if "test=1" in received[-1] else "/")
+            self.end_headers()
+
+    with serving(Login) as port:
+        result = attempt("http", f"http://127.0.0.1:{port}", headers={"Cookie": "session=old; mine=1"})
+    assert cause(result) is None
+    assert received == ["session=old; mine=1", "mine=1; session=a=1; test=1"]
+    assert shop.requests[0].headers["cookie"] is None
+
+
 def test_redirects_are_limited_and_optional(shop):
     assert cause(attempt("http", f"{shop.url}/302")) == ("protocol", "more than 10 redirects")
     assert attempt("http", f"{shop.url}/302?ftp:x").failure.type == "protocol"
