@@ -45,7 +45,12 @@ class FilesystemScraper:
 
     def __call__(self, now: int) -> Iterator[Point]:
         # A later mount hides an earlier one in the same place. Of the mounts of a device, the shortest path counts.
-        visible = {mount.mountpoint: mount for mount in self._read_mounts()}
+        visible: dict[str, _Mount] = {}
+        for mount in self._read_mounts():
+            hidden = visible.get(mount.mountpoint)
+            # A read-only mount of a file system over itself, as of /nix/store, does not keep it from filling up.
+            if not (hidden and hidden.stores_data and hidden.device == mount.device):
+                visible[mount.mountpoint] = mount
         by_length = sorted(visible.values(), key=lambda mount: (len(mount.mountpoint), mount.mountpoint), reverse=True)
         mounts = {mount.device: mount.mountpoint for mount in by_length if mount.stores_data}.values()
         sizes = self._calls.run({path: partial(_measure, self._root / path.lstrip("/")) for path in mounts})

@@ -118,6 +118,12 @@ def test_only_file_systems_that_can_fill_up_are_reported(host):
     assert values(points, "system.filesystem.usage", "mountpoint", "state")["/ free"] == 750 * 4096
 
 
+def test_file_system_under_a_read_only_mount_of_itself_is_reported(host):
+    host.set_mounts("/dev/sda /nix ext4 rw", "/dev/sda /nix ext4 ro", "/dev/sdb /cd ext4 rw", "/dev/sr0 /cd udf ro")
+
+    assert values(create(host, "filesystem").scrape(1), "system.filesystem.utilization", "mountpoint") == {"/nix": 0.5}
+
+
 def test_large_host_fits_into_a_report_with_its_fullest_file_systems(host, caplog):
     host.set_mounts(*(f"/dev/sd{number} /{number} ext4 rw" for number in range(20)))
     host.used_space = {f"/{number}": number / 20 for number in range(20)}
