@@ -14,6 +14,7 @@ from spanhouse_agent.checks.failure import Failure
 
 SECRET = re.compile(r"\$\{file:([^}]*)\}")
 _MAX_SECRET_BYTES = 64 * 1024
+_LEGACY_SERVER_CONNECT = 0x4  # The module `ssl` names this option only from Python 3.12.
 _loader = ThreadPoolExecutor(1, "authorities")
 _contexts: dict[tuple[bool, str], tuple[int, Future[ssl.SSLContext]]] = {}
 
@@ -44,6 +45,8 @@ def _load_context(verify: bool, ca_file: str) -> ssl.SSLContext:
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # `ca_file` may contain an intermediate authority.
     if not verify:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        # Old devices lack secure renegotiation, which protects nothing if the server is not verified.
+        context.options |= _LEGACY_SERVER_CONNECT
     elif ca_file:
         context.load_verify_locations(ca_file)
     else:

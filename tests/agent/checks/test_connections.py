@@ -89,6 +89,14 @@ def test_expiry_is_the_earliest_of_the_chain(authority, ca_file):
     assert list(result.phases) == ["resolve", "connect", "tls", "processing", "transfer"]
 
 
+def test_server_without_secure_renegotiation_is_accepted_only_without_verification(ca_file):
+    # A ServerHello of TLS 1.2 without extensions. The alert after it shows whether the client has read on.
+    hello = bytes.fromhex("160303002a 02000026 0303") + bytes(32) + bytes.fromhex("00 c02b 00")
+    with serving(replying(hello + bytes.fromhex("1503030002 0231"))) as port:
+        assert "legacy renegotiation" in attempt("tls", f"127.0.0.1:{port}", ca_file=ca_file).failure.message
+        assert "access denied" in attempt("tls", f"127.0.0.1:{port}", verify=False).failure.message
+
+
 def test_authorities_are_loaded_again_when_their_file_changes(authority, tmp_path):
     path = tmp_path / "ca.pem"
     with serving(GREETING, certificate=authority.issue_cert("127.0.0.1")) as port:
