@@ -127,7 +127,8 @@ class TenantWorker:
             self.periodic_requests.failures.clear()
             return
         await self.periodic_requests.forward_alerts(self._config, self._state, self._clock())
-        if self._has_advanced and runtime.is_primary and runtime.journal.is_leader and not runtime.is_store_failing():
+        still_leads = self._runtime.is_primary and runtime.journal.is_leader  # the requests may have taken seconds
+        if self._has_advanced and still_leads and not runtime.is_store_failing():
             self._has_advanced = False
             await self.periodic_requests.send_heartbeat(self._config, self._clock())
 

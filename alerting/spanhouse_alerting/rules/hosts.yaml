@@ -8,7 +8,8 @@ groups:
   # points even if they are sent once a minute. Newer conventions name the attribute `cpu.mode` instead of `state`.
   - alert: HostCpuHigh
     expr: |
-      sum by (job, instance, host) (rate(system_cpu_time_seconds_total{state!~"idle|wait", cpu_mode!~"idle|iowait"}[3m]))
+      sum by (job, instance, host) (
+        rate(system_cpu_time_seconds_total{state!~"idle|wait", cpu_mode!~"idle|iowait"}[3m]))
       / sum by (job, instance, host) (rate(system_cpu_time_seconds_total[3m]))
       > 0.8
     for: 5m
@@ -21,7 +22,8 @@ groups:
   # Above 90 %, there is no reserve for a burst.
   - alert: HostCpuExhausted
     expr: |
-      sum by (job, instance, host) (rate(system_cpu_time_seconds_total{state!~"idle|wait", cpu_mode!~"idle|iowait"}[3m]))
+      sum by (job, instance, host) (
+        rate(system_cpu_time_seconds_total{state!~"idle|wait", cpu_mode!~"idle|iowait"}[3m]))
       / sum by (job, instance, host) (rate(system_cpu_time_seconds_total[3m]))
       > 0.9
     for: 5m
@@ -47,7 +49,8 @@ groups:
       type: resource-exhaustion
       id: memory-high-{{ or $labels.instance $labels.job }}
     annotations:
-      summary: Host {{ or $labels.host $labels.instance $labels.job }} uses {{ $value | humanizePercentage }} of its memory
+      summary: >-
+        Host {{ or $labels.host $labels.instance $labels.job }} uses {{ $value | humanizePercentage }} of its memory
       description: Processes may be ended for lack of memory.
   # A tenth leaves time to act before writes fail. Read-only file systems, such as images, are always full.
   - alert: HostDiskSpaceLow
@@ -60,5 +63,7 @@ groups:
       severity: critical
       type: resource-exhaustion
     annotations:
-      summary: Only {{ $value | humanizePercentage }} of {{ $labels.mountpoint }} is free on host {{ or $labels.host $labels.instance $labels.job }}
+      summary: >-
+        Only {{ $value | humanizePercentage }} of {{ $labels.mountpoint }} is free
+        on host {{ or $labels.host $labels.instance $labels.job }}
       description: Writes fail when it is full.

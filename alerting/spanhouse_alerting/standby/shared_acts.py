@@ -25,7 +25,7 @@ class SharedActs:
     def share(self, tenant: str, records: Iterable[Record]) -> None:
         """Send those records to the other members that are new silences or acknowledgements."""
         for record in records:
-            if isinstance(record, _TYPES):
+            if isinstance(record, Acknowledgement | Silence):
                 key, version = f"{record.key} {tenant}", _version(record)
                 known = self._member.entries(record.kind).get(key)
                 if known is None or known.version < version:

@@ -34,7 +34,10 @@ spec:
       initContainers:
       - name: own-data
         image: spanhouse
-        command: [chown, "10001:10001", /var/lib/spanhouse-agent]
+        command:
+        - chown
+        - 10001:10001
+        - /var/lib/spanhouse-agent
         resources: &resources
           requests:
             cpu: 10m
