@@ -24,7 +24,8 @@ def revise(
         for key, histogram in rollups.items():
             attributes = dict(key.attributes) | ({} if place is None else places[place].attributes())
             totals[build_key(key.metric, key.unit, attributes, key.origin)].add(histogram)
-    sent = decode_rollups((revision.body for revision in earlier), sender)
+    # The id in a request does not tell whether it is this store's own, because it changes with `members`.
+    sent = decode_rollups((revision.body for revision in earlier), are_forwarded=any(key.origin for key in totals))
     deltas = {key: delta for key, total in totals.items() if (delta := total.since(sent[key]))}
     number = earlier[-1].number + 1 if earlier else 0
     body = encode_rollups(deltas, Origin(sender, options.link, minute - number))

@@ -77,14 +77,14 @@ def encode_rollups(rollups: Mapping[Key, Histogram], own: Origin) -> bytes:
     return request.SerializeToString()
 
 
-def decode_rollups(bodies: Iterable[bytes], own_sender: str) -> Rollups:
-    """Return the sum of requests from `encode_rollups`."""
+def decode_rollups(bodies: Iterable[bytes], *, are_forwarded: bool) -> Rollups:
+    """Return the sum of requests from `encode_rollups`. Only forwarded histograms have an origin."""
     rollups: Rollups = defaultdict(Histogram)
     for resource_metrics in ExportMetricsServiceRequest.FromString(b"".join(bodies)).resource_metrics:
         _, sender, link = (attribute.value.string_value for attribute in resource_metrics.resource.attributes)
         for metric in resource_metrics.scope_metrics[0].metrics:
             for point in metric.exponential_histogram.data_points:
-                origin = None if sender == own_sender else Origin(sender, link, point.time_unix_nano // 1_000_000)
+                origin = Origin(sender, link, point.time_unix_nano // 1_000_000) if are_forwarded else None
                 attributes = tuple((attribute.key, attribute.value.string_value) for attribute in point.attributes)
                 positive, negative = ((side.offset, side.bucket_counts) for side in (point.positive, point.negative))
                 histogram = Histogram(

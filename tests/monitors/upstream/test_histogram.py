@@ -18,7 +18,7 @@ def test_revisions_add_up_to_all_values(early, late):
     key, first, total = build_key("m", "s", {"state": "used"}), histogram_of(early), histogram_of(early + late)
     bodies = [encode_rollups({key: part}, Origin("own", "", 60_000)) for part in (first, total.since(first))]
 
-    assert decode_rollups(bodies, "own") == {key: total}
+    assert decode_rollups(bodies, are_forwarded=False) == {key: total}
 
 
 @settings(max_examples=50)

@@ -52,6 +52,15 @@ async def test_zone_stays_in_its_region_when_late_nodes_make_it_large_enough(reg
     assert top.totals() == {"eu": (2, 1), "b eu": (2, 1), "": (1, 0.5), "a eu": (2, 1)}
 
 
+async def test_correction_under_a_new_id_has_only_the_late_points(region, top, to_top):
+    region.insert(cpu("a1", START, 1.0))
+    await region.start(to_top.url, sender="three members").step(after(0))
+    region.insert(cpu("a2", START, 2.0))
+    await region.start(to_top.url, sender="four members").step(after(1))
+
+    assert top.totals() == {"a eu": (2, 3)}
+
+
 async def test_new_leader_sends_the_same_bytes_to_the_first_collector_that_accepts(region, top, to_top, caplog):
     region.insert(cpu("a1", START))
     with socket.socket() as not_listening, storing_in(top) as failing:
