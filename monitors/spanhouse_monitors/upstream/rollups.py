@@ -49,7 +49,10 @@ def build_buckets(zeros: int, positive: tuple[int, Sequence[int]], negative: tup
     """Return the buckets of a histogram from the offset and the counts of each side."""
     buckets = Counter({0: zeros} if zeros else {})
     for sign, (offset, counts) in ((1, positive), (-1, negative)):
-        buckets.update({sign * key: count for key, count in enumerate(counts, offset + KEY_OFFSET) if count})
+        for key, count in enumerate(counts, offset + KEY_OFFSET):
+            if count:
+                # A bucket beyond all floats could change its side, and need billions of empty ones in a request.
+                buckets[sign * min(max(key, 1), 2 * KEY_OFFSET)] += count
     return buckets
 
 

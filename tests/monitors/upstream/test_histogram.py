@@ -1,8 +1,8 @@
 import numpy as np
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from spanhouse_monitors.upstream.histogram import Histogram
-from spanhouse_monitors.upstream.rollups import Origin, build_key, decode_rollups, encode_rollups
+from spanhouse_monitors.upstream.histogram import KEY_OFFSET, Histogram
+from spanhouse_monitors.upstream.rollups import Origin, build_buckets, build_key, decode_rollups, encode_rollups
 
 
 def histogram_of(values):
@@ -33,3 +33,7 @@ def test_value_that_was_replaced_counts_once():
     assert histogram_of([2.0]).since(histogram_of([1.0])) is None
     delta = histogram_of([2.0, 4.0]).since(histogram_of([1.0]))
     assert (delta.count, delta.sum) == (1, 5)
+
+
+def test_received_buckets_beyond_all_floats_keep_their_side_and_count():
+    assert build_buckets(0, (-(2**31), [1, 2]), (2**31 - 1, [4])) == {1: 3, -2 * KEY_OFFSET: 4}
