@@ -12,7 +12,7 @@ from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.standby.member import Entry, GroupMember
 from spanhouse_alerting.state import TenantState
 
-_TYPES = (Acknowledgement, Silence)
+_TYPES: tuple[type[Acknowledgement | Silence], ...] = (Acknowledgement, Silence)
 # A member that returns within this time does not bring back an earlier version of a record that has expired.
 _REMEMBER_EXPIRED = 7 * 86_400_000
 
@@ -25,7 +25,7 @@ class SharedActs:
     def share(self, tenant: str, records: Iterable[Record]) -> None:
         """Send those records to the other members that are new silences or acknowledgements."""
         for record in records:
-            if isinstance(record, Acknowledgement | Silence):
+            if isinstance(record, _TYPES):
                 key, version = f"{record.key} {tenant}", _version(record)
                 known = self._member.entries(record.kind).get(key)
                 if known is None or known.version < version:
