@@ -162,6 +162,7 @@ def test_paths_are_resolved(home, tmp_path, monkeypatch):
         ("query_rows", "\u0665", "a whole number from 0 upwards"),  # 5 in Arabic digits
         ("log_level", "loud", "debug, info, warning or error"),
         ("log_format", "xml", "text or json"),
+        ("upstream_tenant", "my shop", "the name of a tenant"),
     ],
 )
 def test_invalid_value_is_reported_with_the_expected_values(name, value, expected):

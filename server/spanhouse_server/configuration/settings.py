@@ -300,7 +300,7 @@ class Settings:
         "Collectors of the next tier, which get histograms every minute. The first that accepts is used.",
     )
     upstream_key_file: Path | None = MONITORS.option(types.READABLE_FILE, None, "File with the API key for `upstream`.")
-    upstream_tenant: str = MONITORS.option(types.TEXT, "default", "Tenant whose data is sent upstream.")
+    upstream_tenant: str = MONITORS.option(types.TENANT, "default", "Tenant whose data is sent upstream.")
     upstream_metrics: tuple[str, ...] = MONITORS.option(
         types.METRIC_PATTERNS,
         ("system.*", "check.*", "spanhouse.agent.*", "service.*"),
