@@ -147,6 +147,10 @@ class Collector:
         """Store the data that `unread_age` delays, for a reader that is not a user."""
         await self._query_activity.store_recent_data()
 
+    def metrics_backlog(self) -> float:
+        """Return for how many seconds the oldest metric points in the log have waited for the store."""
+        return next(pipeline.log.oldest_age for pipeline in self._pipelines if pipeline.signal is METRICS)
+
     def count_inserts(self) -> int:
         """Return a number that changes whenever this collector may have stored data."""
         return sum(pipeline.log.exports.count for pipeline in self._pipelines)

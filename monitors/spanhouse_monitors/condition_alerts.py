@@ -30,15 +30,16 @@ def changed_alerts(
     resolve, because nothing has recovered. It expires after 10 to 15 minutes.
     """
     active = {key: alert for key, alert in stored.items() if alert.source == source and alert.ends_at > now}
-    changes = []
+    changes, url = [], external_url.rstrip("/")
     for condition in conditions:
+        trace_id = condition.annotations.get("trace_id")
         alert = ExternalAlert(
             labels=condition.labels,
-            annotations=condition.annotations,
+            annotations={**condition.annotations, **({"trace_url": f"{url}/traces/{trace_id}"} if trace_id else {})},
             starts_at=min(condition.since, now),
             ends_at=now + _VALIDITY,
             received_at=now,
-            generator_url=external_url.rstrip("/") + condition.path if condition.path else "",
+            generator_url=url + condition.path if condition.path else "",
             source=source,
         )
         if (previous := active.pop(alert.key, None)) is None:

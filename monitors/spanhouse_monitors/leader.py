@@ -30,13 +30,15 @@ _CLEAN_UP_SECONDS = 3600.0
 _RECOVERY_TIME = 120_000
 # A leader is active every few seconds. After a longer pause, its machine was suspended or its clock was set.
 _MAX_PAUSE = 30_000
+# Agents also seem silent while their reports wait in the log.
+_MAX_BACKLOG_SECONDS = 20.0
 
 
 class Leader:
     """Takes the lease `monitors` when it is available, and works while it holds it.
 
     alerting: None if it is switched off. catch_up: function that waits until the data that this process has received
-    is stored.
+    is stored. backlog: function that returns for how many seconds this data has waited.
     """
 
     def __init__(
@@ -44,12 +46,14 @@ class Leader:
         monitors: Monitors,
         alerting: Alerting | None,
         catch_up: Callable[[], Awaitable[None]] | None = None,
+        backlog: Callable[[], float] = lambda: 0.0,
         clock: Callable[[], int] = unix_milliseconds,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self._monitors = monitors
         self._alerting = alerting
         self._catch_up = catch_up
+        self._backlog = backlog
         self._clock = clock
         pool = monitors.store.open_pool(1, QueryLimits(seconds=30, threads=1))
         self._lease = Lease(
@@ -104,6 +108,8 @@ class Leader:
         previous, self._active_at = self._active_at, self._clock()
         if abs(self._active_at - previous) > _MAX_PAUSE:
             self._begin_work()
+        elif self._backlog() > _MAX_BACKLOG_SECONDS:
+            self._working_since = self._active_at
 
     def _is_recovering(self) -> bool:
         return self._clock() < self._working_since + _RECOVERY_TIME

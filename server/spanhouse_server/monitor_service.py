@@ -68,7 +68,10 @@ class MonitorService:
         return RoutesMiddleware(collector.http_app, routes)
 
     def start_leader(self, collector: Collector | None, alerting: Alerting | None) -> None:
-        leader = Leader(self._monitors, alerting, collector.store_recent_data if collector else None)
+        if collector is None:
+            leader = Leader(self._monitors, alerting)
+        else:
+            leader = Leader(self._monitors, alerting, collector.store_recent_data, collector.metrics_backlog)
         self._stack.push_async_callback(lambda: self._wait_briefly(asyncio.create_task(leader.step_down())))
         self._run_in_background(leader.run(create_upstream(self._settings, self._monitors, self._group)), "monitors")
 

@@ -37,11 +37,12 @@ class CorrectedClock:
         uncertainty = (received_at - sent_at) // 2
         estimate = collector_time + uncertainty
         difference = self._system() - estimate
-        self.difference = difference / 1e9
+        if 2 * uncertainty <= _TOLERANCE or abs(difference) > _TOLERANCE + uncertainty:
+            self.difference = difference / 1e9
         if abs(self() - estimate) > _TOLERANCE + uncertainty:
             self._origin = estimate - received_at
             if abs(difference) > _TOLERANCE:
-                logger.warning("this host's clock differs by %+.1f s; using the collector's time", self.difference)
+                logger.warning("this host's clock differs by %+.1f s; using the collector's time", difference / 1e9)
         if abs(difference) + uncertainty <= _TOLERANCE and self._origin is not None:
             self._origin = None
             logger.info("this host's clock agrees with the collector again")

@@ -121,7 +121,7 @@ class Poller:
         return connection.request("GET", headers=headers, max_bytes=_MAX_BYTES)
 
     def _report(self, problems: list[str]) -> None:
-        if problems and not self.problems:
+        if problems and problems != self.problems:
             logger.warning("%s; continuing with %d checks", "; ".join(problems), len(self.assignment.checks))
         elif self.problems and not problems:
             logger.info("a collector responds to requests for checks again")

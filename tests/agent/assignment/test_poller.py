@@ -117,6 +117,13 @@ def test_other_backend_is_no_error(create, collector, response, caplog):
     assert (poller.poll(), poller.problems, caplog.messages) == (30, [], [])
 
 
+def test_each_new_problem_is_logged_once(create, collector, caplog):
+    poller = create(collector)
+    for collector.status in (503, 503, 401, 401):
+        poller.poll()
+    assert [message.rpartition("HTTP ")[2][:3] for message in caplog.messages] == ["503", "401"]
+
+
 def test_invalid_response_changes_nothing(create, collector):
     poller = create(collector)
     poller.poll()
@@ -141,4 +148,4 @@ def test_wrong_clock_is_corrected_and_stays_right_when_it_is_set(create, collect
 def test_slow_response_does_not_move_a_right_clock(host):
     host.wait(8)
     host.clock.compare(NOW, sent_at=0)
-    assert host.clock() == host.system
+    assert (host.clock(), host.clock.difference) == (host.system, None)

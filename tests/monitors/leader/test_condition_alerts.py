@@ -44,3 +44,8 @@ def test_missing_data_and_other_sources_resolve_nothing():
     stored = {}
     report(stored, [DOWN], 1000)
     assert report(stored, [], 2000, is_undecided=True) == report(stored, [], 2000, source="nodes") == []
+
+
+def test_alert_links_to_its_trace():
+    (alert,) = report({}, [replace(DOWN, annotations={"trace_id": "ab"})], 1000)
+    assert alert.annotations == {"trace_id": "ab", "trace_url": "http://127.0.0.1:1/traces/ab"}

@@ -18,7 +18,7 @@ class Process:
     """A leader with a clock that tests set. It stands in for alerting too, and keeps the alerts across restarts."""
 
     def __init__(self, site):
-        self.site, self.alerts = site, {}
+        self.site, self.alerts, self.backlog = site, {}, 0
         self.config = Configuration(None).of
         self.journal, self.states = self, {site.tenant: {ExternalAlert: self.alerts}}
         self.state = lambda tenant: self.states.get(tenant, {ExternalAlert: {}})
@@ -33,7 +33,7 @@ class Process:
         monitors = Monitors(site.store, QueryConfig(), site.file, is_only_process=True, clock=lambda: site.now)
         if reads_store:
             await monitors.catalogue.refresh()
-        self.leader = Leader(monitors, self, clock=lambda: site.now)
+        self.leader = Leader(monitors, self, backlog=lambda: self.backlog, clock=lambda: site.now)
         await self.leader.take_lease()
 
     async def run_until(self, seconds):
@@ -109,3 +109,13 @@ async def test_agents_have_two_minutes_to_report_after_a_suspension(site):
     site.now = at(3600)
     assert await process.report() == await process.run_until(3719) == []
     assert await process.run_until(3720) == ["NodeNotReporting"]
+
+
+async def test_agents_are_not_blamed_while_their_reports_wait_in_the_log(site):
+    process = Process(site)
+    await process.start(0, "{}")
+    site.register("eu", 10)
+    process.backlog = 150
+    assert await process.run_until(200) == []
+    process.backlog = 0
+    assert await process.run_until(320) == ["NodeNotReporting"]
