@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import os
 import tempfile
+import threading
 from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
 from typing import IO, Any
+from weakref import WeakSet
 
 import clickhouse_connect
 from clickhouse_connect.driver.client import Client
@@ -16,7 +18,7 @@ from clickhouse_connect.driver.exceptions import ClickHouseError
 from spanhouse_storage.config import EmbeddedConfig
 from spanhouse_storage.deduplication import forget_missing_parts, sync_logs
 from spanhouse_storage.engine import CLIENT_SETTINGS, OTLP_PROTO, Settings, Signal
-from spanhouse_storage.errors import StoreError
+from spanhouse_storage.errors import StoreError, StoreUnavailable
 from spanhouse_storage.sql import literal, settings_clause
 
 # `FROM INFILE` takes a glob pattern without escapes, and chDB treats the text after a question mark as options.
@@ -38,6 +40,9 @@ class EmbeddedEngine:
         _require_literal_path(config.path)
         self._path = config.path
         self._has_synced_logs = False
+        self._clients: WeakSet[Client] = WeakSet()
+        self._lock = threading.Lock()
+        self._is_closed = False
         # By default, the engine uses 90 % of the machine's memory, and caches of 5 GB.
         self._options = {
             "max_server_memory_usage": str(config.memory),
@@ -55,6 +60,14 @@ class EmbeddedEngine:
             raise StoreError(f"cannot open the embedded engine in {self._path}: {error}") from error
 
     def client(self, settings: Settings | None = None) -> Client:
+        with self._lock:
+            if self._is_closed:
+                raise StoreUnavailable("the store is closed")
+            client = self._connect(settings)
+            self._clients.add(client)
+        return client
+
+    def _connect(self, settings: Settings | None) -> Client:
         self._path.mkdir(parents=True, exist_ok=True)
         try:
             client = clickhouse_connect.get_client(
@@ -88,7 +101,11 @@ class EmbeddedEngine:
             self._insert_file(client, table, path, "Native", {"insert_deduplication_token": token})
 
     def close(self) -> None:
-        """Do nothing, because the engine ends when its last client is closed."""
+        """Close all clients, which ends the engine. The thread of a cancelled query may still be opening one."""
+        with self._lock:
+            self._is_closed = True
+        for client in list(self._clients):
+            client.close()
 
     def _insert_file(self, client: Client, table: str, path: str, data_format: str, settings: Settings) -> None:
         if not self._has_synced_logs:
