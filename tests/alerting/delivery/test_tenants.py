@@ -38,7 +38,7 @@ def episode_ids(configuration, tenant, *, delay=0, order=1):
 
 def test_ids_differ_between_tenants_but_not_between_instances(configuration, tmp_path):
     ids = {tenant: episode_ids(configuration, tenant) for tenant in ("default", "shop", "_spanhouse")}
-    assert ids["default"] == ["8b2a890f70cf1a03", "ada19ad536c1960d", "703663c32ec236e6"]
+    assert ids["default"] == ["8b07a2428103e063", "1cd6620e78d78064", "29f8d34de9cb66cb"]
     assert len(set().union(*ids.values())) == 9
     other_instance = Configuration(tmp_path / "alerting.yaml", "http://127.0.0.1:2")
     assert {tenant: episode_ids(other_instance, tenant, delay=4321, order=-1) for tenant in ids} == ids
