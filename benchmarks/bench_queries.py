@@ -3,7 +3,7 @@
 The data set contains an hour of spans (10 million, 60 services) and 30 days of rollups (500 edges). Each query is sent
 to the query service in this process: once with empty caches, then for some rounds. Afterwards, a minute of 150,000
 spans arrives; the map is queried with this live minute, and the minute is rolled up. Searches and traces are also
-measured under load, and traces of up to 100,000 spans are read. The query condition cache of the engine is off.
+measured under load, and traces of up to 100,000 spans are read.
 
     python -m benchmarks.bench_queries --data-dir DIRECTORY            # generates data in 10 minutes, or reuses it
     python -m benchmarks.bench_queries --spans 1000000 --days 3        # small data set in a temporary directory

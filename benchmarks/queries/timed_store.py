@@ -10,10 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from clickhouse_connect.driver.client import Client
 from spanhouse_storage import EmbeddedConfig, QueryLimits, QueryPool, Rows, Store, StoreConfig
 from spanhouse_storage.embedded import EmbeddedEngine
-from spanhouse_storage.engine import Settings
 
 _TABLE = re.compile(r"\b(?:FROM|INTO) ([a-z]\w+_\w+|spans|resources)\b")
 
@@ -100,18 +98,11 @@ class TimedPool(QueryPool):
         self.statements.append(Statement(sql, start, Instant.now()))
 
 
-class _UncachedEngine(EmbeddedEngine):
-    """An engine without the query condition cache, which would answer repeated queries from memory."""
-
-    def client(self, settings: Settings | None = None) -> Client:
-        return super().client({"use_query_condition_cache": 0, **(settings or {})})
-
-
 def open_timed_store(path: Path) -> tuple[Store, TimedPool]:
-    """Open an embedded store like the product does, but with a TimedPool and without the query condition cache."""
+    """Open an embedded store like the product does, but with a TimedPool."""
     embedded = EmbeddedConfig(path=path)
     config = StoreConfig(engine=embedded)
-    engine = _UncachedEngine(embedded)
+    engine = EmbeddedEngine(embedded)
     store = Store(engine, config)
     pool = store.queries = TimedPool(engine, config)
     return store, pool

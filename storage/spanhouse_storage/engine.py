@@ -29,8 +29,12 @@ class Signal:
 TRACES = Signal("traces", "Frame", "otlp_traces_in")
 METRICS = Signal("metrics", "MetricsFrame", "otlp_metrics_in")
 
-# For all clients. Statements can contain megabytes of matched calls.
-CLIENT_SETTINGS: Settings = {"max_query_size": 1 << 28}
+CLIENT_SETTINGS: Settings = {
+    # Statements can contain megabytes of matched calls.
+    "max_query_size": 1 << 28,
+    # After a query with two filters, the cache can make other queries skip granules that match the first filter.
+    "use_query_condition_cache": 0,
+}
 
 # For clients that insert segments. Do not change them: deduplication compares inserts block by block (docs/adr/0001),
 # so a repeated insert must create the same blocks, and a segment must always be a single block.

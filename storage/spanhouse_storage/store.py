@@ -25,8 +25,8 @@ from spanhouse_storage.server import ServerEngine, receive_timeout
 
 _RECORDER = "recorder"
 """Inserter of the metrics that Spanhouse computes. Their refused points do not count as those of a collector."""
-# Statements take effect before they return, and no read depends on what earlier reads have cached.
-_OWN_POOL_SETTINGS: Settings = {"async_insert": 0, "mutations_sync": 1, "use_query_condition_cache": 0}
+# Statements take effect before they return.
+_OWN_POOL_SETTINGS: Settings = {"async_insert": 0, "mutations_sync": 1}
 
 
 class Store:

@@ -37,7 +37,6 @@ def tenant(service):
 
 def count_rows_read(service, path, parameters, tenant):
     sql = "SELECT sum(value) AS rows FROM system.events WHERE event = 'SelectedRows'"
-    service.store.command("SYSTEM DROP QUERY CONDITION CACHE")  # earlier requests must not help
     (before,) = service.store.rows(sql)
     service.get(path, parameters, tenant=tenant)
     (after,) = service.store.rows(sql)

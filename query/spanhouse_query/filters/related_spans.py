@@ -13,7 +13,6 @@ def spans_with(condition: str, columns: str) -> str:
     """Return an SQL subquery for the spans that satisfy an SQL condition.
 
     Without PREWHERE, ClickHouse does not use the primary keys behind `all_spans` in some subqueries of IN.
-    With both PREWHERE and WHERE, its query condition cache makes later reads skip granules that have matching rows.
     """
     return f"SELECT {columns} FROM all_spans PREWHERE {SPANS_IN_RANGE} AND ({condition})"
 
