@@ -255,3 +255,15 @@ SELECT length({names:Array(String)}) AS names, 'name 29999' IN {names:Array(Stri
 """
     result = anyio.run(empty_store.queries.rows, sql, {"names": names, "numbers": numbers})
     assert result.rows == [{"names": 30_000, "has_last": 1, "sum": sum(numbers) % 2**64 % 1000}]
+
+
+def test_earlier_query_with_two_filters_hides_no_rows(store):
+    store.command("CREATE TABLE points (tenant String, metric String, id UInt64) ENGINE = MergeTree ORDER BY tenant")
+    store.command("SYSTEM STOP MERGES points")
+    for number, metric in enumerate("ab"):
+        store.command(f"INSERT INTO points VALUES ('t', '{metric}', {number})")
+    sql = """
+    SELECT id FROM (SELECT * FROM points WHERE tenant = 't' LIMIT 1 BY id) AS p
+    INNER JOIN (SELECT number AS id FROM numbers(2)) AS n USING id WHERE metric = {metric:String}
+    """
+    assert [store.rows(sql, {"metric": metric}) for metric in "ab"] == [[{"id": 0}], [{"id": 1}]]
