@@ -12,6 +12,7 @@ PACKAGES = {
     "spanhouse_client": "query",
     "spanhouse_collector": "collector",
     "spanhouse_demo": "demo",
+    "spanhouse_monitors": "monitors",
     "spanhouse_query": "query",
     "spanhouse_server": "server",
     "spanhouse_storage": "storage",

@@ -28,12 +28,14 @@ def write_script(path, body):
 @pytest.fixture
 def checkout(tmp_path):
     """Return a directory with the files that `make install` reads."""
+    (tmp_path / "agent").mkdir()
     (tmp_path / "instrumentation").mkdir()
     for name in (
         "Makefile",
         "pyproject.toml",
         "constraints-dev.txt",
         "constraints-demo.txt",
+        "agent/pyproject.toml",
         "instrumentation/pyproject.toml",
     ):
         shutil.copy(ROOT / name, tmp_path / name)
