@@ -1,11 +1,20 @@
 import time
 
+import pytest
+
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
 MAP = "/api/v1/service-map"
 
 
-def call_to(host, *, ago=0):
+@pytest.fixture(autouse=True, params=[0.5, 30], ids=["new-minute", "same-minute"])
+def stopped_clock(request, monkeypatch, service):
+    """Stop the clock at a second of the last minute. Calls wait for ten seconds, which a busy machine can take."""
+    now = (time.time_ns() // (60 * SECOND) - 1) * 60 * SECOND + int(request.param * SECOND)
+    monkeypatch.setattr(time, "time_ns", lambda: now)
+
+
+def call_to(host, *, ago=1):
     return span("GET", kind=CLIENT, start=time.time_ns() - int(ago * SECOND), attributes={"server.address": host})
 
 
@@ -33,7 +42,7 @@ def test_call_waits_for_the_spans_of_its_callee(service, tenant):
 
 
 def test_external_host_appears_after_ten_seconds_and_database_at_once(service, tenant):
-    query = span("SELECT", kind=CLIENT, attributes={"db.system.name": "redis"})
+    query = span("SELECT", kind=CLIENT, start=time.time_ns() - SECOND, attributes={"db.system.name": "redis"})
 
     service.feed([request({"web": [call_to("fraud.example", ago=12), call_to("fraud.example"), query]})], tenant=tenant)
     service_map = get_current_map(service, tenant)
