@@ -9,7 +9,6 @@ from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
 from typing import IO, Any
-from weakref import WeakSet
 
 import clickhouse_connect
 from clickhouse_connect.driver.client import Client
@@ -40,7 +39,7 @@ class EmbeddedEngine:
         _require_literal_path(config.path)
         self._path = config.path
         self._has_synced_logs = False
-        self._clients: WeakSet[Client] = WeakSet()
+        self._clients: list[Client] = []
         self._lock = threading.Lock()
         self._is_closed = False
         # By default, the engine uses 90 % of the machine's memory, and caches of 5 GB.
@@ -64,7 +63,7 @@ class EmbeddedEngine:
             if self._is_closed:
                 raise StoreUnavailable("the store is closed")
             client = self._connect(settings)
-            self._clients.add(client)
+            self._clients.append(client)
         return client
 
     def _connect(self, settings: Settings | None) -> Client:
@@ -104,7 +103,7 @@ class EmbeddedEngine:
         """Close all clients, which ends the engine. The thread of a cancelled query may still be opening one."""
         with self._lock:
             self._is_closed = True
-        for client in list(self._clients):
+        for client in self._clients:
             client.close()
 
     def _insert_file(self, client: Client, table: str, path: str, data_format: str, settings: Settings) -> None:
