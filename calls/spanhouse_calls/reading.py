@@ -43,7 +43,7 @@ SELECT 0::UInt8 AS side, s.kind::UInt8 AS kind, toUnixTimestamp(toStartOfMinute(
     trace_id, resource_id, adjusted_count, 0::UInt8 AS operation, 0::UInt64 AS related
 FROM all_spans AS s
 WHERE tenant = {tenant:String} AND s.kind NOT IN ('client', 'producer')
-    AND s.ts >= toDateTime({since:Int64}, 'UTC') AND s.ts < toDateTime({until:Int64}, 'UTC')
+    AND s.ts >= toDateTime({since:Int64}, 'UTC') AND s.ts < toDateTime64({until:Int64}, 9, 'UTC')
 """
 
 
@@ -191,8 +191,7 @@ class SpanReader:
         async def read(source: Source, *more_columns: str) -> Columns:
             sql = source.select(["key", *more_columns])
             if not part.has_gaps:
-                since, until = (f"toDateTime({seconds}, 'UTC')" for seconds in (part.since, part.until))
-                sql += f" AND ({source.time} < {since} OR {source.time} >= {until})"
+                sql += f" AND ({source.before(str(part.since))} OR {source.time} >= toDateTime({part.until}, 'UTC'))"
             bounds = self._bounds(clock_skew(self.lookback), self.lookback)
             return await self._columns(f"{sql}\nLIMIT {limit + 1}", bounds)
 

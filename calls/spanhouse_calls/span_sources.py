@@ -75,7 +75,13 @@ class Source:
         return f"""SELECT {values}
 FROM {self.table}
 WHERE {where} AND {self.condition}
-    AND {self.time} >= toDateTime({{{since}:Int64}}, 'UTC') AND {self.time} < toDateTime({{{until}:Int64}}, 'UTC')"""
+    AND {self.time} >= toDateTime({{{since}:Int64}}, 'UTC') AND {self.before(f"{{{until}:Int64}}")}"""
+
+    def before(self, seconds: str) -> str:
+        """Return the condition for rows before a time, which is SQL for unix seconds."""
+        # With a bound in whole seconds, ClickHouse skips the parts whose first span is in the last second before it.
+        bound = f"toDateTime64({seconds}, 9, 'UTC')" if self.time == "s.ts" else f"toDateTime({seconds}, 'UTC')"
+        return f"{self.time} < {bound}"
 
 
 NATIVE_SOURCES = {

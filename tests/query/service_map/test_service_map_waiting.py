@@ -7,7 +7,7 @@ from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, sp
 MAP = "/api/v1/service-map"
 
 
-@pytest.fixture(autouse=True, params=[0.5, 30], ids=["new-minute", "same-minute"])
+@pytest.fixture(autouse=True, params=[0.5, 30, 59.999])
 def stopped_clock(request, monkeypatch, service):
     """Stop the clock at a second of the last minute. Calls wait for ten seconds, which a busy machine can take."""
     now = (time.time_ns() // (60 * SECOND) - 1) * 60 * SECOND + int(request.param * SECOND)
@@ -60,3 +60,13 @@ def test_grouped_and_filtered_maps_wait_too(service, tenant):
 
     assert (edges_of(by_service), by_service["meta"]["waiting"]) == ([], 1)
     assert (edges_of(of_traces), of_traces["meta"]["waiting"]) == ([], 1)
+
+
+def test_call_in_the_last_second_of_the_range_counts(service, tenant):
+    end = time.time_ns() // (60 * SECOND) * 60 * SECOND - 60 * SECOND
+    call = span("GET", kind=CLIENT, start=end - SECOND // 2, attributes={"server.address": "fraud.example"})
+
+    service.feed([request({"web": [call]})], tenant=tenant)
+    service_map = service.get(MAP, {"from": end - 60 * SECOND, "to": end}, tenant=tenant)
+
+    assert edges_of(service_map) == [("web", "fraud.example", "external")]
