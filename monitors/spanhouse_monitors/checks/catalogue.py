@@ -25,7 +25,7 @@ MAX_STORED_CHECKS = 10_000
 _NO_CHECKS: Mapping[str, Check] = {}
 
 
-class NotEditable(Exception):
+class EditRejected(Exception):
     """Raised if the API cannot change a check. The message says what to do instead."""
 
 
@@ -95,20 +95,20 @@ class Catalogue:
     async def change(
         self, tenant: str, name: str, edit: Callable[[Check | None], StoredDefinition | None]
     ) -> Check | None:
-        """Create, replace or delete a check, and return the result. Raises NotEditable and StoreError.
+        """Create, replace or delete a check, and return the result. Raises EditRejected and StoreError.
 
         edit: gets the current check, and returns the new definition, or None to delete the check.
         """
         if name in self._file_checks.get(tenant, ()):
-            raise NotEditable(f"the check {name!r} is defined in {self._path} (checks_file); change it there")
+            raise EditRejected(f"the check {name!r} is defined in {self._path} (checks_file); change it there")
         if not self.is_editable:
-            raise NotEditable("members have separate stores, so they need their checks in checks_file, on each member")
+            raise EditRejected("members have separate stores, so they need their checks in checks_file, on each member")
         async with self._lock:
             await self._read_store()
             stored = self._stored.by_tenant.get(tenant, _NO_CHECKS)
             definition = edit(stored.get(name))
             if name not in stored and len(stored) >= MAX_STORED_CHECKS:
-                raise NotEditable(f"the API stores at most {MAX_STORED_CHECKS:,} checks for a tenant; use checks_file")
+                raise EditRejected(f"the API stores at most {MAX_STORED_CHECKS:,} checks for a tenant; use checks_file")
             # If the insert is interrupted, only the store knows whether it took effect.
             self._is_stale = True
             await self._stored.write(tenant, name, definition)

@@ -15,7 +15,7 @@ from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import invalid_body, not_found
 
-from spanhouse_monitors.checks.catalogue import Catalogue, NotEditable
+from spanhouse_monitors.checks.catalogue import Catalogue, EditRejected
 from spanhouse_monitors.checks.check import Check, Source
 from spanhouse_monitors.checks.definition import StoredDefinition
 from spanhouse_monitors.checks.masking import MASK, MissingSecret, mask_secrets, restore_secrets
@@ -96,7 +96,7 @@ async def _change(
 ) -> CheckDefinitionAnswer:
     try:
         check = await catalogue.change(context.reader.tenant, name, edit)
-    except NotEditable as error:
+    except EditRejected as error:
         raise conflict(str(error)) from None
     return _answer(check) if check else CheckDefinitionAnswer(name=name, source="api", definition=None)
 

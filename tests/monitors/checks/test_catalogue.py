@@ -2,7 +2,7 @@ import anyio
 import pytest
 from spanhouse_alerting.files.documents import InvalidFile
 from spanhouse_monitors.checks import catalogue as catalogue_module
-from spanhouse_monitors.checks.catalogue import Catalogue, NotEditable
+from spanhouse_monitors.checks.catalogue import Catalogue, EditRejected
 from spanhouse_monitors.checks.definition import StoredDefinition
 from spanhouse_storage import StoreUnavailable
 
@@ -107,7 +107,7 @@ async def test_members_use_only_the_file(shared_store, tenant):
     member = Catalogue(shared_store, None, is_only_process=True, is_editable=False)
     await member.refresh()
     assert targets(member, tenant) == {}
-    with pytest.raises(NotEditable, match=r"separate stores.*checks_file"):
+    with pytest.raises(EditRejected, match=r"separate stores.*checks_file"):
         await put(member, tenant, "b", "two")
 
 
@@ -118,7 +118,7 @@ async def test_limit_holds_for_concurrent_requests_and_allows_changes(shared_sto
     async def create(name):
         try:
             await put(catalogue, tenant, name, "one")
-        except NotEditable as error:
+        except EditRejected as error:
             errors.append(str(error))
 
     async with anyio.create_task_group() as tasks:
