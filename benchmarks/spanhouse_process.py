@@ -83,11 +83,17 @@ def _file_size(entry: os.DirEntry[str]) -> int:
 
 
 @contextmanager
-def run_spanhouse(*options: str, directory: Path | None = None, idle_seconds: float = 1.5) -> Iterator[Spanhouse]:
-    """Start `spanhouse up` on random ports and stop it afterwards; without a directory, its data is temporary."""
+def run_spanhouse(
+    *options: str, directory: Path | None = None, idle_seconds: float = 1.5, source: str = ""
+) -> Iterator[Spanhouse]:
+    """Start `spanhouse up` on random ports and stop it afterwards; without a directory, its data is temporary.
+
+    source: the PYTHONPATH of another version.
+    """
+    variables = {**os.environ, "PYTHONPATH": source} if source else None
     with data_directory(directory) as data:
         command = [sys.executable, "-m", "spanhouse_cli", "up", f"--data-dir={data}", *_OPTIONS, *options]
-        process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
+        process = subprocess.Popen(command, stdout=subprocess.DEVNULL, env=variables)
         try:
             status = data / "spanhouse.json"
             wait_for(status.exists, "Spanhouse to start", interval=0.01, timeout=_START_TIMEOUT, process=process)

@@ -17,27 +17,25 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator
 from contextlib import ExitStack, closing, suppress
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 from spanhouse_storage import DataDirectory, StoreConfig, open_store
 from spanhouse_storage.promotion.files import Progress, PromotionFiles
 from spanhouse_storage.schema_changes import wait_for_table
 
-from benchmarks.load.requests import Request, Scenario
-from benchmarks.load.sending import send
-from benchmarks.load.templates import Fingerprint, IdMask
+from benchmarks.load.history import store_history
+from benchmarks.load.requests import Scenario
+from benchmarks.load.templates import Fingerprint
 from benchmarks.processes import data_directory, wait_for
 from benchmarks.reporting import compare_with_goals, environment, log_progress, write_result
 from benchmarks.spanhouse_process import Spanhouse, run_spanhouse
 from benchmarks.store_contents import read_fingerprint
 from tests.support.shard_servers import ShardServers
 
-_HISTORY, _LIVE = Scenario("mesh", "gateway", "HTTP"), Scenario("mesh", "SDK", "HTTP")
+_LIVE = Scenario("mesh", "SDK", "HTTP")
 _CYCLE = 100_000
 _TIMEOUT = 6 * 3600.0
 _SUMS = ("trace_index", "red_1m", "red_1h", "red_1d")
@@ -118,10 +116,7 @@ def main() -> None:
 
 def _run(directory: Path, flags: list[str], options: argparse.Namespace, stack: ExitStack) -> dict[str, Any]:
     server, files = Restarts(directory, stack), PromotionFiles(DataDirectory(directory))
-    history = send(server.current, _past_requests(options.spans, options.days), "HTTP", connections=2, retry=True)
-    wait_for(lambda: not server.current.backlog, "the history to be stored", interval=1, timeout=_TIMEOUT)
-    log_progress(f"stored {history.acknowledged.spans:,} spans, waiting for their rollups")
-    _wait_for_rollup(server.current)
+    history = store_history(server.current, options.spans, options.days)
     server.kill_and_start()  # so that the peak memory is that of the move
     server.peak_memory = 0
     sender = Sender(server, options.rate)
@@ -137,36 +132,18 @@ def _run(directory: Path, flags: list[str], options: argparse.Namespace, stack: 
     server.current.wait_until_stored()
     progress = files.read_progress() or Progress()
     return {
-        "spans": history.acknowledged.spans,
+        "spans": history.spans,
         "new_spans": sender.acknowledged.spans,
         "phases_of_kills": phases,
         "blocks": progress.blocks,
         "seconds": round(seconds),
         "cpu_seconds": round(cpu_seconds, 1),
-        "spans_per_cpu_second": round(history.acknowledged.spans / cpu_seconds),
+        "spans_per_cpu_second": round(history.spans / cpu_seconds),
         "peak_memory_mb": max(server.peak_memory, server.current.peak_memory) // 10**6,
         "refused_requests": sender.refusals,
         "differences": len(progress.differences) + (progress.phase != "done"),
-        "tables_with_missing_or_doubled": _count_wrong_tables(files, history.acknowledged + sender.acknowledged),
+        "tables_with_missing_or_doubled": _count_wrong_tables(files, history + sender.acknowledged),
     }
-
-
-def _past_requests(spans: int, days: float) -> Iterator[Request]:
-    """Generate whole cycles of the workload, evenly spread over the past days."""
-    rng, cycles, now = np.random.default_rng(1), max(1, spans // _CYCLE), time.time_ns()
-    for cycle in range(cycles):
-        mask, start = IdMask.random(rng), now - int(days * 86_400e9 * (1 - cycle / cycles))
-        for template in _HISTORY.templates(_CYCLE):
-            yield Request(template.render(mask, start), template.fingerprint(mask))
-
-
-def _wait_for_rollup(server: Spanhouse) -> None:
-    now = time.time_ns()
-
-    def has_passed() -> bool:
-        return int(server.get("service-map")["meta"]["rolled_up"] or 0) > now
-
-    wait_for(has_passed, "the rollup", interval=1, timeout=_TIMEOUT)
 
 
 def _kill_at(server: Restarts, files: PromotionFiles, share: float) -> str:

@@ -1,16 +1,14 @@
 """A server reads the data and the log of an earlier version completely."""
 
-import os
 import secrets
 import signal
-import subprocess
 import time
-from pathlib import Path
 
 import pytest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import ExponentialHistogramDataPoint, HistogramDataPoint
 
 from tests.support.command import SEGMENT_AGE, running_server
+from tests.support.earlier_version import extract_earlier_source
 from tests.support.metrics import counter, exponential_histogram, gauge, histogram, metrics_request, number
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
@@ -18,27 +16,12 @@ from tests.system.api import get_spans, query_promql, wait_for_spans
 
 pytestmark = pytest.mark.slow
 
-ROOT = Path(__file__).parents[2]
-EARLIER_COMMIT = "eb41e00c19b36ccff7d19a7a2f97b6ba2c0c540a"
-SOURCE_DIRECTORIES = ("cli", "collector", "demo", "query", "storage")
 CALLS = 5
 
 
 @pytest.fixture
 def earlier_source(tmp_path):
-    """Extract the source of the earlier version, and return its PYTHONPATH."""
-    directory = tmp_path / "earlier"
-    directory.mkdir()
-    archive = subprocess.run(
-        ["git", "-c", "safe.directory=*", "-C", ROOT, "archive", EARLIER_COMMIT, *SOURCE_DIRECTORIES],
-        capture_output=True,
-    )
-    assert archive.returncode == 0, (
-        f"this clone lacks commit {EARLIER_COMMIT[:7]}, whose version writes the data; fetch the complete history with "
-        f"`git fetch --unshallow`: {archive.stderr.decode()}"
-    )
-    subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
-    return os.pathsep.join(str(directory / name) for name in SOURCE_DIRECTORIES)
+    return extract_earlier_source(tmp_path / "earlier")
 
 
 def create_calls():
