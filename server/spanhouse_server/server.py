@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
-import time
 from contextlib import AsyncExitStack, nullcontext
 from dataclasses import dataclass
 from functools import partial
@@ -27,21 +26,12 @@ from spanhouse_query import QueryConfig, QueryMetrics, create_app
 from spanhouse_query.http_api.admission import may_read
 from spanhouse_query.http_api.endpoint import EndpointAdapter
 from spanhouse_query.http_api.middleware import ResponseHeadersMiddleware
-from spanhouse_storage import (
-    DataDirectory,
-    Store,
-    StoreError,
-    StoreUnavailable,
-    apply_retention,
-    check_schema,
-    migrate,
-    open_store,
-)
+from spanhouse_storage import DataDirectory, Store, StoreError, check_schema
 from starlette.types import ASGIApp
 
-from spanhouse_server import runtime_file
+from spanhouse_server import runtime_file, store_setup
 from spanhouse_server.access_service import follow_senders, report_missing_users, run_audit_log, write_owner_token
-from spanhouse_server.component_config import access_config, collector_config, lookback_minutes, retention, store_config
+from spanhouse_server.component_config import access_config, collector_config, lookback_minutes, retention
 from spanhouse_server.configuration.address import Address
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ConfigurationError, ServerError
@@ -66,7 +56,6 @@ from spanhouse_server.shutdown import Shutdown, shutdown_on_signals
 logger = logging.getLogger("spanhouse")
 
 VERSION = version("spanhouse")
-RETRY_SECONDS = 1.0
 PROBES = ("/healthz", "/readyz")
 
 
@@ -143,7 +132,6 @@ class Server:
         group = membership.group if membership else None
         if not await self._open_store():
             return
-        await asyncio.to_thread(self._prepare_schema)
         self._start_access_control()
         self._stack.push_async_callback(self._http_servers.stop)
         self._monitors = MonitorService(
@@ -212,41 +200,17 @@ class Server:
         return Membership(self._settings, self._files.tls, self._registry, self._shutdown, self._stack)
 
     async def _open_store(self) -> bool:
-        """Connect to the store, and wait for it if necessary. Return False if a shutdown is requested meanwhile."""
-        config = store_config(self._settings)
-        deadline = time.monotonic() + (0.0 if self._settings.embedded else self._settings.store_wait)
-        is_logged = False
-        while True:
-            try:
-                self._store = await asyncio.to_thread(open_store, config, create_database=self._role.collects)
-            except StoreUnavailable as error:
-                if time.monotonic() >= deadline:
-                    raise
-                if not is_logged:
-                    logger.warning("waiting for the store: %s", error)
-                    is_logged = True
-            else:
-                self._stack.push_async_callback(asyncio.to_thread, self._store.close)
-                return True
-            if await self._shutdown.wait_for(RETRY_SECONDS):
-                return False
-
-    def _prepare_schema(self) -> None:
-        if not self._role.collects:
-            check_schema(self._store)
-            return
-        if self._store.layout.is_cluster:  # replicated tables do not accept the changes of several processes at once
-            check_schema(self._store)
-        migrations = [] if self._store.layout.is_cluster else migrate(self._store)
-        is_new_database = bool(migrations) and migrations[0].version == 1
-        if is_new_database:
-            logger.info("created the database schema (version %d)", migrations[-1].version)
+        """Connect to the store, and prepare it. Return False if a shutdown is requested meanwhile."""
+        store = await store_setup.connect(self._settings, self._shutdown, create_database=self._role.collects)
+        if store is None:
+            return False
+        self._store = store
+        self._stack.push_async_callback(asyncio.to_thread, store.close)
+        if self._role.collects:
+            await asyncio.to_thread(store_setup.prepare_for_inserts, store, self._settings, self._stack)
         else:
-            for migration in migrations:
-                logger.info("applied migration %d (%s)", migration.version, migration.name)
-        tables = apply_retention(self._store, retention(self._settings))
-        if tables and not is_new_database:
-            logger.info("changed the retention", extra={"tables": ", ".join(tables)})
+            await asyncio.to_thread(check_schema, store)
+        return True
 
     def _start_access_control(self) -> None:
         self._access = AccessControl(self._store, access_config(self._settings), self._registry)

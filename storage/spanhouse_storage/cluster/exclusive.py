@@ -19,7 +19,8 @@ _POLL_SECONDS = 0.5
 @contextmanager
 def exclusively(store: Store, name: str) -> Iterator[Callable[[], None]]:
     """Wait for a lease, and provide the function that keeps it, to be called before each step. Raises StoreError."""
-    lease = Lease(store.open_pool(1, QueryLimits(seconds=30, threads=1)), name, checks_clock=False)
+    pool = store.open_pool(1, QueryLimits(seconds=30, threads=1))
+    lease = Lease(pool, name, checks_clock=False)
 
     def hold() -> None:
         while lease.seconds_left < HOLD_SECONDS - 2:
@@ -28,9 +29,10 @@ def exclusively(store: Store, name: str) -> Iterator[Callable[[], None]]:
                 return
             time.sleep(_POLL_SECONDS)
 
-    hold()
     try:
+        hold()
         yield hold
     finally:
         with suppress(StoreError):
             anyio.run(lease.release)
+        pool.close()

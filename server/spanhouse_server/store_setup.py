@@ -1,0 +1,94 @@
+"""What a server does with its store at the start: connect, check or migrate the schema, and set the retention."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import threading
+import time
+from concurrent.futures import Future, wait
+from contextlib import AsyncExitStack
+
+from spanhouse_storage import Retention, Store, StoreUnavailable, apply_retention, check_schema, migrate, open_store
+
+from spanhouse_server.component_config import retention, store_config
+from spanhouse_server.configuration.settings import Settings
+from spanhouse_server.shutdown import Shutdown
+
+logger = logging.getLogger("spanhouse")
+
+_RETRY_SECONDS = 1.0
+_RETENTION_WAIT_SECONDS = 20.0
+_RETENTION_RETRY_SECONDS = 10.0
+
+
+async def connect(settings: Settings, shutdown: Shutdown, *, create_database: bool) -> Store | None:
+    """Open the store, and wait for it if necessary. Return None if a shutdown is requested meanwhile."""
+    config = store_config(settings)
+    deadline = time.monotonic() + (0.0 if settings.embedded else settings.store_wait)
+    is_logged = False
+    while True:
+        try:
+            return await asyncio.to_thread(open_store, config, create_database=create_database)
+        except StoreUnavailable as error:
+            if time.monotonic() >= deadline:
+                raise
+            if not is_logged:
+                logger.warning("waiting for the store: %s", error)
+                is_logged = True
+        if await shutdown.wait_for(_RETRY_SECONDS):
+            return None
+
+
+def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack) -> None:
+    """Bring the schema and the retention up to date, as far as a collector may. Blocks, and raises StoreError."""
+    if store.layout.is_cluster:  # replicated tables do not accept the migrations of several processes at once
+        check_schema(store)
+        stopping = threading.Event()
+        stack.callback(stopping.set)
+        _begin_retention(store, retention(settings), stopping)
+        return
+    migrations = migrate(store)
+    if migrations and migrations[0].version == 1:
+        logger.info("created the database schema (version %d)", migrations[-1].version)
+        apply_retention(store, retention(settings))
+        return
+    for migration in migrations:
+        logger.info("applied migration %d (%s)", migration.version, migration.name)
+    _log_changes(apply_retention(store, retention(settings)))
+
+
+def _begin_retention(store: Store, limits: Retention, stopping: threading.Event) -> None:
+    """Set the retention of a cluster in a thread, and wait briefly. An earlier change can block this for minutes."""
+    result: Future[None] = Future()
+
+    def run() -> None:
+        try:
+            result.set_result(_apply_until_done(store, limits, stopping))
+        except Exception as error:
+            result.set_exception(error)
+
+    def log_failure(_: Future[None]) -> None:
+        if (error := result.exception()) and not stopping.is_set():
+            logger.error("cannot change the retention: %s", error)
+
+    threading.Thread(target=run, name="retention", daemon=True).start()
+    if wait([result], _RETENTION_WAIT_SECONDS).done:
+        return result.result()
+    logger.warning("the cluster has not taken the new retention yet, continuing in the background")
+    return result.add_done_callback(log_failure)
+
+
+def _apply_until_done(store: Store, limits: Retention, stopping: threading.Event) -> None:
+    while True:
+        try:
+            return _log_changes(apply_retention(store, limits))
+        except StoreUnavailable as error:
+            logger.debug("cannot change the retention, retrying: %s", error)
+        if stopping.wait(_RETENTION_RETRY_SECONDS):
+            return None
+
+
+def _log_changes(tables: list[str]) -> None:
+    if tables:
+        logger.info("changed the retention", extra={"tables": ", ".join(tables)})
