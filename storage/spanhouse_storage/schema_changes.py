@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import time
+from typing import Any
 
 import anyio
 
-from spanhouse_storage.config import QueryLimits
+from spanhouse_storage.cluster.replicas import wait_for_replicas
 from spanhouse_storage.errors import StoreUnavailable, code_of
 from spanhouse_storage.store import Store
 
@@ -29,7 +30,9 @@ def change_schema(store: Store, statement: str) -> None:
 
 def wait_for_table(store: Store, table: str) -> None:
     """Block until the replicas that respond have all rows of a table. Raises StoreError."""
-    if store.layout.is_cluster:
-        pool = store.open_pool(1, QueryLimits(threads=1))
-        if not anyio.run(pool.wait_for_replicas, table, _WAIT_SECONDS):
-            raise StoreUnavailable(f"a replica of the table {table} lags; see `system.replication_queue`")
+
+    async def read(sql: str, parameters: dict[str, str]) -> list[dict[str, Any]]:
+        return store.rows(sql, parameters)
+
+    if store.layout.is_cluster and not anyio.run(wait_for_replicas, read, store.layout, table, _WAIT_SECONDS):
+        raise StoreUnavailable(f"a replica of the table {table} lags; see `system.replication_queue`")

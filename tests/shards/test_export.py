@@ -9,7 +9,7 @@ import anyio
 import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_collector import Collector, CollectorConfig
-from spanhouse_collector.exporter import shard_inserts
+from spanhouse_collector.exporter import partial_inserts, shard_inserts
 from spanhouse_collector.write_ahead_log import Segment
 from spanhouse_collector.write_ahead_log.segment import SegmentShards, create_token
 from spanhouse_storage import DataRefused, RequestTooLarge, Store, StoreError, StoreUnavailable
@@ -35,6 +35,7 @@ def _short_delays(monkeypatch):
     monkeypatch.setattr(shard_inserts, "_INITIAL_DELAY", 0.02)
     monkeypatch.setattr(shard_inserts, "_MAX_DELAY", 0.2)
     monkeypatch.setattr("spanhouse_collector.exporter.exporter._INITIAL_DELAY", 0.02)
+    monkeypatch.setattr(partial_inserts, "_SAFE_SECONDS", 0.01)
 
 
 def body():
@@ -52,6 +53,14 @@ def segments_on(shards, number):
 
 def marks(data):
     return sorted(path.stem.rpartition("-")[2] for path in (data.log / "traces").glob("*-s*"))
+
+
+def record_other_segments(store, count, tenants=1):
+    """Make it look as if other collectors had just stored segments on the first shard."""
+    store.command(
+        f"INSERT INTO spanhouse_shard.arrivals (tenant, minute, arrived) SELECT toString(number % {tenants}), now(), "
+        f"fromUnixTimestamp64Nano(toInt64(intDiv(number, {tenants}))) FROM numbers({count * tenants})"
+    )
 
 
 async def export(start):
@@ -171,13 +180,54 @@ async def test_interrupted_insert_is_checked_after_many_of_other_collectors(
         patch.setattr(Store, "insert_block", fail_after_spans)
         async with start() as running:
             await running.wait_for_spans(SPANS - running.initial_spans)
-    store.command(
-        f"INSERT INTO arrivals (tenant, minute, arrived) SELECT toString(number % {tenants}), now(), "
-        f"fromUnixTimestamp64Nano(toInt64(intDiv(number, {tenants}))) FROM numbers({later_segments * tenants})"
-    )
+    record_other_segments(store, later_segments, tenants)
 
     assert (await export(start))["quarantined"] == quarantined
     assert store.rows("SELECT count() AS spans FROM spans_v2") == [{"spans": SPANS}]
+
+
+@pytest.mark.parametrize("has_arrived", [True, False], ids=["response lost", "request lost"])
+async def test_insert_that_was_cut_off_is_checked_after_many_of_other_collectors(
+    start, store, data, monkeypatch, has_arrived
+):
+    insert_block, is_cut_off = Store.insert_block, True
+
+    def insert_unless_cut_off(store, table, block, token, signal, shard):
+        if not is_cut_off or shard.number == 1:  # the first shard has forgotten the token
+            return insert_block(store, table, block, f"{token}-later", signal, shard)
+        if has_arrived:
+            insert_block(store, table, block, token, signal, shard)
+        raise StoreUnavailable("no response")
+
+    monkeypatch.setattr(Store, "insert_block", insert_unless_cut_off)
+    write_segment(data, segment([body()]))
+    async with start() as running:
+        await wait_until(lambda: marks(data) == ["s1of2"])
+        record_other_segments(store, 10_000)
+        await anyio.sleep(2 * shard_inserts._MAX_DELAY)  # an attempt may be between its check and its insert
+        is_cut_off = False
+        await running.wait_for_empty_log()
+        assert running.status["quarantined"] == has_arrived
+    assert store.rows("SELECT count() AS spans FROM spans_v2") == [{"spans": SPANS}]
+
+
+async def test_restart_during_a_long_outage_of_a_shard_does_not_stop_the_others(
+    start, store, data, shards, monkeypatch
+):
+    monkeypatch.setattr("tests.collector.conftest.count_spans", lambda _: 0)  # would need both shards
+    async with start() as running:
+        shards.kill(1)
+        await running.post(body())
+        await wait_until(lambda: marks(data) == ["s2of2"])
+    record_other_segments(store, 10_000)
+    async with start() as running:
+        await wait_until(lambda: running.status["log"]["trouble"])
+        await running.post(body())
+        await wait_until(lambda: marks(data) == ["s2of2"] * 2)
+
+        await anyio.to_thread.run_sync(shards.start, 1)
+        await running.wait_for_empty_log()
+    assert store.rows("SELECT count() AS spans FROM spans_v2") == [{"spans": 2 * SPANS}]
 
 
 async def test_halves_of_a_segment_skip_the_shards_that_have_it(start, store, data, monkeypatch):

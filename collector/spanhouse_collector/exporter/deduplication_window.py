@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import logging
 import os
+import time
 from collections import deque
 from pathlib import Path
 
@@ -39,7 +40,7 @@ class DeduplicationWindow:
         self._stored_tokens: deque[str] = deque(maxlen=MAX_SEGMENTS)
         self._stored_count = 0
         self._attempts: dict[str, int] = {}  # token to the number of segments that were stored before
-        self._interrupted: set[str] = set()
+        self._attempt_times: dict[str, float] = {}  # of the attempts that this process began
         self._file: int | None = None
         self._removed_count = 0
         self._has_warned = False
@@ -50,16 +51,17 @@ class DeduplicationWindow:
         if self._path.exists():
             for event in self._path.read_text("ascii", "replace").split():
                 self._apply(event)
-        self._interrupted = set(self._attempts)
         self._rewrite_file()
 
     def has_record(self, segment: Segment) -> bool:
         """Return whether an insert of a segment was attempted."""
         return segment.token in self._attempts or segment.token in self._stored_tokens
 
-    def was_interrupted(self, segment: Segment) -> bool:
-        """Return whether an earlier process began to insert a segment. Other collectors may have stored many since."""
-        return segment.token in self._interrupted
+    def seconds_since_attempt(self, segment: Segment) -> float:
+        """Return the time since the first insert of a segment began, or its age if an earlier process began it."""
+        if segment.token in self._attempt_times:
+            return time.monotonic() - self._attempt_times[segment.token]
+        return segment.age if segment.token in self._attempts else 0.0
 
     @property
     def overtaking_token(self) -> str | None:
@@ -103,6 +105,7 @@ class DeduplicationWindow:
             return len(self._stored_tokens) - 1 - self._stored_tokens.index(token)
         if token not in self._attempts:
             self._record(f"?{token}")
+            self._attempt_times[token] = time.monotonic()
         return min(self._stored_count - self._attempts[token], MAX_SEGMENTS)
 
     def sync(self) -> None:
@@ -143,6 +146,7 @@ class DeduplicationWindow:
 
     def _record(self, event: str) -> None:
         self._apply(event)
+        self._attempt_times.pop(event.removeprefix("-"), None)
         try:
             if self._file is not None:
                 os.write(self._file, f"{event}\n".encode())

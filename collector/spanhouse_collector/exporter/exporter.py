@@ -57,7 +57,7 @@ class Exporter:
         self._stopping = asyncio.Event()
         self._delay = _INITIAL_DELAY
         self._error: str | None = None
-        self._shards = ShardInserts(signal.storage_signal, store, metrics.load_failures, self._notify_shard_ready)
+        self._shards = ShardInserts(signal, store, metrics.load_failures, self._notify_shard_ready)
         self._waiting_for_shards: list[Segment] = []
 
     @property
@@ -147,8 +147,8 @@ class Exporter:
         stored_since = self._window.record_attempt(segment)
         if self._shards.has_begun(segment) or self._signal.is_idempotent:
             return False
-        has_others = self._window.was_interrupted(segment) and not self._store.is_embedded
-        return stored_since >= MAX_SAFE_SEGMENTS or (has_others and may_have_forgotten(self._store, segment.age))
+        age, shards = self._window.seconds_since_attempt(segment), segment.shards.missing if segment.shards else None
+        return stored_since >= MAX_SAFE_SEGMENTS or may_have_forgotten(self._store, age, shards)
 
     def _insert_into_shards(self, segment: Segment) -> Segment | None:
         """Store a segment on the shards that are ready. If others lack it, return the segment to insert instead."""

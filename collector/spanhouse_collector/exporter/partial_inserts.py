@@ -15,6 +15,7 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_storage import Store
 from spanhouse_storage.frame import Frame
+from spanhouse_storage.schema_changes import wait_for_table
 
 from spanhouse_collector.signals import OtlpSignal
 from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
@@ -34,11 +35,11 @@ WHERE tenant IN {tenants:Array(String)}
     )
 """
 _MAX_SAFE_PARTS = 9000
+_SAFE_SECONDS = 20.0  # in which no shard takes that many
 # In each table of a shard, a segment makes at most one part for each day of its spans.
 _LATER_PARTS = """
-SELECT max(parts) AS parts FROM (
-    SELECT uniqExact(arrived, toDate(minute)) AS parts FROM arrivals
-    WHERE stored >= now64(3) - toIntervalSecond({age:UInt64}) GROUP BY shardNum())
+SELECT shardNum() AS shard, uniqExact(arrived, toDate(minute)) AS parts FROM arrivals
+WHERE stored >= now64(3) - toIntervalSecond({age:UInt64}) GROUP BY shard
 SETTINGS skip_unavailable_shards = 1
 """
 _SHARDS = (
@@ -68,13 +69,20 @@ def are_spans_stored(signal: OtlpSignal, store: Store, data: memoryview, frames:
     return bool(store.rows(_COUNT, parameters)[0]["count"] == len(times))
 
 
-def may_have_forgotten(store: Store, age: float) -> bool:
-    """Return whether so much was stored within `age` seconds that older tokens may be gone. Raises StoreError."""
-    return bool(store.rows(_LATER_PARTS, {"age": int(age) + 1})[0]["parts"] >= _MAX_SAFE_PARTS)
+def may_have_forgotten(store: Store, age: float, shards: Collection[int] | None) -> bool:
+    """Return whether so much was stored within `age` seconds that older tokens may be gone. Raises StoreError.
+
+    shards: the numbers of those to check, or None for all. A shard that is down stores nothing.
+    """
+    if store.is_embedded or age < _SAFE_SECONDS:
+        return False
+    rows = store.rows(_LATER_PARTS, {"age": int(age) + 1})
+    return any(row["parts"] >= _MAX_SAFE_PARTS for row in rows if shards is None or row["shard"] - 1 in shards)
 
 
 def have_shards_spans(store: Store, frames: Sequence[Frame], shards: Collection[int]) -> bool:
     """Return whether one of some shards of a cluster has spans of a log segment. Raises StoreError."""
+    wait_for_table(store, "spans_v2")
     return any(row["shard"] in shards for row in store.rows(_SHARDS, {"arrived": frames[0].received_at}))
 
 

@@ -1,22 +1,25 @@
 """Inserts of log segments into the shards of a cluster, side by side.
 
-Each shard takes one segment at a time, and repeats it until it is stored. So an insert whose result is unknown is
-repeated before ClickHouse can forget its token. Meanwhile, other segments are only inserted into the other shards.
+Each shard takes one segment at a time, and repeats it until it is stored. So only the inserts of other collectors can
+make ClickHouse forget its token. Meanwhile, other segments are only inserted into the other shards.
 """
 
 from __future__ import annotations
 
 import logging
 import threading
+import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from prometheus_client import Counter
-from spanhouse_storage import Signal, Store, StoreUnavailable
+from spanhouse_storage import Store, StoreError, StoreUnavailable
 from spanhouse_storage.cluster.shards import Shard
 from spanhouse_storage.errors import is_out_of_memory, is_shard_down
 from spanhouse_storage.native import Blocks
 
+from spanhouse_collector.exporter.partial_inserts import may_have_forgotten
+from spanhouse_collector.signals import OtlpSignal
 from spanhouse_collector.write_ahead_log import Segment
 
 logger = logging.getLogger(__name__)
@@ -33,6 +36,7 @@ class _Insert:
     shard: Shard
     error: Exception | None = None
     is_awaited: bool = True
+    start: float = field(default_factory=time.monotonic)
 
 
 class ShardInserts:
@@ -42,7 +46,7 @@ class ShardInserts:
     segments again.
     """
 
-    def __init__(self, signal: Signal, store: Store, failures: Counter, on_ready: Callable[[], object]) -> None:
+    def __init__(self, signal: OtlpSignal, store: Store, failures: Counter, on_ready: Callable[[], object]) -> None:
         self._signal = signal
         self._store = store
         self._failures = failures
@@ -112,7 +116,7 @@ class ShardInserts:
 
     def _start(self, segment: Segment, count: int, numbers: frozenset[int]) -> list[_Insert]:
         shards = self._store.shards.current(at_least=count)
-        blocks = self._store.convert(segment.path, self._signal, count)
+        blocks = self._store.convert(segment.path, self._signal.storage_signal, count)
         inserts = [_Insert(segment.token, shards[number]) for number in sorted(numbers)]
         with self._changed:
             for each in inserts:
@@ -155,8 +159,12 @@ class ShardInserts:
     def _attempt(self, insert: _Insert, blocks: Blocks) -> Exception | None:
         """Insert the blocks, and remove each from the list once it is stored."""
         try:
+            age, numbers = time.monotonic() - insert.start, [insert.shard.number]
+            if not self._signal.is_idempotent and may_have_forgotten(self._store, age, numbers):
+                # The exporter then checks what the shard has of the segment.
+                return StoreError("other collectors have stored so much that the shard may not recognize a repetition")
             while blocks:
-                self._store.insert_block(*blocks[0], insert.token, self._signal, insert.shard)
+                self._store.insert_block(*blocks[0], insert.token, self._signal.storage_signal, insert.shard)
                 del blocks[0]
         except Exception as error:  # any error, because the shard would never be ready again
             return error
