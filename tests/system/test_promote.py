@@ -128,6 +128,8 @@ def test_killed_server_moves_to_shards_and_loses_nothing(tmp_path, shards):
         calls, server = sender.result(), servers[-1]
         assert result.returncode == 0, result.stderr
         assert f"store: {shards.url}" in result.stdout
+        listed = json.loads(run_command("shards", f"--data-dir={data.path}", "--json").stdout)
+        assert [shard["name"] for shard in listed] == ["01", "02"]
 
         eventually(lambda: is_log_empty(server))
         wait_for_rollup(server)

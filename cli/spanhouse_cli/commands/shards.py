@@ -23,7 +23,7 @@ spanhouse shards --use 3
 
 
 @click.command(cls=GroupedCommand, epilog=EXAMPLES)
-@with_configuration(only=options_in(STORE), exclude=("data_dir", "store_wait", "store_quorum"))
+@with_configuration(only=options_in(STORE), exclude=("store_wait", "store_quorum"))
 @click.option("--use", "count", type=click.IntRange(1), metavar="N", help="Send new data to the first N shards.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 def shards(configuration: Configuration, count: int | None, as_json: bool) -> None:
@@ -33,14 +33,15 @@ def shards(configuration: Configuration, count: int | None, as_json: bool) -> No
     it is, and the number of shards in use cannot shrink.
     """
     from spanhouse_server.component_config import store_config
+    from spanhouse_server.promotion import follow_promotion
     from spanhouse_storage import StoreError, check_schema, open_store
     from spanhouse_storage.cluster.growth import count_used_shards, use_shards
     from spanhouse_storage.cluster.overview import describe_servers
 
-    settings = configuration.settings
-    if settings.embedded:
-        raise InvalidConfiguration("the embedded engine has no shards; name a server of the cluster with --store")
     try:
+        settings = follow_promotion(configuration.settings)
+        if settings.embedded:
+            raise InvalidConfiguration("the embedded engine has no shards; name a server of the cluster with --store")
         with closing(open_store(store_config(settings))) as store:
             if not store.layout.is_cluster:
                 raise CommandError(f"the database {settings.store_database!r} is on a single server, without shards")

@@ -101,5 +101,5 @@ def _flatten(document: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[st
     for name, value in document.items():
         if isinstance(value, Mapping):
             yield from _flatten(value, f"{prefix}{name}.")
-        elif value is not None:
+        elif value not in (None, ""):
             yield f"{prefix}{name}", value
