@@ -21,6 +21,7 @@ from spanhouse_storage.cluster.health import Replica, read_replicas, shard_error
 from spanhouse_storage.cluster.layout import SINGLE_SERVER, Layout
 from spanhouse_storage.cluster.placement import reads_shards
 from spanhouse_storage.cluster.replicas import wait_for_replicas
+from spanhouse_storage.cluster.span_source import SpanSource
 from spanhouse_storage.config import QueryLimits
 from spanhouse_storage.errors import ShardUnavailable, StoreError, StoreUnavailable, is_shard_down, query_error
 from spanhouse_storage.gate import Gate
@@ -74,6 +75,7 @@ class QueryPool:
     cluster, the connection is closed instead, and a statement that writes runs until it ends or reaches its limit.
     size: greatest number of clients, which are opened when they are needed. limits: default limits of queries.
     gate: where all statements may have to wait. write_gate: where those that write wait before.
+    span_source: shared by the pools of a store.
     """
 
     def __init__(
@@ -85,8 +87,10 @@ class QueryPool:
         *,
         gate: Gate | None = None,
         write_gate: Gate | None = None,
+        span_source: SpanSource | None = None,
     ) -> None:
         self._gate, self._write_gate = gate or Gate(), write_gate or Gate()
+        self._span_source = span_source or SpanSource()
         self._open_client = open_client
         self.layout = layout
         self.limits = limits
@@ -130,8 +134,10 @@ class QueryPool:
         """
 
         def run(client: Client, limit_settings: dict[str, Any]) -> Rows:
-            all_settings = {**limit_settings, **(settings or {}), **self._tenant_filter.settings(client, sql, tenant)}
-            current_sql, replica_settings = from_current_replica(sql, self.layout)
+            span_sql = self._choose_span_source(client, sql, limit_settings)
+            tenant_filter = self._tenant_filter.settings(client, span_sql, tenant)
+            current_sql, replica_settings = from_current_replica(span_sql, self.layout)
+            all_settings = {**limit_settings, **(settings or {}), **tenant_filter}
             all_settings |= {**replica_settings, **self.layout.read_settings}
             sql_text, sql_parameters = split_long_arrays(current_sql, parameters or {})
             result = client.query(sql_text, parameters=sql_parameters, settings=all_settings)
@@ -154,9 +160,10 @@ class QueryPool:
         """Run a SELECT statement, and return its result as bytes in the ClickHouse format `output`. See `rows`."""
 
         def run(client: Client, limit_settings: dict[str, Any]) -> bytes:
-            tenant_filter = self._tenant_filter.settings(client, sql, tenant)
+            span_sql = self._choose_span_source(client, sql, limit_settings)
+            tenant_filter = self._tenant_filter.settings(client, span_sql, tenant)
             clause = settings_clause({**limit_settings, **(settings or {}), **tenant_filter})
-            sql_text, sql_parameters = split_long_arrays(sql, parameters or {})
+            sql_text, sql_parameters = split_long_arrays(span_sql, parameters or {})
             return client.raw_query(f"{sql_text}\n{clause}", sql_parameters, dict(self.layout.read_settings), output)
 
         return await self._run(self._share_shard_failure(run, sql), limits)
@@ -210,6 +217,8 @@ class QueryPool:
             await self._run(run, limits)
             if token:
                 self._tokens.append((table, token))
+            if table == "spans":
+                self._span_source.include_views()
         with suppress(StoreError), anyio.move_on_after(_INSERT_WAIT_SECONDS):
             await self.wait_for_replicas(table, _INSERT_WAIT_SECONDS)
 
@@ -241,6 +250,11 @@ class QueryPool:
         for client in (*self._clients, *([self._kill_client] if self._kill_client else [])):
             with suppress(ClickHouseError):
                 client.close()
+
+    def _choose_span_source(self, client: Client, sql: str, limit_settings: dict[str, Any]) -> str:
+        if not self.layout.is_cluster:
+            return sql
+        return self._span_source.apply(client, sql, {**limit_settings, **self.layout.read_settings})
 
     async def _read(self, sql: str, parameters: Mapping[str, Any]) -> list[dict[str, Any]]:
         return (await self.rows(sql, parameters)).rows

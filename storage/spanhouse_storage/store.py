@@ -18,6 +18,7 @@ from clickhouse_connect.driver.exceptions import ClickHouseError
 from spanhouse_storage import native
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster.shards import Shard, ShardMap
+from spanhouse_storage.cluster.span_source import SpanSource
 from spanhouse_storage.config import EmbeddedConfig, QueryLimits, StoreConfig
 from spanhouse_storage.embedded import EmbeddedEngine
 from spanhouse_storage.engine import LOAD_SETTINGS, METRICS, TRACES, Engine, Settings, Signal
@@ -56,6 +57,7 @@ class Store:
         self.shards = ShardMap(engine.client, engine.layout, quorum)
         self.history_since = 0
         self.telemetry_gate, self._gate, self._write_gate = Gate(), Gate(), Gate()
+        self._span_source = SpanSource()
         self._pools: list[QueryPool] = []
         self.queries = self._add_pool(config.query_clients, config.limits, None, self.telemetry_gate)
 
@@ -110,6 +112,8 @@ class Store:
         if use_views or not native.is_available():
             with self._loader(signal, self.inserter, shards[0]) as client:
                 self._engine.insert(client, signal, segment, token)
+            if signal is TRACES:
+                self._span_source.include_views()
             return
         for shard, blocks in zip(shards, self.convert(segment, signal, len(shards)), strict=True):
             for table, block in blocks:
@@ -184,9 +188,17 @@ class Store:
         self._engine.close()
 
     def _add_pool(self, size: int, limits: QueryLimits, settings: Settings | None, gate: Gate) -> QueryPool:
-        gates = {"gate": gate, "write_gate": self._write_gate}
-        self._pools.append(QueryPool(lambda: self._engine.client(settings), size, limits, self.layout, **gates))
-        return self._pools[-1]
+        pool = QueryPool(
+            lambda: self._engine.client(settings),
+            size,
+            limits,
+            self.layout,
+            gate=gate,
+            write_gate=self._write_gate,
+            span_source=self._span_source,
+        )
+        self._pools.append(pool)
+        return pool
 
     @contextmanager
     def _loader(self, signal: Signal, inserter: str, shard: Shard) -> Iterator[Client]:

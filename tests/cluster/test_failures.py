@@ -1,8 +1,10 @@
 """Collectors and query services while parts of the cluster are down."""
 
+import anyio
 import pytest
 
-from tests.cluster.faults import failing_inserts
+from tests.cluster.cluster import SHARD_DATABASE
+from tests.cluster.faults import failing_inserts, lagging
 from tests.cluster.services import log_status, running_collector, running_query_service, wait_until_stored
 from tests.cluster.traces import CALLS, SPANS, assert_stored_once, calls, count_on_shard, count_requests, store_calls
 from tests.support.polling import eventually
@@ -54,6 +56,25 @@ def test_frozen_replica_is_passed_over(cluster, tenant, tmp_path):
             assert count_requests(query_service, tenant) == 2 * CALLS
     cluster.start()
     assert_stored_once(cluster, tenant, 2 * SPANS)
+
+
+def test_searches_avoid_replicas_that_lag(cluster, tenant, tmp_path):
+    async def count_spans(store):
+        settings = {"max_replica_delay_for_distributed_queries": 1}
+        result = await store.queries.rows("SELECT count() AS spans FROM all_spans", tenant=tenant, settings=settings)
+        return result.rows[0]["spans"]
+
+    servers = cluster.servers
+    for server in servers.values():
+        server.query(f"TRUNCATE TABLE {SHARD_DATABASE}.spans")  # other tests use the views
+    with lagging(servers["s1r1"]), lagging(servers["s2r1"]):
+        flags = cluster.flags(servers["s1r2"])
+        with running_collector(tmp_path / "collector", *flags) as collector, servers["s2r1"].paused():
+            store_calls(collector, tenant)
+        assert [count_on_shard(servers[name], tenant) for name in ("s1r1", "s2r1")] == [0, 0]
+        for name in ("s1r1", "s2r1"):
+            with cluster.open(servers[name]) as store:
+                eventually(lambda store=store: all(anyio.run(count_spans, store) == SPANS for _ in range(5)))
 
 
 @pytest.mark.parametrize("down", [1, 2])
