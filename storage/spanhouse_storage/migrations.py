@@ -6,6 +6,7 @@ They only add tables and columns, so that processes of the previous version can 
 from __future__ import annotations
 
 import hashlib
+import logging
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,10 +15,12 @@ from importlib.resources import files
 from spanhouse_storage.cluster.ddl import translate
 from spanhouse_storage.cluster.growth import count_used_shards
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.errors import SchemaError
+from spanhouse_storage.errors import SchemaError, StoreError
 from spanhouse_storage.schema_changes import change_schema, wait_for_table
 from spanhouse_storage.sql import statements
 from spanhouse_storage.store import Store
+
+logger = logging.getLogger(__name__)
 
 _TABLE = """
 CREATE TABLE IF NOT EXISTS schema_migrations
@@ -76,6 +79,8 @@ def migrate(store: Store, migrations: Sequence[Migration] | None = None) -> list
     for migration in pending:
         for statement in statements(migration.script):
             run(statement)
+        if pending[0].version == 1 and not (store.is_embedded or shards):
+            _register_views(store, _CHANGED_VIEW.findall(migration.script))
         store.command(_RECORD, {"version": migration.version, "name": migration.name, "checksum": migration.checksum})
     wait_for_table(store, "schema_migrations")
     return pending
@@ -91,6 +96,18 @@ def _with_reload(layout: Layout, view: str, statements: list[str]) -> list[str]:
     name = layout.local_table(view)
     attach, mode = f"ATTACH TABLE IF NOT EXISTS {name}", "PERMANENTLY SYNC" if layout.is_cluster else "SYNC"
     return [attach, *statements, f"DETACH TABLE {name} {mode}", attach]
+
+
+def _register_views(store: Store, views: Sequence[str]) -> None:
+    """Do the job of `_with_reload` for a new database on a single server, which several processes may migrate at once.
+
+    Exchanging a view with itself has the same effect on tokens, and the view stays visible to the other processes.
+    """
+    try:
+        for view in views:
+            store.command(f"EXCHANGE TABLES {view} AND {view}")
+    except StoreError as error:
+        logger.warning("restart ClickHouse once before it gets data, because a view cannot be reloaded: %s", error)
 
 
 def check_schema(store: Store, *, or_newer: bool = False) -> None:

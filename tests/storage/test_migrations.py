@@ -1,6 +1,9 @@
+import secrets
+from contextlib import closing
+
 import pytest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, KeyValueList
-from spanhouse_storage import Migration, SchemaError, check_schema, known_migrations, migrate
+from spanhouse_storage import Migration, SchemaError, StoreConfig, check_schema, known_migrations, migrate, open_store
 from spanhouse_storage.sql import identifier, literal, statements
 
 from tests.support.spans import request, segment, span
@@ -108,3 +111,18 @@ def test_views_recognize_an_insert_of_the_process_that_migrated(tmp_path, embedd
             store.insert_segment(tmp_path / "segment", "token")
             for table in ("red_1m", "red_1h", "red_1d"):
                 assert store.rows(f"SELECT sum(spans) AS spans FROM {table}") == [{"spans": 1}], table
+
+
+@pytest.mark.slow
+def test_views_of_a_new_database_on_a_server_recognize_an_insert_after_its_restart(tmp_path, clickhouse):
+    (tmp_path / "segment").write_bytes(segment([request({"web": [span()]}).SerializeToString()]))
+    config = StoreConfig(engine=clickhouse.config(f"test_{secrets.token_hex(6)}"))
+    with closing(open_store(config, create_database=True)) as store:
+        migrate(store)
+        store.insert_segment(tmp_path / "segment", "token")
+        for view in ("red_1h_mv", "red_1d_mv"):  # as a restart does
+            store.command(f"DETACH TABLE {view} SYNC")
+            store.command(f"ATTACH TABLE {view}")
+        store.insert_segment(tmp_path / "segment", "token")
+        for table in ("red_1m", "red_1h", "red_1d"):
+            assert store.rows(f"SELECT sum(spans) AS spans FROM {table}") == [{"spans": 1}], table
