@@ -23,6 +23,9 @@ from spanhouse_collector.write_ahead_log import LogCapacity, WriteAheadLog
 
 Write = asyncio.Future[None]
 
+# While a shard lacks this many segments, new ones stay open longer. Each costs a fixed time when the shard returns.
+_BACKLOG_SEGMENTS, _BACKLOG_SEGMENT_AGE = 10, 5.0
+
 
 class Pipeline:
     """Writes requests of one signal (traces or metrics) to the write-ahead log, and exports them to ClickHouse.
@@ -48,7 +51,13 @@ class Pipeline:
         self._capacity = capacity
         state_directory = data.log / f"{signal.name}.state"
         quarantine = Quarantine(data.quarantine / signal.name, metrics.count_quarantined)
-        segment_age = config.metrics_segment_age if signal is METRICS else config.segment_age
+        configured_age = config.metrics_segment_age if signal is METRICS else config.segment_age
+
+        def segment_age() -> float:
+            has_backlog = store.layout.is_cluster and self.log.waiting_segments >= _BACKLOG_SEGMENTS
+            age = query_activity.segment_age(configured_age, self.log.pause)
+            return max(age, _BACKLOG_SEGMENT_AGE) if has_backlog else age
+
         self._recent_requests = RecentRequests(2 * MAX_REQUESTS)
         self._recent_requests_file = RecentRequestsFile(state_directory)
         self.log: WriteAheadLog = WriteAheadLog(
@@ -57,7 +66,7 @@ class Pipeline:
             config,
             self._recent_requests_file.append,
             capacity=capacity,
-            segment_age=lambda: query_activity.segment_age(segment_age, self.log.pause),
+            segment_age=segment_age,
             metrics=self.metrics,
         )
         self._window = DeduplicationWindow(state_directory)
