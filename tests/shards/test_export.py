@@ -8,7 +8,7 @@ from dataclasses import replace
 import anyio
 import pytest
 from prometheus_client import CollectorRegistry
-from spanhouse_collector import Collector, CollectorConfig
+from spanhouse_collector import Collector, CollectorConfig, pipeline
 from spanhouse_collector.exporter import partial_inserts, shard_inserts
 from spanhouse_collector.write_ahead_log import Segment
 from spanhouse_collector.write_ahead_log.segment import SegmentShards, create_token
@@ -55,11 +55,12 @@ def marks(data):
     return sorted(path.stem.rpartition("-")[2] for path in (data.log / "traces").glob("*-s*"))
 
 
-def record_other_segments(store, count, tenants=1):
-    """Make it look as if other collectors had just stored segments on the first shard."""
-    store.command(
+def record_other_segments(shards, count, tenants=1, shard=0):
+    """Make it look as if other collectors had just stored segments on a shard."""
+    shards.query(
+        shard,
         f"INSERT INTO spanhouse_shard.arrivals (tenant, minute, arrived) SELECT toString(number % {tenants}), now(), "
-        f"fromUnixTimestamp64Nano(toInt64(intDiv(number, {tenants}))) FROM numbers({count * tenants})"
+        f"fromUnixTimestamp64Nano(toInt64(intDiv(number, {tenants}))) FROM numbers({count * tenants})",
     )
 
 
@@ -99,6 +100,26 @@ async def test_other_shards_get_data_while_one_is_down(start, store, data, shard
         assert running.status["spans"]["stored"] == 3 * SPANS
     assert_stored_once(store, 3)
     assert caplog.text.count("shard 02: cannot store data") == 1
+
+
+async def test_segments_grow_while_many_wait_for_a_shard(start, store, data, shards, monkeypatch):
+    monkeypatch.setattr(pipeline, "_BACKLOG_SEGMENTS", 2)
+    monkeypatch.setattr(pipeline, "_BACKLOG_SEGMENT_AGE", 600)
+    async with start() as running:
+        shards.kill(1)
+        for count in (1, 2):
+            await running.post(body())
+            await wait_until(lambda count=count: marks(data) == ["s2of2"] * count)
+        for _ in range(3):
+            await running.post(body())
+            await anyio.sleep(0.3)  # longer than the configured age
+        assert len(list((data.log / "traces").iterdir())) == 3
+
+        await anyio.to_thread.run_sync(shards.start, 1)
+        await wait_until(lambda: not marks(data))
+        await running.post(body())
+        await running.wait_for_empty_log()
+    assert_stored_once(store, 6)
 
 
 async def test_shard_that_hangs_does_not_stop_the_others(start, store, data, shards, monkeypatch):
@@ -167,7 +188,7 @@ async def test_lost_requests_and_responses_restarts_and_a_new_shard(start, store
 
 @pytest.mark.parametrize(("later_segments", "tenants", "quarantined"), [(10, 1000, 0), (10_000, 1, 1)])
 async def test_interrupted_insert_is_checked_after_many_of_other_collectors(
-    start, store, data, monkeypatch, later_segments, tenants, quarantined
+    start, store, data, shards, monkeypatch, later_segments, tenants, quarantined
 ):
     insert_block = Store.insert_block
 
@@ -180,7 +201,7 @@ async def test_interrupted_insert_is_checked_after_many_of_other_collectors(
         patch.setattr(Store, "insert_block", fail_after_spans)
         async with start() as running:
             await running.wait_for_spans(SPANS - running.initial_spans)
-    record_other_segments(store, later_segments, tenants)
+    record_other_segments(shards, later_segments, tenants)
 
     assert (await export(start))["quarantined"] == quarantined
     assert store.rows("SELECT count() AS spans FROM spans_v2") == [{"spans": SPANS}]
@@ -188,7 +209,7 @@ async def test_interrupted_insert_is_checked_after_many_of_other_collectors(
 
 @pytest.mark.parametrize("has_arrived", [True, False], ids=["response lost", "request lost"])
 async def test_insert_that_was_cut_off_is_checked_after_many_of_other_collectors(
-    start, store, data, monkeypatch, has_arrived
+    start, store, data, shards, monkeypatch, has_arrived
 ):
     insert_block, is_cut_off = Store.insert_block, True
 
@@ -203,12 +224,36 @@ async def test_insert_that_was_cut_off_is_checked_after_many_of_other_collectors
     write_segment(data, segment([body()]))
     async with start() as running:
         await wait_until(lambda: marks(data) == ["s1of2"])
-        record_other_segments(store, 10_000)
+        record_other_segments(shards, 10_000)
         await anyio.sleep(2 * shard_inserts._MAX_DELAY)  # an attempt may be between its check and its insert
         is_cut_off = False
         await running.wait_for_empty_log()
         assert running.status["quarantined"] == has_arrived
     assert store.rows("SELECT count() AS spans FROM spans_v2") == [{"spans": SPANS}]
+
+
+async def test_interrupted_insert_is_checked_when_its_shard_returns(start, store, data, shards, monkeypatch):
+    insert_block = Store.insert_block
+
+    def lose_response_of_second_shard(store, table, block, token, signal, shard):
+        insert_block(store, table, block, token, signal, shard)
+        if shard.number == 1:
+            raise StoreUnavailable("the response was lost")
+
+    write_segment(data, segment([body()]))
+    with monkeypatch.context() as patch:
+        patch.setattr(Store, "insert_block", lose_response_of_second_shard)
+        async with start():
+            await wait_until(lambda: marks(data) == ["s2of2"])
+    record_other_segments(shards, 10_000, shard=1)
+    await anyio.sleep(2)  # the check counts whole seconds
+    shards.kill(1)
+    monkeypatch.setattr("tests.collector.conftest.count_spans", lambda _: 0)  # would need both shards
+    async with start() as running:
+        await wait_until(lambda: running.status["log"]["trouble"] == "shard 02: no replica responds")
+        await anyio.to_thread.run_sync(shards.start, 1)
+        await running.wait_for_empty_log()
+        assert running.status["quarantined"] == 1
 
 
 async def test_restart_during_a_long_outage_of_a_shard_does_not_stop_the_others(
@@ -219,7 +264,7 @@ async def test_restart_during_a_long_outage_of_a_shard_does_not_stop_the_others(
         shards.kill(1)
         await running.post(body())
         await wait_until(lambda: marks(data) == ["s2of2"])
-    record_other_segments(store, 10_000)
+    record_other_segments(shards, 10_000)
     async with start() as running:
         await wait_until(lambda: running.status["log"]["trouble"])
         await running.post(body())

@@ -10,6 +10,7 @@ import time
 
 from anyio import CapacityLimiter, to_thread
 from spanhouse_storage import Store, StoreError, native
+from spanhouse_storage.errors import ShardUnavailable
 from spanhouse_storage.frame import read_segment
 
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, DeduplicationWindow
@@ -115,10 +116,13 @@ class Exporter:
             if uses_shards and segment.shards is None:
                 total = len(self._store.shards.current())
                 return [rename_for_shards(segment, SegmentShards(total, frozenset(range(total))))]
-            if self._may_be_forgotten(segment) and self._isolation.quarantine_if_stored(segment):
+            if self._may_be_forgotten(segment):
+                is_quarantined = self._isolation.quarantine_if_stored(segment)
                 self._window.discard(segment)
-                self._metrics.count_segment("forgotten")
-                return []
+                if is_quarantined:
+                    self._metrics.count_segment("forgotten")
+                    return []
+                self._window.record_attempt(segment)  # nothing is stored, so this counts as the first
             attributes: dict[str, str | int] = {"spanhouse.segment": segment.token, "spanhouse.bytes": segment.size}
             with trace_if_slow("load segment", attributes, is_failing=self.error is not None):
                 if uses_shards:
@@ -148,11 +152,16 @@ class Exporter:
         if self._shards.has_begun(segment) or self._signal.is_idempotent:
             return False
         age, shards = self._window.seconds_since_attempt(segment), segment.shards.missing if segment.shards else None
-        return stored_since >= MAX_SAFE_SEGMENTS or may_have_forgotten(self._store, age, shards)
+        try:
+            return stored_since >= MAX_SAFE_SEGMENTS or may_have_forgotten(self._store, age, shards)
+        except ShardUnavailable:
+            if shards is None:
+                raise
+            return False  # the insert into that shard checks it again
 
     def _insert_into_shards(self, segment: Segment) -> Segment | None:
         """Store a segment on the shards that are ready. If others lack it, return the segment to insert instead."""
-        missing = self._shards.insert(segment)
+        missing = self._shards.insert(segment, self._window.seconds_since_attempt(segment))
         if not missing:
             return None
         if segment.shards and missing != segment.shards.missing:
@@ -200,8 +209,8 @@ class Exporter:
     def _isolate(self, segment: Segment, error: StoreError) -> list[Segment]:
         try:
             replacements = self._isolation.replace(segment, error)
-        except OSError as disk_error:  # no space for halves or quarantine; exporting other segments frees some
-            self._record_failure(segment, disk_error)
+        except (OSError, ShardUnavailable) as other_error:  # other segments can pass, and free space for the halves
+            self._record_failure(segment, other_error)
             return [segment]
         if segment in replacements:
             self._record_failure(segment, error)

@@ -14,8 +14,8 @@ from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_storage import Store
+from spanhouse_storage.errors import ShardUnavailable
 from spanhouse_storage.frame import Frame
-from spanhouse_storage.schema_changes import wait_for_table
 
 from spanhouse_collector.signals import OtlpSignal
 from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
@@ -38,13 +38,17 @@ _MAX_SAFE_PARTS = 9000
 _SAFE_SECONDS = 20.0  # in which no shard takes that many
 # In each table of a shard, a segment makes at most one part for each day of its spans.
 _LATER_PARTS = """
-SELECT shardNum() AS shard, uniqExact(arrived, toDate(minute)) AS parts FROM arrivals
-WHERE stored >= now64(3) - toIntervalSecond({age:UInt64}) GROUP BY shard
+SELECT uniqExact(arrived, toDate(minute)) >= {limit:UInt64} AS is_true FROM {database:Identifier}.arrivals
+WHERE stored >= now64(3) - toIntervalSecond({age:UInt64})
+"""
+_SEGMENT_SPANS = """
+SELECT count() > 0 AS is_true FROM {database:Identifier}.spans_v2
+WHERE arrived = fromUnixTimestamp64Nano({arrived:Int64})
+"""
+_ON_ALL_REPLICAS = """
+SELECT * FROM clusterAllReplicas({{database:String}}, view(SELECT getMacro('shard') AS shard, is_true FROM ({})))
 SETTINGS skip_unavailable_shards = 1
 """
-_SHARDS = (
-    "SELECT DISTINCT shardNum() - 1 AS shard FROM spans_v2 WHERE arrived = fromUnixTimestamp64Nano({arrived:Int64})"
-)
 
 
 def are_spans_stored(signal: OtlpSignal, store: Store, data: memoryview, frames: Sequence[Frame]) -> bool:
@@ -70,20 +74,33 @@ def are_spans_stored(signal: OtlpSignal, store: Store, data: memoryview, frames:
 
 
 def may_have_forgotten(store: Store, age: float, shards: Collection[int] | None) -> bool:
-    """Return whether so much was stored within `age` seconds that older tokens may be gone. Raises StoreError.
-
-    shards: the numbers of those to check, or None for all. A shard that is down stores nothing.
-    """
+    """Return whether so much was stored within `age` seconds that older tokens may be gone. See `_is_true_anywhere`."""
     if store.is_embedded or age < _SAFE_SECONDS:
         return False
-    rows = store.rows(_LATER_PARTS, {"age": int(age) + 1})
-    return any(row["parts"] >= _MAX_SAFE_PARTS for row in rows if shards is None or row["shard"] - 1 in shards)
+    return _is_true_anywhere(store, _LATER_PARTS, shards, age=int(age) + 1, limit=_MAX_SAFE_PARTS)
 
 
 def have_shards_spans(store: Store, frames: Sequence[Frame], shards: Collection[int]) -> bool:
-    """Return whether one of some shards of a cluster has spans of a log segment. Raises StoreError."""
-    wait_for_table(store, "spans_v2")
-    return any(row["shard"] in shards for row in store.rows(_SHARDS, {"arrived": frames[0].received_at}))
+    """Return whether one of some shards of a cluster has spans of a log segment. See `_is_true_anywhere`."""
+    return _is_true_anywhere(store, _SEGMENT_SPANS, shards, arrived=frames[0].received_at)
+
+
+def _is_true_anywhere(store: Store, sql: str, shards: Collection[int] | None, **values: int) -> bool:
+    """Ask all replicas of some shards, because one may lag. shards: their numbers, or None for the first.
+
+    Raises ShardUnavailable if the result depends on a shard that is down, or another StoreError.
+    """
+    parameters = {**values, "database": store.layout.shard_database}
+    if not store.layout.is_cluster:
+        return bool(store.rows(sql, parameters)[0]["is_true"])
+    numbers = shards or [0]
+    names = {shard.name for shard in store.shards.current(at_least=max(numbers) + 1) if shard.number in numbers}
+    rows = [row for row in store.rows(_ON_ALL_REPLICAS.format(sql), parameters) if row["shard"] in names]
+    if any(row["is_true"] for row in rows):
+        return True
+    if names - {row["shard"] for row in rows}:
+        raise ShardUnavailable("no replica responds")
+    return False
 
 
 def _first_and_last_span(body: bytes) -> list[Span]:

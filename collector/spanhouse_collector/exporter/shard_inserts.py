@@ -10,7 +10,7 @@ import logging
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from prometheus_client import Counter
 from spanhouse_storage import Store, StoreError, StoreUnavailable
@@ -30,13 +30,16 @@ _MAX_LEAD_SECONDS = 2.0  # for which the first shard that has a segment waits fo
 
 @dataclass(slots=True)
 class _Insert:
-    """The blocks of a segment on their way to a shard. error: of the last attempt. is_awaited: by `insert`."""
+    """The blocks of a segment on their way to a shard.
+
+    start: monotonic time of the first attempt. error: of the last attempt. is_awaited: by `insert`.
+    """
 
     token: str
     shard: Shard
+    start: float
     error: Exception | None = None
     is_awaited: bool = True
-    start: float = field(default_factory=time.monotonic)
 
 
 class ShardInserts:
@@ -83,16 +86,17 @@ class ShardInserts:
         with self._changed:
             return segment.token in self._ended or self.is_running(segment)
 
-    def insert(self, segment: Segment) -> frozenset[int]:
+    def insert(self, segment: Segment, age: float) -> frozenset[int]:
         """Insert a segment into the shards that lack it and are ready, and return those that still lack it.
 
+        age: seconds since its first attempt, which may be that of an earlier process.
         Raises StoreError if a shard refuses the segment, but only when the segment has recorded all other results.
         """
         assert segment.shards is not None  # noqa: S101 - the exporter assigns them first
         missing = segment.shards.missing
         with self._changed:
             ready = missing - self._running.keys() - {each.shard.number for each in self._ended.get(segment.token, ())}
-        inserts = self._start(segment, segment.shards.total, ready) if ready else []
+        inserts = self._start(segment, segment.shards.total, ready, age) if ready else []
         with self._changed:
             self._wait(inserts)
             ended = [each for each in self._ended.pop(segment.token, ()) if each.shard.number in missing]
@@ -114,10 +118,10 @@ class ShardInserts:
         """Start no further attempts."""
         self._stopping.set()
 
-    def _start(self, segment: Segment, count: int, numbers: frozenset[int]) -> list[_Insert]:
+    def _start(self, segment: Segment, count: int, numbers: frozenset[int], age: float) -> list[_Insert]:
         shards = self._store.shards.current(at_least=count)
         blocks = self._store.convert(segment.path, self._signal.storage_signal, count)
-        inserts = [_Insert(segment.token, shards[number]) for number in sorted(numbers)]
+        inserts = [_Insert(segment.token, shards[number], time.monotonic() - age) for number in sorted(numbers)]
         with self._changed:
             for each in inserts:
                 name, arguments = f"shard {each.shard.name}", (each, blocks[each.shard.number])
