@@ -7,7 +7,16 @@ from dataclasses import replace
 
 import anyio
 import pytest
-from spanhouse_storage import METRICS, StoreConfig, StoreError, StoreUnavailable, migrate, open_store
+from spanhouse_storage import (
+    METRICS,
+    Retention,
+    StoreConfig,
+    StoreError,
+    StoreUnavailable,
+    apply_retention,
+    migrate,
+    open_store,
+)
 from spanhouse_storage.cluster.database_move import checks, move_database
 
 from tests.collector.test_edge_rollup import create_rollup, minutes_ago
@@ -107,6 +116,35 @@ def test_interrupted_move_stores_each_row_once(store, old, tmp_path, monkeypatch
     insert_call(old, tmp_path, time.time_ns())
     with pytest.raises(StoreError, match=r"a process wrote to .*spans_v2"):
         move_database(store, "old")
+
+
+def test_partition_is_linked_again_if_its_links_were_lost(store, old, tmp_path, monkeypatch):
+    insert_call(old, tmp_path, time.time_ns())
+    command = store.command
+
+    def lose_links(sql, values=None):
+        if "v2 MOVE" in sql:
+            command("DROP TABLE old.staged_spans_v2 SYNC")
+            raise StoreUnavailable("interrupted")
+        command(sql, values)
+
+    monkeypatch.setattr(store, "command", lose_links)
+    with pytest.raises(StoreUnavailable, match="interrupted"):
+        move_database(store, "old")
+    monkeypatch.setattr(store, "command", command)
+    move_database(store, "old")
+    assert contents(store, "spans_v2") == contents(old, "spans_v2")
+
+
+def test_old_retention_does_not_replace_forever(store, old, tmp_path):
+    insert_call(old, tmp_path, time.time_ns())
+    apply_retention(store, Retention(days=None))
+    old.command("ALTER TABLE red_1d MODIFY TTL day + toIntervalDay(400)")
+    try:
+        move_database(store, "old")
+    finally:
+        old.command("ALTER TABLE red_1d REMOVE TTL")
+    assert " TTL " not in store.rows("SHOW CREATE spanhouse_shard.red_1d")[0]["statement"].replace("\n", " ")
 
 
 @pytest.mark.anyio

@@ -50,6 +50,7 @@ SELECT hash_of_all_files AS hash FROM system.parts
 WHERE database = {database:String} AND table = {table:String} AND partition_id = {partition:String}
     AND (active OR {with_merged:Bool})
 """
+_HAS_RETENTION = "SELECT 1 FROM leases WHERE name = 'retention' LIMIT 1"
 _TTL = re.compile(r" TTL (.*?)(?= SETTINGS )")
 _REPLICA = re.compile(r"(?<=MergeTree\()'[^']*', '[^']*'")
 
@@ -104,6 +105,8 @@ class TableMove:
                 self._before_step()
                 if name not in records:
                     self._record(name, self._stage(name).block)
+                elif not self._has_parts(name):  # the links were lost
+                    self._stage(name)
                 elif self._was_moved(name):
                     continue
                 self._store.command(
@@ -144,14 +147,19 @@ class TableMove:
                 return partition
         raise StoreError(f"the partition {name} of {self.source} has {partition.rows} rows, but its link has {staged}")
 
+    def _has_parts(self, name: str) -> bool:
+        """Return whether the staging table or the new table has a partition, once both are up to date."""
+        if self._is_replicated:
+            for table in (self._staging, self._target):
+                self._store.command(f"SYSTEM SYNC REPLICA {table} LIGHTWEIGHT")
+        tables = ((self._old, self._staging_name), (self._database, self.table))
+        return any(self._part_hashes(database, table, name, with_merged=False) for database, table in tables)
+
     def _was_moved(self, name: str) -> bool:
         """Return whether an earlier run has moved a staged partition.
 
         A replicated table gets the parts before the staging table drops them, and the server may crash in between.
         """
-        if self._is_replicated:
-            for table in (self._staging, self._target):
-                self._store.command(f"SYSTEM SYNC REPLICA {table} LIGHTWEIGHT")
         staged = self._part_hashes(self._old, self._staging_name, name, with_merged=False)
         if not staged <= self._part_hashes(self._database, self.table, name, with_merged=True):
             return False
@@ -172,8 +180,8 @@ class TableMove:
         )
 
     def _adopt_ttl(self) -> None:
-        """Set the old retention if there is none yet. Otherwise the first collector would have all parts read."""
-        if (ttl := self._ttl(self._old)) and not self._ttl(self._database):
+        """Set the old retention if no collector has set one. Otherwise the first one would have all parts read."""
+        if (ttl := self._ttl(self._old)) and not self._ttl(self._database) and not self._store.rows(_HAS_RETENTION):
             change_schema(self._store, f"ALTER TABLE {self._target} MODIFY TTL {ttl}")
 
     def _apply_ttl(self) -> None:
