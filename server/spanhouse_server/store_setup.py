@@ -9,7 +9,18 @@ import time
 from concurrent.futures import Future, wait
 from contextlib import AsyncExitStack
 
-from spanhouse_storage import Retention, Store, StoreUnavailable, apply_retention, check_schema, migrate, open_store
+from spanhouse_storage import (
+    QueryTimeout,
+    Retention,
+    Store,
+    StoreError,
+    StoreUnavailable,
+    apply_retention,
+    check_schema,
+    migrate,
+    open_store,
+)
+from spanhouse_storage.errors import code_of
 
 from spanhouse_server.component_config import retention, store_config
 from spanhouse_server.configuration.settings import Settings
@@ -80,11 +91,17 @@ def _begin_retention(store: Store, limits: Retention, stopping: threading.Event)
 
 
 def _apply_until_done(store: Store, limits: Retention, stopping: threading.Event) -> None:
+    """Retry until `stopping` is set. Only while the start still waits, a permanent error is raised instead."""
+    deadline, last_code = time.monotonic() + _RETENTION_WAIT_SECONDS, -1
     while True:
         try:
             return _log_changes(apply_retention(store, limits))
-        except StoreUnavailable as error:
-            logger.debug("cannot change the retention, retrying: %s", error)
+        except StoreError as error:
+            if time.monotonic() < deadline and not isinstance(error, (StoreUnavailable, QueryTimeout)):
+                raise
+            if (code := code_of(error.__cause__ or error) or 0) != last_code and not stopping.is_set():
+                logger.warning("cannot change the retention, retrying: %s", error)
+            last_code = code
         if stopping.wait(_RETENTION_RETRY_SECONDS):
             return None
 

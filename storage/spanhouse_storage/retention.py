@@ -53,9 +53,8 @@ def _set_ttls(store: Store, ttls: Mapping[str, str], before_change: Callable[[],
     # With a separate MATERIALIZE TTL, a replica that was down could apply the old limit instead.
     settings = " SETTINGS alter_sync = 0" if store.layout.is_cluster else ""
     for table in tables:
-        before_change()
         change = f"MODIFY TTL {ttls[table]}" if ttls[table] else "REMOVE TTL"
-        change_schema(store, f"ALTER TABLE {store.layout.local_table(table)} {change}{settings}")
+        change_schema(store, f"ALTER TABLE {store.layout.local_table(table)} {change}{settings}", before_change)
     return tables
 
 

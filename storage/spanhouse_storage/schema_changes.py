@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from typing import Any
 
 import anyio
@@ -16,10 +17,11 @@ _WAIT_SECONDS = 60.0
 _RETRY_SECONDS = 0.2
 
 
-def change_schema(store: Store, statement: str) -> None:
+def change_schema(store: Store, statement: str, before_attempt: Callable[[], None] = lambda: None) -> None:
     """Run an idempotent statement, and repeat it while the table is still busy with an earlier one."""
     deadline = time.monotonic() + _WAIT_SECONDS
     while True:
+        before_attempt()
         try:
             return store.command(statement)
         except StoreUnavailable as error:

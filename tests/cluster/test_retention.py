@@ -35,7 +35,7 @@ def test_shorter_retention_deletes_spans_on_all_servers_including_one_that_was_d
     cluster.servers["s2r2"].kill()
     with running_collector(tmp_path / "collector", *cluster.flags(), "--retention-spans=4d"):
         cluster.start()
-    eventually(lambda: count_spans(cluster, tenant) == count_spans(cluster, tenant, "trace_index") == SPANS)
+        eventually(lambda: count_spans(cluster, tenant) == count_spans(cluster, tenant, "trace_index") == SPANS)
     assert count_spans(cluster, tenant, "red_1m") == 2 * SPANS
 
 
