@@ -13,6 +13,8 @@ from typing import Any
 
 from clickhouse_connect.driver.client import Client
 
+from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
+
 _SOURCE = re.compile(r"\bFROM all_spans\b")
 _HAS_SPANS_OF_VIEWS = "SELECT 1 FROM spans LIMIT 1"
 _CHECK_SECONDS = 2.0  # for which the first rows that another process writes to `spans` may stay invisible
@@ -24,10 +26,11 @@ class SpanSource:
     def __init__(self) -> None:
         self._has_spans_of_views = True
         self._expiry = 0.0
+        self._views_included_until = 0.0
 
     def apply(self, client: Client, sql: str, settings: Mapping[str, Any]) -> str:
         """Return the query to run instead. settings: for the check of `spans`. Raises ClickHouseError."""
-        if not _SOURCE.search(sql):
+        if not _SOURCE.search(sql) or time.monotonic() < self._views_included_until:
             return sql
         if (now := time.monotonic()) >= self._expiry:
             self._has_spans_of_views = bool(client.query(_HAS_SPANS_OF_VIEWS, settings=dict(settings)).result_rows)
@@ -36,4 +39,4 @@ class SpanSource:
 
     def include_views(self) -> None:
         """Record that this process has written to `spans`, so that its next query finds the rows."""
-        self._has_spans_of_views = True
+        self._views_included_until = time.monotonic() + MAX_REPLICA_DELAY
