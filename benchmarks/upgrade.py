@@ -1,7 +1,7 @@
 """Store spans with the version that wrote schema 5, then open them with this one and ask both the same questions.
 
     python -m benchmarks.upgrade --spans 1000000
-    python -m benchmarks.upgrade --data-dir DIRECTORY   # keeps the old data and its answers, or reuses them
+    python -m benchmarks.upgrade --data-dir DIRECTORY   # keeps the old data and answers, to reuse within 3 days
 
 An answer may have new fields, and `meta` is not compared. Exit status 1: a figure is above its limit.
 """
@@ -39,6 +39,7 @@ def main() -> None:
     with data_directory(options.data_dir) as directory, data_directory() as scratch:
         earlier, record = directory / "earlier", directory / "answers.json"
         if not record.exists():
+            shutil.rmtree(earlier, ignore_errors=True)  # of an interrupted run
             with run_spanhouse(directory=earlier, source=extract_earlier_source(scratch / "source")) as server:
                 spans = store_history(server, options.spans, _DAYS).spans
                 answers = [(path, query, server.get(path, **query)) for path, query in _questions(server)]
