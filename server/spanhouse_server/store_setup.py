@@ -75,9 +75,11 @@ def _begin_retention(store: Store, limits: Retention, stopping: threading.Event)
 
     def run() -> None:
         try:
-            result.set_result(_apply_until_done(store, limits, stopping))
+            _apply_until_done(store, limits, stopping)
         except Exception as error:
             result.set_exception(error)
+        else:
+            result.set_result(None)
 
     def log_failure(_: Future[None]) -> None:
         if (error := result.exception()) and not stopping.is_set():
