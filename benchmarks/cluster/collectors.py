@@ -12,7 +12,7 @@ from benchmarks.load.sending import BackgroundLoad, LoadResult
 from benchmarks.processes import ProcessTree
 from benchmarks.spanhouse_process import measure_backlog
 from tests.cluster.services import is_leader, running_collector
-from tests.support.command import LONG_SEGMENT_AGE, RunningServer
+from tests.support.command import RunningServer
 
 _SCENARIO = Scenario("mesh", "SDK")
 # The spans of a trace arrive within one cycle. Its length is limited, so that they do not spread with low rates.
@@ -56,7 +56,7 @@ class LoadedCollector:
 
     def start(self) -> None:
         _SCENARIO.templates(self._cycle)  # takes some seconds, which should not count as time under load
-        collector = running_collector(self._data_dir, *self._flags, LONG_SEGMENT_AGE, cold=True)
+        collector = running_collector(self._data_dir, *self._flags, cold=True)
         self._processes.append(self._stack.enter_context(collector))
 
     def start_load(self) -> None:

@@ -60,7 +60,8 @@ class Run:
 
     def start(self, stack: ExitStack) -> None:
         directory, count = self.cluster.directory, self._options.collectors
-        flags = [*self.cluster.flags(), f"--log-quota={self._options.log_quota}"]
+        ages = (f"--segment-age={count}s", f"--metrics-segment-age={max(5, count)}s")  # as in docs/sizing.md
+        flags = [*self.cluster.flags(), *ages, f"--log-quota={self._options.log_quota}"]
         self._query_service = stack.enter_context(running_query_service(directory, *self.cluster.flags(), cold=True))
         for number in range(1, count + 1):
             self.collectors.append(LoadedCollector(directory / f"collector{number}", flags, self._options.rate / count))
