@@ -1,7 +1,7 @@
 """Finding the requests that a load balancer has sent to a server that hangs.
 
 Such a server accepts connections, so its silence looks like a slow query. But a slow query is in `system.processes` of
-a server that responds.
+a server that responds. Lookups pause while the cluster is only busy, because they would make it slower still.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ _NEXT_CHECK_SECONDS = 10.0
 # A lookup can reach the same server, so the next one does not wait for it.
 _LOOKUP_INTERVAL = 1.0
 _LOOKUP_TIMEOUT = 7.0
+_SLOW_LOOKUP_SECONDS = 3.0  # on such a busy cluster, a server that works may seem silent
 _LOOKUP = """
 SELECT (SELECT count() FROM system.clusters WHERE cluster = {cluster}) - count() AS silent_servers,
     groupArrayArray(ids) AS running
@@ -59,6 +60,8 @@ class Watchdog:
         self._connections = connections
         self._lookup = _LOOKUP.format(cluster=literal(cluster), settings=settings_clause(RESPONDING_SERVERS))
         self._requests: set[_Request] = set()
+        self._next_lookup = 0.0
+        self._unanswered_lookups = 0
         self._is_closed = threading.Event()
         threading.Thread(target=self._run, name="cluster watchdog", daemon=True).start()
 
@@ -79,13 +82,16 @@ class Watchdog:
     def _run(self) -> None:
         while not self._is_closed.wait(_TICK_SECONDS):
             now = time.monotonic()
-            if due := [each for each in self._requests.copy() if each.check_at <= now and each.hangup.is_waiting]:
+            due = [each for each in self._requests.copy() if each.check_at <= now and each.hangup.is_waiting]
+            if due and now >= self._next_lookup:
+                self._next_lookup = now + min(max(1, self._unanswered_lookups) * _LOOKUP_INTERVAL, _NEXT_CHECK_SECONDS)
+                self._unanswered_lookups += 1
                 threading.Thread(target=self._check, args=(due,), name="cluster lookup", daemon=True).start()
-                self._is_closed.wait(_LOOKUP_INTERVAL - _TICK_SECONDS)
         self._connections.clear()
 
     def _check(self, requests: list[_Request]) -> None:
         address, headers = requests[0].url.partition("?")[0], {"Authorization": requests[0].headers["Authorization"]}
+        start = time.monotonic()
         try:
             response = self._connections.request(
                 "POST", address, body=self._lookup.encode(), headers=headers, timeout=_LOOKUP_TIMEOUT, retries=False
@@ -95,7 +101,12 @@ class Watchdog:
         except (HTTPError, ValueError, KeyError) as error:
             logger.debug("cannot look for running queries, trying again: %r", error)
             return
+        now, self._unanswered_lookups = time.monotonic(), 0
+        if silent_servers == 0 or now - start > _SLOW_LOOKUP_SECONDS:
+            self._next_lookup = now + _NEXT_CHECK_SECONDS
+            return
+        self._next_lookup = start + _LOOKUP_INTERVAL
         for request in requests:
-            request.check_at = time.monotonic() + _NEXT_CHECK_SECONDS
-            if silent_servers > 0 and request.query_id not in running:
+            request.check_at = now + _NEXT_CHECK_SECONDS
+            if request.query_id not in running:
                 request.hangup.trigger()
