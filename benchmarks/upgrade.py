@@ -3,7 +3,8 @@
     python -m benchmarks.upgrade --spans 1000000
     python -m benchmarks.upgrade --data-dir DIRECTORY   # keeps the old data and answers, to reuse within 3 days
 
-An answer may have new fields, and `meta` is not compared. Exit status 1: a figure is above its limit.
+An answer may have new fields. Not compared are `meta`, a rate that now covers only the time with traffic, and the
+typical example of an edge, which is any call of the usual duration. Exit status 1: a figure is above its limit.
 """
 
 from __future__ import annotations
@@ -106,12 +107,13 @@ def _open_and_ask(directory: Path, record: dict[str, Any]) -> dict[str, Any]:
 
 def _differences(earlier: Any, current: Any, path: str = "") -> Iterator[str]:
     if isinstance(earlier, dict) and isinstance(current, dict):
-        for name in earlier.keys() - {"meta"}:
+        has_own_period = current.get("rate_since") or current.get("rate_until")
+        for name in earlier.keys() - {"meta", "rate" if has_own_period else ""}:
             yield from _differences(earlier[name], current.get(name, "missing"), f"{path}.{name}")
     elif isinstance(earlier, list) and isinstance(current, list) and len(earlier) == len(current):
         for index, pair in enumerate(zip(earlier, current, strict=True)):
             yield from _differences(*pair, f"{path}[{index}]")
-    elif earlier != current:
+    elif earlier != current and not path.endswith(".exemplars[1]"):
         yield f"{path}: {earlier!s:.80} became {current!s:.80}"
 
 
