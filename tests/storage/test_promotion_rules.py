@@ -3,7 +3,10 @@
 import re
 
 import pytest
+from spanhouse_storage import QueryLimits
 from spanhouse_storage.cluster.placement import is_sharded
+from spanhouse_storage.promotion.blocks import BlockReader
+from spanhouse_storage.promotion.plan import Step
 from spanhouse_storage.promotion.rules import HISTORY, NOT_COPIED, STATE
 from spanhouse_storage.promotion.tables import read_tables
 
@@ -58,3 +61,19 @@ async def test_range_of_keys_reads_only_its_rows(store, name, metric):
     result = await store.queries.rows(f"SELECT ts FROM {name} WHERE {table.after(key(5))} AND {table.up_to(key(6))}")
     assert len(result.rows) == 7200
     assert result.rows_read < 30_000
+
+
+@pytest.mark.anyio
+async def test_last_block_of_a_day_needs_no_memory_for_the_days_after_it(store):
+    start, minutes = 1_810_000_000 // 86_400 * 86_400, 3 * 1440  # not the days of the test above
+    store.command("SYSTEM STOP MERGES red_1m")
+    for _ in range(2):
+        store.command(
+            f"INSERT INTO red_1m (minute, service, buckets) SELECT {start} + 60 * (number % {minutes}), "
+            f"toString(intDiv(number, {minutes})), mapFromArrays(range(20), range(1, 21)) FROM numbers({minutes * 50})"
+        )
+    pool = store.open_pool(1, QueryLimits(memory=64 << 20, threads=1))
+    table = (await read_tables(pool))["red_1m"]
+    block = await BlockReader(pool, table, Step("red_1m", 3000, start, start + 3600), 1).read(None)
+    assert block.last is None
+    assert block.parts[0][1:3] == b"\xb8\x17"  # a single block of ClickHouse, with 3,000 rows

@@ -38,6 +38,8 @@ _READ_SETTINGS: Settings = {
     "max_bytes_before_external_sort": 0,
     "max_bytes_ratio_before_external_sort": 0,
 }
+# FINAL combines rows before the condition selects them, and keeps the states of a whole block in memory.
+_SMALL_BLOCKS = "SETTINGS max_block_size = 8192"
 # Only the Distributed table knows how many shards there were at the time of a window.
 _PLACED_BY_TARGET = (Placement.EVERYWHERE, Placement.WINDOW)
 _INSERT_SETTINGS: Settings = {**LOAD_SETTINGS, "max_partitions_per_insert_block": 0}
@@ -92,7 +94,8 @@ class BlockReader:
             condition += f" AND {table.up_to(last)}"
         parts = []
         for of_shard in self._shard_conditions:
-            sql = f"SELECT * FROM {table.merged} WHERE {condition} AND {of_shard} ORDER BY {', '.join(table.key)}"
+            rows = f"SELECT * FROM {table.merged} WHERE {condition} AND {of_shard} {_SMALL_BLOCKS}"
+            sql = f"SELECT * FROM ({rows}) ORDER BY {', '.join(table.key)}"
             parts.append(await self._source.raw(sql, output="Native", settings=_READ_SETTINGS))
         return Block(table.name, parts, last, self._rows)
 
