@@ -1,7 +1,12 @@
 """Collectors and query services while parts of the cluster are down."""
 
+import time
+from types import SimpleNamespace
+
 import anyio
 import pytest
+from spanhouse_collector.exporter.partial_inserts import have_shards_spans, may_have_forgotten
+from spanhouse_storage.errors import ShardUnavailable
 
 from tests.cluster.cluster import SHARD_DATABASE
 from tests.cluster.faults import failing_inserts, lagging
@@ -129,3 +134,19 @@ def test_collector_that_dies_between_two_tables_continues_the_segment(cluster, t
     with running_collector(tmp_path / "collector", *cluster.flags()) as collector:
         wait_until_stored(collector)
     assert_stored_once(cluster, tenant, SPANS)
+
+
+def test_checks_before_a_repeated_insert_ask_all_replicas(cluster, tenant):
+    first, second = cluster.shard(1)
+    frames = [SimpleNamespace(received_at=time.time_ns())]
+    arrived = f"fromUnixTimestamp64Nano({frames[0].received_at})"
+    with lagging(first), cluster.open(first) as store:
+        second.query(f"INSERT INTO {SHARD_DATABASE}.spans_v2 (tenant, ts, arrived) SELECT '{tenant}', now(), {arrived}")
+        assert [have_shards_spans(store, frames, [shard]) for shard in (0, 1)] == [True, False]
+        assert not may_have_forgotten(store, 3600, [0, 1])
+
+        for server in cluster.shard(2):
+            server.kill()
+        assert not may_have_forgotten(store, 3600, [0])
+        with pytest.raises(ShardUnavailable):
+            may_have_forgotten(store, 3600, [0, 1])

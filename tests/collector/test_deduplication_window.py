@@ -1,11 +1,14 @@
 """Segments that ClickHouse may no longer recognize are not stored twice, and retries use the same segments."""
 
 import json
+import secrets
+from contextlib import closing
 
 import pytest
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, MAX_SEGMENTS, DeduplicationWindow
+from spanhouse_collector.exporter.partial_inserts import may_have_forgotten
 from spanhouse_collector.write_ahead_log import Segment
-from spanhouse_storage import StoreUnavailable
+from spanhouse_storage import StoreConfig, StoreUnavailable, migrate, open_store
 
 from tests.collector.fault_injection import record_inserts
 from tests.collector.traces import request_body, write_segment
@@ -154,3 +157,13 @@ async def test_restart_with_another_configuration_retries_the_same_segments(star
     async with start(segment_bytes=1) as running:
         await running.wait_for_empty_log()
     assert inserts == segments
+
+
+@pytest.mark.slow
+def test_single_server_may_have_forgotten_a_token_after_many_segments_of_others(clickhouse):
+    config = StoreConfig(engine=clickhouse.config(f"test_{secrets.token_hex(6)}"))
+    with closing(open_store(config, create_database=True)) as store:
+        migrate(store)
+        assert not may_have_forgotten(store, 3600, None)
+        store.command("INSERT INTO arrivals (minute, arrived) SELECT now(), toDateTime64(number, 9) FROM numbers(9999)")
+        assert [may_have_forgotten(store, age, None) for age in (1, 3600)] == [False, True]
