@@ -35,7 +35,7 @@ WHERE tenant IN {tenants:Array(String)}
     )
 """
 _MAX_SAFE_PARTS = 9000
-_SAFE_SECONDS = 20.0  # in which no shard takes that many
+_SAFE_SECONDS = 20.0  # no shard gets that many parts in this time
 # In each table of a shard, a segment makes at most one part for each day of its spans.
 _LATER_PARTS = """
 SELECT uniqExact(arrived, toDate(minute)) >= {limit:UInt64} AS is_true FROM {database:Identifier}.arrivals
