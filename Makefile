@@ -10,10 +10,10 @@ TOOLS := $(VENV)/.tools
 PYTHON_STAMP := $(VENV)/.packages
 NATIVE_STAMP := $(VENV)/.native
 PROJECTS := pyproject.toml instrumentation/pyproject.toml agent/pyproject.toml
-PYTHON_SOURCES := constraints-demo.txt $(PROJECTS) $(shell git ls-files query/ui 2>/dev/null)
+PYTHON_SOURCES := constraints/demo.txt $(PROJECTS) $(shell git ls-files ui 2>/dev/null)
 NATIVE_SOURCES := $(wildcard native/Cargo.* native/pyproject.toml native/*.pyi native/src/*.rs native/src/*/*.rs)
 HAS_CARGO := cargo --version >/dev/null 2>&1
-PACKAGES := access agent alerting calls cli collector demo instrumentation monitors query server storage
+PACKAGES := agent alerting collector core demo instrumentation monitors query server
 IN_RANGE := import sys, venv, ensurepip; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 13))
 
 # The first interpreter that really runs, is in range and can make a virtual environment. `make PYTHON=…` overrides.
@@ -37,9 +37,9 @@ define INSTALL
 endef
 
 # Print the pin of one package with its hashes.
-PIN = awk '/^$(1)==/ {pin = 1} pin {print} pin && !/\\$$/ {exit}' constraints-dev.txt
+PIN = awk '/^$(1)==/ {pin = 1} pin {print} pin && !/\\$$/ {exit}' constraints/dev.txt
 
-$(UV): constraints-dev.txt
+$(UV): constraints/dev.txt
 	@[ -n "$(PYTHON)" ] && "$(PYTHON)" -c '$(IN_RANGE)' || { \
 		echo "No usable Python: Spanhouse needs Python 3.11, 3.12 or 3.13 with the venv and ensurepip modules" \
 			"(found: '$(PYTHON)'). Install one, or name it: make PYTHON=/path/to/python3.12" >&2; exit 1; }
@@ -62,8 +62,8 @@ endif
 
 # --no-deps: the pins are complete. The build runs in an environment of its own, which gets Node.js only where it is needed.
 $(PYTHON_STAMP): $(UV) $(PYTHON_SOURCES)
-	@$(INSTALL) --only-binary :all: --require-hashes -r constraints-demo.txt
-	@$(INSTALL) --build-constraints constraints-build.txt --editable . --editable instrumentation --editable agent
+	@$(INSTALL) --only-binary :all: --require-hashes -r constraints/demo.txt
+	@$(INSTALL) --build-constraints constraints/build.txt --editable . --editable instrumentation --editable agent
 	@touch $@
 
 MATURIN_BUILD := maturin build --release --manifest-path native/Cargo.toml --interpreter $(BIN)/python
@@ -90,7 +90,7 @@ $(NATIVE_STAMP): $(UV) $(NATIVE_SOURCES)
 	[ "$(NATIVE_BUILD)" != required ]
 
 $(TOOLS): $(STAMP)
-	@$(INSTALL) --only-binary :all: --require-hashes -r constraints-dev.txt
+	@$(INSTALL) --only-binary :all: --require-hashes -r constraints/dev.txt
 	@touch $@
 
 .PHONY: demo
@@ -174,7 +174,7 @@ lint: $(TOOLS) ## Check style, formatting, import directions, YAML and Rust
 types: $(TOOLS) ## Check the types of the source (mypy --strict)
 	$(BIN)/mypy --strict
 
-NPM := $(BIN)/python query/ui/build_hook.py
+NPM := $(BIN)/python ui/build_hook.py
 
 .PHONY: page
 page: $(TOOLS) ## Check the types of the web page's sources, and test them
@@ -184,7 +184,7 @@ page: $(TOOLS) ## Check the types of the web page's sources, and test them
 
 .PHONY: page-dev
 page-dev: $(TOOLS) ## Serve the web page from its sources, anew with each change; asks the Spanhouse on port 8080
-	@test -d query/ui/node_modules || $(NPM) ci --prefer-offline
+	@test -d ui/node_modules || $(NPM) ci --prefer-offline
 	@$(NPM) run dev
 
 .PHONY: pictures
@@ -262,22 +262,22 @@ wheel: $(TOOLS) ## Build the sdist and the wheels of Spanhouse, its native modul
 COMPILE = $(UV) pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate \
 	--custom-compile-command "make lock" --no-emit-index-url --no-emit-find-links \
 	--no-emit-package spanhouse-instrumentation
-PINNED = $(COMPILE) --constraints constraints-dev.txt
+PINNED = $(COMPILE) --constraints constraints/dev.txt
 # chDB declares these and does not need them; installations with --no-deps leave them out.
 WITHOUT_PANDAS := --no-emit-package pandas --no-emit-package pyarrow
 
 .PHONY: lock
 lock: $(UV) ## Pin the versions anew from pyproject.toml (UPGRADE=1 takes newer ones)
 	$(COMPILE) $(if $(UPGRADE),--upgrade) --no-emit-package pyarrow --extra demo --extra all --extra kafka --group dev \
-		--output-file constraints-dev.txt $(PROJECTS)
-	$(PINNED) $(WITHOUT_PANDAS) --extra demo --extra all --extra kafka --output-file constraints-demo.txt $(PROJECTS)
+		--output-file constraints/dev.txt $(PROJECTS)
+	$(PINNED) $(WITHOUT_PANDAS) --extra demo --extra all --extra kafka --output-file constraints/demo.txt $(PROJECTS)
 	$(PINNED) --output-file constraints.txt pyproject.toml
 	$(PINNED) $(WITHOUT_PANDAS) --no-emit-package chdb --no-emit-package chdb-core --output-file constraints-cluster.txt pyproject.toml
 	$(PINNED) --extra kafka --output-file constraints-agent.txt agent/pyproject.toml instrumentation/pyproject.toml
-	$(PINNED) --output-file constraints-build.txt --group build
+	$(PINNED) --output-file constraints/build.txt --group build
 
 .PHONY: clean
 clean: ## Remove .venv, caches, build output and coverage data (never the data folder)
 	rm -rf $(VENV) build dist htmlcov .coverage .coverage.* .mypy_cache .ruff_cache .pytest_cache \
-		.hypothesis .import_linter_cache native/target query/ui/node_modules query/spanhouse_query/static
+		.hypothesis .import_linter_cache native/target ui/node_modules query/spanhouse_query/static
 	find $(PACKAGES) tests benchmarks -name __pycache__ -type d -prune -exec rm -rf {} +

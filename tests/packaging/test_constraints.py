@@ -12,9 +12,9 @@ AGENT, SERVER, CLUSTER, BUILD, DEMO, EVERYTHING = FILES = [
     "constraints-agent.txt",
     "constraints.txt",
     "constraints-cluster.txt",
-    "constraints-build.txt",
-    "constraints-demo.txt",
-    "constraints-dev.txt",
+    "constraints/build.txt",
+    "constraints/demo.txt",
+    "constraints/dev.txt",
 ]
 # The files that contain the dependencies of these tables. Other tables are for the demo shop and tools.
 FILES_BY_TABLE = {

@@ -6,17 +6,17 @@ import pytest
 from tests.packaging.conftest import ROOT
 
 PACKAGES = {
-    "spanhouse_access": "access",
+    "spanhouse_access": "core",
     "spanhouse_alerting": "alerting",
-    "spanhouse_calls": "calls",
-    "spanhouse_cli": "cli",
+    "spanhouse_calls": "core",
+    "spanhouse_cli": "server",
     "spanhouse_client": "query",
     "spanhouse_collector": "collector",
     "spanhouse_demo": "demo",
     "spanhouse_monitors": "monitors",
     "spanhouse_query": "query",
     "spanhouse_server": "server",
-    "spanhouse_storage": "storage",
+    "spanhouse_storage": "core",
 }
 # By package, the directory that contains it.
 
@@ -69,6 +69,6 @@ def test_wheel_has_the_spanhouse_command(wheel):
 
 def test_source_distribution_contains_all_sources_but_no_tests(sdist_names):
     sources = {f"{PACKAGES[name.split('/')[0]]}/{name}" for name in package_files()}
-    other_files = {"pyproject.toml", "README.md", "LICENSE", "PKG-INFO", ".gitignore", "query/ui/build_hook.py"}
+    other_files = {"pyproject.toml", "README.md", "LICENSE", "PKG-INFO", ".gitignore", "ui/build_hook.py"}
     assert sources | other_files <= sdist_names
     assert sdist_names - sources - other_files <= {"CHANGELOG.md"}

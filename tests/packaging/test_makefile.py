@@ -29,12 +29,13 @@ def write_script(path, body):
 def checkout(tmp_path):
     """Return a directory with the files that `make install` reads."""
     (tmp_path / "agent").mkdir()
+    (tmp_path / "constraints").mkdir()
     (tmp_path / "instrumentation").mkdir()
     for name in (
         "Makefile",
         "pyproject.toml",
-        "constraints-dev.txt",
-        "constraints-demo.txt",
+        "constraints/dev.txt",
+        "constraints/demo.txt",
         "agent/pyproject.toml",
         "instrumentation/pyproject.toml",
     ):
@@ -87,7 +88,7 @@ def test_install_is_repeated_only_after_changes(checkout):
         (checkout / ".venv" / stamp).touch()
     assert make(checkout, "--question", "install").returncode == 0
     newer = (checkout / ".venv/.installed").stat().st_mtime + 1
-    os.utime(checkout / "constraints-dev.txt", (newer, newer))
+    os.utime(checkout / "constraints/dev.txt", (newer, newer))
     assert make(checkout, "--question", "install").returncode == 1
 
 

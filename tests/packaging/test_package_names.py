@@ -4,7 +4,7 @@ import re
 
 from tests.packaging.conftest import ROOT
 
-SOURCES = ["*.md", "*/*.md", "docs/*/*.md", "*/spanhouse_*/**/*.py", "query/ui/src/**/*.ts*", "deploy/Containerfile"]
+SOURCES = ["*.md", "*/*.md", "docs/*/*.md", "*/spanhouse_*/**/*.py", "ui/src/**/*.ts*", "deploy/Containerfile"]
 INSTALLATION_BY_NAME = re.compile(
     r"""(?:pip3? install|pipx \w+|uvx|uv (?:add|tool \w+))(?: [^\s`]+)*? ['"]?spanhouse[\w\[\],-]*+(?! @)"""
 )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-_SOURCE = Path(__file__).parents[2] / "query/ui/src"
+_SOURCE = Path(__file__).parents[2] / "ui/src"
 _CHART_LIBRARY_PREFIX = "u-"
 
 

@@ -1,4 +1,4 @@
-"""Routes of the web page, which is built from query/ui into static files."""
+"""Routes of the web page, which is built from ui into static files."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from spanhouse_query.web.assets import Assets
 ErrorHandler = Callable[[Request, Exception], Awaitable[Response]]
 
 BUILD_DIRECTORY = Path(__file__).parents[1] / "static"
-# Paths that the page handles itself (query/ui/src/app.tsx). All return the same document.
+# Paths that the page handles itself (ui/src/app.tsx). All return the same document.
 PAGE_PATHS = (
     "/",
     "/services/{service:path}",
@@ -73,7 +73,7 @@ def web_page_routes(directory: Path = BUILD_DIRECTORY) -> list[BaseRoute]:
 
 
 def _first_requests(request: Request) -> list[str]:
-    """Return the data that a browser can request while it loads the scripts (query/ui/src/prefetch-page.ts)."""
+    """Return the data that a browser can request while it loads the scripts (ui/src/prefetch-page.ts)."""
     if request.url.path == "/" and not request.query_params:
         return ["/api/v1/services?from=now-1h&amp;compare=true", "/api/v1/queues?from=now-1h"]
     trace_id = request.path_params.get("trace_id", "")

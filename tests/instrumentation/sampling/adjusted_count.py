@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-_SCHEMA = Path(__file__).parents[3] / "storage/spanhouse_storage/schema/0001_traces.sql"
+_SCHEMA = Path(__file__).parents[3] / "core/spanhouse_storage/schema/0001_traces.sql"
 (_PATTERN,) = re.findall(r"extract\(trace_state, '(.*?)'\)", _SCHEMA.read_text("utf-8"))
 _THRESHOLD = re.compile(_PATTERN.replace("\\\\", "\\"))
 

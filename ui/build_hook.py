@@ -3,7 +3,7 @@
 Node.js comes from the machine, or else from PyPI into the build environment. If the build fails, the installation
 continues with a warning, because the query service then serves a plain page. UI_BUILD=required makes it fail instead.
 
-    python query/ui/build_hook.py run dev    # runs npm with the same Node.js in this directory
+    python ui/build_hook.py run dev    # runs npm with the same Node.js in this directory
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ class PageBuildHook(BuildHookInterface[Any]):
 
     @property
     def _sources(self) -> Path:
-        return Path(self.root) / "query/ui"
+        return Path(self.root) / "ui"
 
     @property
     def _output(self) -> Path:

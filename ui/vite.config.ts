@@ -6,7 +6,7 @@ const service = "http://127.0.0.1:8080";
 export default defineConfig({
   oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {
-    outDir: "../spanhouse_query/static",
+    outDir: "../query/spanhouse_query/static",
     emptyOutDir: true,
     target: "es2023",
     manifest: "manifest.json", // tells the query service which files a page needs
