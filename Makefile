@@ -196,7 +196,7 @@ bench: $(TOOLS) ## Measure one ingest load: CPU time per span, latency
 	@$(BIN)/python -m benchmarks.bench_ingest $(ARGS)
 
 .PHONY: bench-suite
-bench-suite: $(TOOLS) ## Measure all of ingest in 30 minutes, and write the results into docs/performance.md
+bench-suite: $(TOOLS) ## Measure all of ingest in 30 minutes, and write the results into docs/internals/performance.md
 	@$(BIN)/python -m benchmarks.suite $(ARGS)
 
 .PHONY: bench-queries

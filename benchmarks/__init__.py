@@ -1,1 +1,1 @@
-"""Performance measurements. `make help` lists the commands; docs/performance.md shows the results."""
+"""Performance measurements. `make help` lists the commands; docs/internals/performance.md shows the results."""

@@ -1,7 +1,7 @@
 """Measure the web page in a real browser: first paint, loading time, script size and scrolling, with large data sets.
 
 python -m benchmarks.bench_page --runs 5              # print the results
-python -m benchmarks.bench_page --runs 5 --save       # write them into docs/performance.md as well
+python -m benchmarks.bench_page --runs 5 --save       # write them into docs/internals/performance.md as well
 """
 
 from __future__ import annotations
@@ -76,7 +76,7 @@ class View:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--runs", type=int, default=5)
-    parser.add_argument("--save", action="store_true", help="write the table into docs/performance.md")
+    parser.add_argument("--save", action="store_true", help="write the table into docs/internals/performance.md")
     options = parser.parse_args()
     with run_spanhouse() as target:
         views = _create_views(target)

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[1]
-PERFORMANCE = ROOT / "docs/performance.md"
+PERFORMANCE = ROOT / "docs/internals/performance.md"
 SERVER_PACKAGES = ("spanhouse", "chdb", "clickhouse-connect", "grpcio", "protobuf", "uvicorn", "isal")
 _GIB = 1 << 30
 Cell = str | float | None

@@ -1,8 +1,8 @@
 """Send half of the maximum rate for a long time, and check that memory, files, threads, parts and segments level off.
 
 Samples are taken all the time; a line is fitted to the second half of each series. It may rise by a tenth, or by a
-fixed tolerance. Writes the results as JSON, a plot, and the table in docs/performance.md. Exit status 1: a series keeps
-rising, or an acknowledged span is missing.
+fixed tolerance. Writes the results as JSON, a plot, and the table in docs/internals/performance.md. Exit status 1: a
+series keeps rising, or an acknowledged span is missing.
 
     python -m benchmarks.soak                                    # 30 minutes
     python -m benchmarks.soak --minutes 1 --save soak.json       # try it, without changing the documentation
@@ -155,7 +155,7 @@ def compute_trends(samples: Sequence[Mapping[str, float]]) -> list[dict[str, Any
 
 
 def format_report(result: Mapping[str, Any], result_file: Path) -> str:
-    """Format the block of docs/performance.md. result_file: the JSON file that contains the results."""
+    """Format the block of docs/internals/performance.md. result_file: the JSON file that contains the results."""
     return (
         f"{result['spans_per_second']:,} spans per second for {result['minutes']:g} minutes; the maximum rate is "
         f"{result['maximum_spans_per_second']:,}. Acknowledged after {result['p50_ms']:g} ms (p99 {result['p99_ms']:g} "

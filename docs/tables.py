@@ -22,9 +22,9 @@ from spanhouse_storage.declared_metric import DeclaredMetric
 
 from benchmarks.reporting import replace_block
 
-CONFIGURATION = Path(__file__).with_name("configuration.md")
-INSTRUMENTATION = Path(__file__).with_name("instrumentation.md")
-METRICS = Path(__file__).with_name("monitoring.md")
+CONFIGURATION = Path(__file__).parent / "reference/configuration.md"
+INSTRUMENTATION = Path(__file__).parent / "guides/instrumentation.md"
+METRICS = Path(__file__).parent / "operate/monitoring.md"
 
 COLLECTOR_METRICS, QUERY_METRICS, ACCESS_METRICS, ALERTING_METRICS, GROUP_METRICS, PROCESS_METRICS = (
     [value for value in vars(metrics).values() if isinstance(value, DeclaredMetric)]

@@ -158,7 +158,7 @@ def _expression_problems(expression: str) -> list[str]:
     """Return why each evaluation of an expression would fail. Raises BadExpression if it cannot be parsed."""
     tree = parse(expression)
     if unsupported := list(find_unsupported(tree)):
-        return [f"{problem}; see docs/promql.md" for problem in unsupported]
+        return [f"{problem}; see docs/reference/promql.md" for problem in unsupported]
     try:
         for regex in dry_run(tree, time.time_ns() // 10**6):
             compile_regex(regex)

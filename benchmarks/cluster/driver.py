@@ -60,7 +60,7 @@ class Run:
 
     def start(self, stack: ExitStack) -> None:
         directory, count = self.cluster.directory, self._options.collectors
-        ages = (f"--segment-age={count}s", f"--metrics-segment-age={max(5, count)}s")  # as in docs/sizing.md
+        ages = (f"--segment-age={count}s", f"--metrics-segment-age={max(5, count)}s")  # as in docs/operate/sizing.md
         flags = [*self.cluster.flags(), *ages, f"--log-quota={self._options.log_quota}"]
         self._query_service = stack.enter_context(running_query_service(directory, *self.cluster.flags(), cold=True))
         for number in range(1, count + 1):

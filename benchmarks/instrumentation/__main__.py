@@ -48,7 +48,9 @@ def _parse_options() -> argparse.Namespace:
     parser.add_argument("--frameworks", nargs="+", choices=list(PROGRAMS), default=list(PROGRAMS))
     parser.add_argument("--requests", type=int, default=2000, help="requests per round")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--save", action="store_true", help="save the results, and write them to docs/performance.md")
+    parser.add_argument(
+        "--save", action="store_true", help="save the results, and write them to docs/internals/performance.md"
+    )
     return parser.parse_args()
 
 

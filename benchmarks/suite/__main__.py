@@ -1,7 +1,8 @@
 """Run the ingest benchmark suite.
 
 Measures throughput, latency, overload, kills and correctness, and compares Spanhouse with another product. Writes the
-results as JSON, and the plots and tables of docs/performance.md. Takes about 30 minutes; stop all other programs first.
+results as JSON, and the plots and tables of docs/internals/performance.md. Takes about 30 minutes; stop all other
+programs first.
 
     python -m benchmarks.suite                            # complete
     python -m benchmarks.suite --short                    # fewer rounds, configurations and workloads

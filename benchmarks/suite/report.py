@@ -1,4 +1,4 @@
-"""Write the tables and plots of docs/performance.md from the results of the suite."""
+"""Write the tables and plots of docs/internals/performance.md from the results of the suite."""
 
 from __future__ import annotations
 

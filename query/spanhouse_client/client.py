@@ -53,8 +53,8 @@ class Spanhouse:
     token: an API token, if the server requires a login. tenant: by default the only one of the token, or `default`.
     headers: additional HTTP headers for each request, for example for a proxy.
 
-    Methods accept all parameters of their API endpoint (docs/api.md) as keyword arguments. Write `from_` instead of
-    `from`, which is a keyword in Python. Values can be datetime and timedelta objects. None omits a parameter.
+    Methods accept all parameters of their API endpoint (docs/reference/api.md) as keyword arguments. Write `from_`
+    for the Python keyword `from`. Values can be datetime and timedelta objects. None omits a parameter.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""Runs the examples of docs/access.md, with local addresses in place of theirs."""
+"""Runs the examples of docs/operate/access.md, with local addresses in place of theirs."""
 
 import re
 import socket
@@ -9,7 +9,7 @@ from tests.support.children import Child
 from tests.support.command import invoke_command, running_server
 from tests.support.polling import eventually
 
-GUIDE = (Path(__file__).parents[2] / "docs/access.md").read_text("utf-8")
+GUIDE = (Path(__file__).parents[2] / "docs/operate/access.md").read_text("utf-8")
 
 
 def example(text, replacements):

@@ -29,7 +29,7 @@ def test_replace_block_requires_markers(tmp_path):
 
 
 def test_performance_document_has_block_for_every_table():
-    text = (Path(__file__).parents[2] / "docs/performance.md").read_text()
+    text = (Path(__file__).parents[2] / "docs/internals/performance.md").read_text()
     for name in ("ingest goals", "peers", "latency", "overload", "correctness", "matrix", "stages", "profile", "soak"):
         assert text.count(f"<!-- begin: {name} -->\n") == text.count(f"\n<!-- end: {name} -->\n") == 1
 

@@ -10,7 +10,7 @@ from urllib.request import Request, urlopen
 import pytest
 from spanhouse_client import ApiError, Spanhouse, expect_edge, expect_latency, expect_trace, temporary_spanhouse
 
-GUIDE = Path(__file__).parents[2] / "docs" / "python-client.md"
+GUIDE = Path(__file__).parents[2] / "docs/guides/python-client.md"
 SHAPE = "web: GET /\n  web: GET\n    cart: GET /cart"
 
 

@@ -127,7 +127,7 @@ def test_error_for_invalid_file_names_the_location(path, content, message):
 
 
 def test_example_in_the_documentation_is_valid(path):
-    text = (Path(__file__).parents[2] / "docs/instrumentation.md").read_text("utf-8")
+    text = (Path(__file__).parents[2] / "docs/guides/instrumentation.md").read_text("utf-8")
     path.write_text(text.partition("```yaml\n")[2].partition("```")[0])
     assert json.loads(SamplingFile(path).response("search"))["rateLimitingSampling"] == {"maxTracesPerSecond": 20}
 

@@ -106,7 +106,7 @@ def _entry_points():
 
 def _documented_variables():
     """Environment variables of instrumented programs."""
-    texts = [page.read_text() for page in Path("docs").glob("instrumentation*.md")]
+    texts = [page.read_text() for page in Path("docs").rglob("instrumentation*.md")]
     return {name for text in texts for name in re.findall(r"`(SPANHOUSE_OTEL_[A-Z_]+[A-Z])`", text)}
 
 

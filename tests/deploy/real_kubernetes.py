@@ -9,7 +9,7 @@ from tests.deploy.conftest import DEPLOY, ROOT
 from tests.deploy.control_plane import running_control_plane
 from tests.support.polling import eventually
 
-README, AGENT_GUIDE = (DEPLOY / "README.md").read_text(), (ROOT / "docs/agent.md").read_text()
+README, AGENT_GUIDE = (DEPLOY / "README.md").read_text(), (ROOT / "docs/guides/agent.md").read_text()
 NEEDS_RUNNING_PODS = re.compile(r" (exec|port-forward|rollout status|wait) ")
 NODE = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node", "labels": {"kubernetes.io/os": "linux"}}}
 SERVERS = [f"clickhouse-{shard}-{index}" for shard in ("01", "02") for index in range(2)]

@@ -105,7 +105,7 @@ def test_first_admin_signs_in_and_monitoring_works(compose, clickhouse, tmp_path
             session = set_password(query, execute("query", line), secrets.token_urlsafe())
             assert http_request(query, "GET", "/api/v1/users", headers=session)[0] == 200
 
-        guide = (DEPLOY.parent / "docs/monitoring.md").read_text()
+        guide = (DEPLOY.parent / "docs/operate/monitoring.md").read_text()
         token = execute("query", re.search(r" spanhouse tokens add .*", guide)[0])
         for name, environment in environments.items():
             execute(name, " ".join(compose["services"][name]["healthcheck"]["test"]))

@@ -9,7 +9,7 @@ from opentelemetry.sdk.metrics import MeterProvider
 from opentelemetry.sdk.metrics.export import InMemoryMetricReader
 from spanhouse_instrumentation.measuring import count, timer
 
-GUIDE = Path(__file__).parents[2] / "docs/instrumentation.md"
+GUIDE = Path(__file__).parents[2] / "docs/guides/instrumentation.md"
 
 
 @pytest.fixture(scope="module")

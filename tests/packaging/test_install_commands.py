@@ -21,8 +21,8 @@ pytestmark = pytest.mark.slow
 
 REPOSITORY = "https://git.example.org/spanhouse.git"
 PROJECTS = {
-    "docs/agent.md": ["agent", "instrumentation"],
-    "docs/instrumentation.md": ["instrumentation"],
+    "docs/guides/agent.md": ["agent", "instrumentation"],
+    "docs/guides/instrumentation.md": ["instrumentation"],
     "native/README.md": ["native"],
 }
 

@@ -12,5 +12,5 @@ INSTALLATION_BY_NAME = re.compile(
 
 def test_no_command_installs_a_package_by_name():
     paths = [path for pattern in SOURCES for path in ROOT.glob(pattern)]
-    assert ROOT / "docs/agent.md" in paths
+    assert ROOT / "docs/guides/agent.md" in paths
     assert [match for path in paths for match in INSTALLATION_BY_NAME.findall(path.read_text("utf-8"))] == []

@@ -12,8 +12,10 @@ from spanhouse_query.filters import parse, parse_traces
 from spanhouse_query.filters.ast import leaves
 
 DOCS = Path(__file__).parents[2] / "docs"
-GUIDE = (DOCS / "api.md").read_text("utf-8")
-OTHER_TOOLS = "".join((DOCS / page).read_text("utf-8") for page in ("grafana.md", "promql.md", "service-map.md"))
+GUIDE = (DOCS / "reference/api.md").read_text("utf-8")
+OTHER_TOOLS = "".join(
+    (DOCS / page).read_text("utf-8") for page in ("guides/grafana.md", "reference/promql.md", "guides/service-map.md")
+)
 EXAMPLES = [line.strip() for line in GUIDE.splitlines() if line.startswith("    curl ")]
 FILTERS, TRACE_FILTERS = (
     re.findall(r"^\| [^|]+ \| `([^`]+)`", GUIDE.partition(head)[2].partition("\n\n")[0], re.MULTILINE)

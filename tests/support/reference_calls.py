@@ -1,4 +1,4 @@
-"""Reference of the calls between services, computed from spans in plain Python (docs/service-map.md)."""
+"""Reference of the calls between services, computed from spans in plain Python (docs/guides/service-map.md)."""
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""Reference of the conventions by which spans name their peers, in plain Python (docs/service-map.md)."""
+"""Reference of the conventions by which spans name their peers, in plain Python (docs/guides/service-map.md)."""
 
 import re
 from ipaddress import IPv6Address, ip_address

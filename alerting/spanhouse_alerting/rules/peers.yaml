@@ -1,4 +1,4 @@
-# Rules for the metrics of spanhouse_instrumentation.peers (docs/instrumentation-peers.md).
+# Rules for the metrics of spanhouse_instrumentation.peers (docs/guides/instrumentation-peers.md).
 groups:
 - name: peers
   interval: 1m

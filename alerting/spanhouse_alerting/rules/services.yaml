@@ -1,4 +1,4 @@
-# Rules for services and queues, based on the metrics that Spanhouse computes from spans (docs/promql.md).
+# Rules for services and queues, based on the metrics that Spanhouse computes from spans (docs/reference/promql.md).
 # Requests are SERVER and CONSUMER spans. "Usual" is the day before the last 15 minutes, or the part of it that has
 # data, so a change that lasts for hours becomes usual. Each comparison ends with its threshold, for `nearness`.
 groups:

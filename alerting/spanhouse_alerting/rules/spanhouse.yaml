@@ -1,4 +1,4 @@
-# Rules for the metrics of Spanhouse itself (docs/monitoring.md), which it stores under the tenant `_spanhouse`.
+# Rules for the metrics of Spanhouse itself (docs/operate/monitoring.md), which it stores under the tenant `_spanhouse`.
 # To use them with Prometheus, add this file to `rule_files`, and scrape Spanhouse with the job name `spanhouse`.
 # Rules use `rate` even for rare events, because those with the same function and window share one query.
 groups:

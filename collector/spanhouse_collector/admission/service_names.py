@@ -1,4 +1,4 @@
-"""Renaming of services whose `service.name` is only unique within their `service.namespace` (docs/sending-data.md).
+"""Renaming of services whose name is only unique within their `service.namespace` (docs/guides/sending-data.md).
 
 This happens before the write-ahead log, so that a repeated insert stores the same rows, and no table or query needs
 the namespace. Protobuf's C parser extracts the resources of a request without decoding its spans.

@@ -1,4 +1,4 @@
-"""The Prometheus metrics that the collector reports about itself. docs/monitoring.md is generated from them."""
+"""The Prometheus metrics that the collector reports about itself. docs/operate/monitoring.md is generated from them."""
 
 from __future__ import annotations
 

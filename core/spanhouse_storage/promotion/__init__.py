@@ -1,1 +1,1 @@
-"""Moving the data of the embedded engine to a ClickHouse server or cluster while new data arrives (docs/promote.md)."""
+"""Moving the data of the embedded engine to a server or cluster while new data arrives (docs/operate/promote.md)."""

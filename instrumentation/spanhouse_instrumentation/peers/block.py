@@ -1,6 +1,6 @@
 """Binary encoding of trace context in front of a message.
 
-docs/peer-context-format.md specifies the format.
+docs/reference/peer-context-format.md specifies the format.
 """
 
 from __future__ import annotations

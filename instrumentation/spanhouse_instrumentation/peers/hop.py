@@ -9,7 +9,7 @@ from opentelemetry.context import Context, create_key, get_value, set_value
 
 _INCOMING = create_key("spanhouse-incoming-hop")
 _OUTGOING = create_key("spanhouse-outgoing-hop")
-# The field of headers and JSON messages, see docs/peer-context-format.md.
+# The field of headers and JSON messages, see docs/reference/peer-context-format.md.
 HOP_FIELD = "spanhouse-hop"
 _MAX_FIELD_LENGTH = 1024
 # For a message id and a peer's name, which receivers may store.

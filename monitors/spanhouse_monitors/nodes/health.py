@@ -1,4 +1,4 @@
-"""Rules for the health of nodes (docs/nodes.md)."""
+"""Rules for the health of nodes (docs/guides/hosts.md)."""
 
 from __future__ import annotations
 

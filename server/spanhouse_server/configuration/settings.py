@@ -1,7 +1,7 @@
 """All configuration options of Spanhouse.
 
 For example, the option `data_dir` is set as `data_dir` in a YAML file, as `SPANHOUSE_DATA_DIR` in the environment, or
-with the flag `--data-dir`. `python -m docs.tables` writes the tables of docs/configuration.md from this module.
+with the flag `--data-dir`. `python -m docs.tables` writes docs/reference/configuration.md from this module.
 """
 
 # ruff: noqa: RUF009 - `option` returns a dataclass field

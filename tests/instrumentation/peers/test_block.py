@@ -8,7 +8,9 @@ from hypothesis import strategies as st
 from spanhouse_instrumentation.peers import Hop
 from spanhouse_instrumentation.peers.block import MAX_BLOCK_BYTES, Block, decode
 
-VECTORS = json.loads((Path(__file__).parents[3] / "docs/peer-context-vectors.json").read_text(encoding="utf-8"))
+VECTORS = json.loads(
+    (Path(__file__).parents[3] / "docs/reference/peer-context-vectors.json").read_text(encoding="utf-8")
+)
 BAGGAGE = ",".join(f"key-{number}=value-{number}" for number in range(100))
 
 

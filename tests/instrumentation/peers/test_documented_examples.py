@@ -10,7 +10,10 @@ import pytest
 ROOT = Path(__file__).parents[3]
 EXAMPLES = [
     pytest.param(block, spans, id=f"{page} {number}")
-    for page, all_spans in {"instrumentation-peers": (3, 2, 4, 2, 2, 0, 0), "peer-context-format": (0,)}.items()
+    for page, all_spans in {
+        "guides/instrumentation-peers": (3, 2, 4, 2, 2, 0, 0),
+        "reference/peer-context-format": (0,),
+    }.items()
     for number, (block, spans) in enumerate(
         zip(
             re.findall(r"```python\n(.*?)```", (ROOT / f"docs/{page}.md").read_text(encoding="utf-8"), re.DOTALL),

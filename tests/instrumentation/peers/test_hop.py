@@ -7,7 +7,9 @@ from hypothesis import strategies as st
 from spanhouse_instrumentation.peers import Hop
 from spanhouse_instrumentation.peers.hop import decode_hop, encode_hop
 
-VECTORS = json.loads((Path(__file__).parents[3] / "docs/peer-context-vectors.json").read_text(encoding="utf-8"))
+VECTORS = json.loads(
+    (Path(__file__).parents[3] / "docs/reference/peer-context-vectors.json").read_text(encoding="utf-8")
+)
 NUMBERS = st.integers(0, (1 << 64) - 1)
 NAMES = st.text(st.characters(exclude_categories=["Cs"]), max_size=32)
 

@@ -151,7 +151,7 @@ def test_missing_key_is_replaced_by_random_one(tmp_path, content, caplog):
 
 
 def test_documented_example_works(tmp_path, caplog):
-    text = (Path(__file__).parents[3] / "docs/instrumentation-privacy.md").read_text("utf-8")
+    text = (Path(__file__).parents[3] / "docs/guides/instrumentation-privacy.md").read_text("utf-8")
     (tmp_path / "key").write_text("k" * 32)
     censor = load_censor(text.partition("```yaml\n")[2].partition("```")[0], key=tmp_path / "key")
     attributes = {"http.request.header.accept": "*/*", "http.request.header.x": "1", "shop.basket.value": 73_412}

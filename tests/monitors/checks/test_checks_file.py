@@ -7,7 +7,7 @@ from spanhouse_alerting.files.documents import InvalidFile, parse_document
 from spanhouse_monitors.checks.checks_file import ChecksFile, Peers
 from spanhouse_monitors.checks.definition import Definition, Expectations
 
-GUIDE = (Path(__file__).parents[3] / "docs/checks.md").read_text("utf-8").partition("## Assignment")[0]
+GUIDE = (Path(__file__).parents[3] / "docs/guides/checks.md").read_text("utf-8").partition("## Assignment")[0]
 
 
 def parse(text):

@@ -1,4 +1,4 @@
-"""Reference of the topology in plain Python (docs/service-map.md)."""
+"""Reference of the topology in plain Python (docs/guides/service-map.md)."""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass

@@ -25,7 +25,7 @@ configMapGenerator:
   behavior: merge
   literals:
   - SPANHOUSE_STORE_REPLICATED=true
-  # One second for each collector, so that a table gets about one part per second. See docs/sizing.md.
+  # One second for each collector, so that a table gets about one part per second. See docs/operate/sizing.md.
   - SPANHOUSE_SEGMENT_AGE=3s
   # Senders reconnect, so that a new or restarted collector gets its share.
   - SPANHOUSE_GRPC_MAX_CONNECTION_AGE=5m

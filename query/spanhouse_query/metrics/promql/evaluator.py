@@ -41,7 +41,7 @@ from spanhouse_query.metrics.series.arrays import Floats, Integers
 from spanhouse_query.metrics.series.range_functions import RANGE_FUNCTIONS
 from spanhouse_query.store_access import compute_budget
 
-_SEE_DOCS = "see docs/promql.md"
+_SEE_DOCS = "see docs/reference/promql.md"
 
 
 class Evaluator:

@@ -1,1 +1,1 @@
-"""Spanhouse's own HTTP API for metrics, under /api/v1/metrics (docs/metrics.md)."""
+"""Spanhouse's own HTTP API for metrics, under /api/v1/metrics (docs/guides/metrics.md)."""

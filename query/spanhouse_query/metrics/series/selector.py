@@ -31,7 +31,7 @@ class Selector:
 
     A missing label has an empty value. The metric name is a matcher on `__name__`, with the name in Prometheus or in
     OpenTelemetry. names: whether results name labels as in Prometheus or as in OpenTelemetry; None to follow the
-    selector (docs/promql.md).
+    selector (docs/reference/promql.md).
     """
 
     alternatives: Alternatives = field(default=((),))

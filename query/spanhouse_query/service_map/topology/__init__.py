@@ -1,1 +1,1 @@
-"""The topology: a map of service instances with location and health, and their calls (docs/service-map.md)."""
+"""The topology: a map of service instances with location and health, and their calls (docs/guides/service-map.md)."""

@@ -3,7 +3,7 @@
 The path is found backwards from the end of a span. Before its end, the span waited for the child that ended last;
 before the start of that child, for the child that had ended last by then. Without such a child, the span itself was
 working. Nobody waits for what a child does after the end of its parent. The web page computes the same path;
-docs/critical-path-vectors.json tests both.
+docs/reference/critical-path-vectors.json tests both.
 """
 
 from __future__ import annotations

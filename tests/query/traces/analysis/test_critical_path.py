@@ -10,7 +10,7 @@ from spanhouse_query.traces.analysis.critical_path import compute_self_times, fi
 
 from tests.query.traces.analysis.trees import make_tree
 
-VECTORS = json.loads((Path(__file__).parents[4] / "docs/critical-path-vectors.json").read_text("utf-8"))
+VECTORS = json.loads((Path(__file__).parents[4] / "docs/reference/critical-path-vectors.json").read_text("utf-8"))
 
 
 @pytest.mark.parametrize("vector", VECTORS, ids=[vector["what"] for vector in VECTORS])

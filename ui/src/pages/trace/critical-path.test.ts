@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import vectors from "../../../../docs/critical-path-vectors.json";
+import vectors from "../../../../docs/reference/critical-path-vectors.json";
 import { criticalPath, mergeSegments } from "./critical-path";
 import { type SpanTuple, buildLargeTrace, buildTrace } from "./test-traces";
 
