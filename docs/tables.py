@@ -15,10 +15,10 @@ from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_instrumentation.settings import PREFIX, Settings
 from spanhouse_monitors.primary.metrics import GroupMetrics
 from spanhouse_query.internal_telemetry.metrics import QueryMetrics
+from spanhouse_runtime.declared_metric import DeclaredMetric
 from spanhouse_server.configuration.options import Option
 from spanhouse_server.configuration.settings import OPTIONS
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
-from spanhouse_storage.declared_metric import DeclaredMetric
 
 from benchmarks.reporting import replace_block
 

@@ -18,14 +18,7 @@ from spanhouse_query.metrics.promql.dry_run import dry_run, find_unsupported
 from spanhouse_query.metrics.promql.parser import selectors_in
 from spanhouse_query.metrics.series.labels import METRIC_NAME
 from spanhouse_query.metrics.series.relabel import DuplicateLabels
-
-from spanhouse_alerting.analysis import Count, Slo
-from spanhouse_alerting.analysis.base import AlertingAnalysis
-from spanhouse_alerting.configuration import Configuration, TenantConfig, create_destinations
-from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
-from spanhouse_alerting.files.alerting_file import AlertingFile, TenantSection
-from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile, read_alertmanager_file
-from spanhouse_alerting.files.documents import (
+from spanhouse_runtime.config_file import (
     CombinedDocuments,
     Location,
     Problem,
@@ -33,6 +26,13 @@ from spanhouse_alerting.files.documents import (
     find_invisible_characters,
     read_document,
 )
+
+from spanhouse_alerting.analysis import Count, Slo
+from spanhouse_alerting.analysis.base import AlertingAnalysis
+from spanhouse_alerting.configuration import Configuration, TenantConfig, create_destinations
+from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
+from spanhouse_alerting.files.alerting_file import AlertingFile, TenantSection
+from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile, read_alertmanager_file
 from spanhouse_alerting.files.rule_file import RuleFile, RuleGroup
 from spanhouse_alerting.regex import compile_regex
 from spanhouse_alerting.routing.reachability import unreachable_routes

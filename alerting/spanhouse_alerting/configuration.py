@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import xxhash
+from spanhouse_runtime.config_file import InvalidFile, describe_problems, read_document
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_alerting.alert import SEVERITY_ALIASES
@@ -20,7 +21,6 @@ from spanhouse_alerting.files.alertmanager_file import (
     default_alertmanager_file,
     read_alertmanager_file,
 )
-from spanhouse_alerting.files.documents import InvalidFile, describe_problems, read_document
 from spanhouse_alerting.files.rule_file import RuleFile, RuleGroup
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.rules import builtin_groups

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from spanhouse_storage.declared_metric import DeclaredMetrics, counter, gauge
+from spanhouse_runtime.declared_metric import DeclaredMetrics, counter, gauge
 
 from spanhouse_alerting.notification import Attempt
 

@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from prometheus_client import CollectorRegistry
+from spanhouse_runtime.config_file import format_duration
 from spanhouse_storage import ShardUnavailable, Store, StoreError
 from spanhouse_storage.cluster.health import find_shard_error
 from spanhouse_storage.leases import HOLD_SECONDS
@@ -22,7 +23,6 @@ from spanhouse_alerting.delivery.sending import deliver
 from spanhouse_alerting.evaluation.evaluator import MAX_CATCH_UP
 from spanhouse_alerting.evaluation.status import GroupStatus
 from spanhouse_alerting.external_alerts import ExternalAlert
-from spanhouse_alerting.files.documents import format_duration
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.stored_group import StoredGroup
 from spanhouse_alerting.incidents.incident import Incident

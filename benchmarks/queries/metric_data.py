@@ -16,8 +16,8 @@ from prometheus_client import CollectorRegistry
 from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.metric_rollup.rollup import MetricRollup
+from spanhouse_runtime.concurrently import run_all
 from spanhouse_storage import QueryLimits, Store
-from spanhouse_storage.concurrently import run_all
 
 TENANT = "default"
 METRIC = "shop.requests"

@@ -9,8 +9,8 @@ from __future__ import annotations
 import os
 import time
 
+from spanhouse_runtime.varint import encode_varint
 from spanhouse_storage import Store
-from spanhouse_storage.varint import encode_varint
 
 PART_SPANS = 1000
 _PART_BYTES = 41 * PART_SPANS

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from prometheus_client import CollectorRegistry
-from spanhouse_storage.declared_metric import DeclaredMetrics, counter
+from spanhouse_runtime.declared_metric import DeclaredMetrics, counter
 
 from spanhouse_access.errors import AccessError, Forbidden, TooManyAttempts, Unauthenticated
 

@@ -9,8 +9,8 @@ from typing import Any, Literal, NamedTuple, cast
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
+from spanhouse_runtime.concurrently import both, every
 from spanhouse_storage.columns import Columns, Flags, Names, columns_of
-from spanhouse_storage.concurrently import both, every
 
 from spanhouse_calls.calls import CONNECTIONS, Calls
 from spanhouse_calls.exemplars import Exemplars

@@ -11,8 +11,8 @@ from typing import Any
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
+from spanhouse_runtime.concurrently import both
 from spanhouse_storage.columns import Flags, Names
-from spanhouse_storage.concurrently import both
 from spanhouse_storage.errors import QueryTooLarge
 
 from spanhouse_calls.addresses import ServiceAddress, find_addresses

@@ -10,8 +10,7 @@ from typing import Any, Self
 
 import numpy as np
 from numpy.typing import NDArray
-
-from spanhouse_storage.varint import decode_varint, encode_varint
+from spanhouse_runtime.varint import decode_varint, encode_varint
 
 Columns = dict[str, NDArray[Any]]
 Flags = NDArray[np.bool_]

@@ -13,8 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import xxhash
-
-from spanhouse_storage.varint import decode_varint, encode_varint
+from spanhouse_runtime.varint import decode_varint, encode_varint
 
 SEGMENT_SUFFIX = ".frames"
 DIGEST_SIZE = 16

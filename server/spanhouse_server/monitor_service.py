@@ -7,7 +7,6 @@ import socket
 from collections.abc import Coroutine
 from contextlib import AsyncExitStack
 
-from spanhouse_alerting.files.documents import InvalidFile
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
 from spanhouse_monitors.backlog import BacklogAnnouncer
@@ -18,6 +17,7 @@ from spanhouse_monitors.primary.group import Group
 from spanhouse_monitors.primary.http_api import primary_endpoints
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint
+from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.tenant import DEFAULT_TENANT
 from starlette.types import ASGIApp

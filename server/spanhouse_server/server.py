@@ -14,7 +14,6 @@ from urllib.parse import urlsplit
 from prometheus_client import CollectorRegistry
 from spanhouse_access.control import AccessControl
 from spanhouse_alerting.configuration import Configuration
-from spanhouse_alerting.files.documents import InvalidFile
 from spanhouse_alerting.http_api.app import alerting_endpoints
 from spanhouse_alerting.http_api.summary import AlertingSource
 from spanhouse_alerting.runtime import AlertingOptions
@@ -26,6 +25,7 @@ from spanhouse_query import QueryConfig, QueryMetrics, create_app
 from spanhouse_query.http_api.admission import may_read
 from spanhouse_query.http_api.endpoint import EndpointAdapter
 from spanhouse_query.http_api.middleware import ResponseHeadersMiddleware
+from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_storage import DataDirectory, Store, StoreError, check_schema
 from starlette.types import ASGIApp
 

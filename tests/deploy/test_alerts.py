@@ -5,8 +5,8 @@ import yaml
 from prometheus_client import CollectorRegistry
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_query.http_api.problems import store_problem
+from spanhouse_runtime.declared_metric import DeclaredMetric
 from spanhouse_storage import QueryTimeout, QueryTooLarge, StoreError, StoreUnavailable
-from spanhouse_storage.declared_metric import DeclaredMetric
 
 from docs.tables import ALERTING_METRICS, COLLECTOR_METRICS, PROCESS_METRICS, QUERY_METRICS
 from tests.deploy.conftest import DEPLOY, ROOT

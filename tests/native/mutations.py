@@ -4,7 +4,7 @@ import os
 import random
 import time
 
-from spanhouse_storage.varint import decode_varint, encode_varint
+from spanhouse_runtime.varint import decode_varint, encode_varint
 
 from tests.support.effort import FULL_EFFORT, IS_FUZZING
 

@@ -15,6 +15,7 @@ PACKAGES = {
     "spanhouse_demo": "demo",
     "spanhouse_monitors": "monitors",
     "spanhouse_query": "query",
+    "spanhouse_runtime": "core",
     "spanhouse_server": "server",
     "spanhouse_storage": "core",
 }

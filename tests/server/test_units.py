@@ -1,7 +1,7 @@
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from spanhouse_server.configuration.units import format_duration, format_size, parse_duration, parse_size
+from spanhouse_runtime.units import format_duration, format_size, parse_duration, parse_size
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from spanhouse_collector.exporter.deduplication_window import DeduplicationWindow
 from spanhouse_collector.write_ahead_log import Segment
-from spanhouse_storage.durable_files import write_durably
+from spanhouse_runtime.durable_files import write_durably
 
 from tests.storage.test_deduplication import count_spans, insert_same_segment
 from tests.support.command import SEGMENT_AGE, running_server

@@ -13,10 +13,10 @@ from pydantic import AfterValidator, Field, ValidationError, model_validator
 from spanhouse_query.metrics.promql import BadExpression, parse
 from spanhouse_query.metrics.promql.parser import selectors_in, strip_parentheses
 from spanhouse_query.metrics.series import METRIC_NAME
+from spanhouse_runtime.config_file import Section
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.insight import Finding
-from spanhouse_alerting.files.documents import Section
 from spanhouse_alerting.files.rule_file import RuleGroup, suggest_underscores
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record

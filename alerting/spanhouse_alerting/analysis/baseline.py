@@ -15,6 +15,7 @@ from anyio import to_thread
 from pydantic import field_validator
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.arrays import Integers
+from spanhouse_runtime.config_file import parse_duration
 
 from spanhouse_alerting.alert import fingerprint
 from spanhouse_alerting.analysis.base import DAY, HOUR, STEP, Result, Sample, latest_step
@@ -28,7 +29,6 @@ from spanhouse_alerting.analysis.expected_range import (
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
-from spanhouse_alerting.files.documents import parse_duration
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record

@@ -12,13 +12,13 @@ from pydantic import FiniteFloat, model_validator
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.arrays import Floats
 from spanhouse_query.metrics.trends import fit_trend
+from spanhouse_runtime.config_file import Duration, format_duration
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import DAY, HOUR, MINUTE, STEP, Result, Sample, latest_step
 from spanhouse_alerting.analysis.insight import Finding, Insight
 from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
-from spanhouse_alerting.files.documents import Duration, format_duration
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState

@@ -13,12 +13,12 @@ from spanhouse_query.metrics.series import METRIC_NAME
 from spanhouse_query.metrics.series.prometheus_names import label_name
 from spanhouse_query.store_access.span_filter import build_span_filter
 from spanhouse_query.store_access.time_range import MILLISECOND, TimeRange
+from spanhouse_runtime.config_file import Duration
 from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import DAY, DELAY, MINUTE, ConfiguredAnalysis, Result, Sample, SeriesName
 from spanhouse_alerting.analysis.insight import Finding
-from spanhouse_alerting.files.documents import Duration
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState

@@ -14,11 +14,11 @@ from pydantic import field_validator, model_validator
 from spanhouse_query.metrics.promql.parser import strip_parentheses
 from spanhouse_query.metrics.series import Steps
 from spanhouse_query.store_access.time_range import parse_duration
+from spanhouse_runtime.config_file import Duration, format_duration
 
 from spanhouse_alerting.analysis.base import DAY, AlertingAnalysis, Result, latest_step, parse_expression, step_samples
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.evaluation.promql import evaluate_expression
-from spanhouse_alerting.files.documents import Duration, format_duration
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState

@@ -22,8 +22,7 @@ from pydantic import (
     field_validator,
     model_validator,
 )
-
-from spanhouse_alerting.files.documents import Location, Problem, Section, reject
+from spanhouse_runtime.config_file import Location, Problem, Section, reject
 
 PORTS = {"http": 80, "https": 443, "socks5": 1080, "socks5h": 1080}
 TlsVersion = Literal["TLS10", "TLS11", "TLS12", "TLS13"]

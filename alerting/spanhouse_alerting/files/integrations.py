@@ -10,6 +10,7 @@ from typing import Any, ClassVar, Self
 from urllib.parse import urlsplit
 
 from pydantic import Field, SecretStr, field_validator, model_validator
+from spanhouse_runtime.config_file import Duration, Problem, parse_duration
 
 from spanhouse_alerting.files.connections import (
     Address,
@@ -20,7 +21,6 @@ from spanhouse_alerting.files.connections import (
     TlsConfig,
     is_loopback,
 )
-from spanhouse_alerting.files.documents import Duration, Problem, parse_duration
 
 PAGERDUTY_URL = "https://events.pagerduty.com/v2/enqueue"
 

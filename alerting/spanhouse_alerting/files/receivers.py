@@ -15,8 +15,8 @@ from pydantic import (
     field_validator,
     model_validator,
 )
+from spanhouse_runtime.config_file import Section
 
-from spanhouse_alerting.files.documents import Section
 from spanhouse_alerting.files.integrations import GlobalSettings, Integration
 from spanhouse_alerting.receivers.alertmanager import AlertmanagerConfig
 from spanhouse_alerting.receivers.discord import DiscordConfig

@@ -15,8 +15,8 @@ import promql_parser as nodes
 from pydantic import BaseModel, Field, ModelWrapValidatorHandler, field_validator, model_validator
 from spanhouse_query.metrics.promql import BadExpression, parse
 from spanhouse_query.metrics.promql.parser import is_range_vector, selectors_in, strip_parentheses
+from spanhouse_runtime.config_file import CombinedDocuments, Duration, Problem, Section, reject
 
-from spanhouse_alerting.files.documents import CombinedDocuments, Duration, Problem, Section, reject
 from spanhouse_alerting.templates import TemplateError, check_rule_template
 
 DEFAULT_INTERVAL = 30_000

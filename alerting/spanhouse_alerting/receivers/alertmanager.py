@@ -9,13 +9,13 @@ from dataclasses import replace
 from urllib.parse import urlsplit
 
 from pydantic import SecretStr
+from spanhouse_runtime.config_file import Duration
 
 from spanhouse_alerting.alert import Alert, Labels
 from spanhouse_alerting.delivery.exchange import Exchange, run_exchange
 from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.delivery.message import Message, format_time
 from spanhouse_alerting.files.connections import File, HttpConfig, SecretUrl
-from spanhouse_alerting.files.documents import Duration
 from spanhouse_alerting.files.integrations import (
     HttpIntegration,
 )

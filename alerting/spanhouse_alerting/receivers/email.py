@@ -15,12 +15,12 @@ from email.utils import formataddr, formatdate, getaddresses
 from typing import Annotated, Literal
 
 from pydantic import Field, field_validator
+from spanhouse_runtime.config_file import Problem, Section
 
 from spanhouse_alerting.delivery.exchange import DeliveryError, single_line, truncate
 from spanhouse_alerting.delivery.message import Message, format_time
 from spanhouse_alerting.delivery.smtp import send_mail
 from spanhouse_alerting.files.connections import SmtpConfig
-from spanhouse_alerting.files.documents import Problem, Section
 from spanhouse_alerting.files.integrations import (
     TimedIntegration,
     named_template,

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from spanhouse_runtime.config_file import Problem, Section
+
 from spanhouse_alerting.delivery.exchange import DeliveryError
 from spanhouse_alerting.delivery.http import HttpError, request
 from spanhouse_alerting.delivery.message import Message, without_empty
 from spanhouse_alerting.files.connections import File, SecretUrl
-from spanhouse_alerting.files.documents import Problem, Section
 from spanhouse_alerting.files.integrations import HttpIntegration, named_template
 from spanhouse_alerting.receivers.markup import escape_mattermost
 from spanhouse_alerting.receivers.slack import SlackField

@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from typing import Any, Self
 
 from pydantic import Field, SecretStr, model_validator
+from spanhouse_runtime.config_file import Problem, Section
 
 from spanhouse_alerting.alert import SEVERITY_ALIASES
 from spanhouse_alerting.delivery.exchange import truncate
 from spanhouse_alerting.delivery.http import HttpError, request
 from spanhouse_alerting.delivery.message import Message, without_empty
 from spanhouse_alerting.files.connections import File, SecretUrl
-from spanhouse_alerting.files.documents import Problem, Section
 from spanhouse_alerting.files.integrations import (
     PAGERDUTY_URL,
     HttpIntegration,

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from typing import Self
 
 from pydantic import SecretStr, model_validator
+from spanhouse_runtime.config_file import Problem, Section
 
 from spanhouse_alerting.delivery.exchange import DeliveryError, truncate
 from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.delivery.message import Message, without_empty
 from spanhouse_alerting.files.connections import File, SecretUrl
-from spanhouse_alerting.files.documents import Problem, Section
 from spanhouse_alerting.files.integrations import (
     GlobalSettings,
     HttpIntegration,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Self
 
 from pydantic import Field, model_validator
+from spanhouse_runtime.config_file import Duration, Section
 
 from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.files.documents import Duration, Section
 from spanhouse_alerting.routing.matchers import Matcher, Matchers
 
 _FIRINGS_RETENTION = 3_600_000

@@ -10,8 +10,7 @@ from typing import Annotated, Self
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
-
-from spanhouse_alerting.files.documents import Section
+from spanhouse_runtime.config_file import Section
 
 _WEEKDAYS = {
     name: day for day, name in enumerate(("sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"))

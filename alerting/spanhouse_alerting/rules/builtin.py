@@ -5,7 +5,8 @@ from __future__ import annotations
 from functools import cache
 from pathlib import Path
 
-from spanhouse_alerting.files.documents import read_document
+from spanhouse_runtime.config_file import read_document
+
 from spanhouse_alerting.files.rule_file import RuleFile, RuleGroup
 
 

@@ -10,7 +10,8 @@ import inspect
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
-from spanhouse_alerting.files.invisible import name_invisible
+from spanhouse_runtime.invisible_characters import name_invisible
+
 from spanhouse_alerting.templates.errors import MismatchError, TemplateError, limit_steps
 from spanhouse_alerting.templates.execution import items_of
 from spanhouse_alerting.templates.syntax import (

@@ -6,7 +6,8 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from spanhouse_alerting.files.invisible import name_invisible
+from spanhouse_runtime.invisible_characters import name_invisible
+
 from spanhouse_alerting.templates.errors import TemplateError
 
 _SPACE = " \t\r\n"

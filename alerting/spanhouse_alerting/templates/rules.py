@@ -13,9 +13,9 @@ from typing import NamedTuple, TypeAlias
 from urllib.parse import urlsplit
 
 from spanhouse_query.metrics.promql import QueryError
+from spanhouse_runtime.config_file import parse_duration
 
 from spanhouse_alerting.alert import Labels
-from spanhouse_alerting.files.documents import parse_duration
 from spanhouse_alerting.templates import humanize
 from spanhouse_alerting.templates.errors import MismatchError, spend
 from spanhouse_alerting.templates.execution import expand

@@ -14,7 +14,7 @@ import time
 from collections import deque
 from pathlib import Path
 
-from spanhouse_storage.durable_files import sync_directory
+from spanhouse_runtime.durable_files import sync_directory
 
 from spanhouse_collector.write_ahead_log import Segment
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import anyio
 from anyio import to_thread
-from spanhouse_storage.durable_files import sync_directory
+from spanhouse_runtime.durable_files import sync_directory
 from spanhouse_storage.frame import SEGMENT_SUFFIX, read_segment
 
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind

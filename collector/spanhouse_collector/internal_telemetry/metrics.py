@@ -6,7 +6,7 @@ from functools import cache
 from itertools import product
 
 from prometheus_client import CollectorRegistry, Counter, Histogram
-from spanhouse_storage.declared_metric import DeclaredMetrics, counter, gauge, histogram
+from spanhouse_runtime.declared_metric import DeclaredMetrics, counter, gauge, histogram
 
 from spanhouse_collector.errors import ERROR_STATUS, RetryCause
 from spanhouse_collector.signals import SIGNALS, OtlpSignal, ValidationResult

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from spanhouse_storage.durable_files import sync_directory
+from spanhouse_runtime.durable_files import sync_directory
 from spanhouse_storage.frame import SEGMENT_SUFFIX, DamagedRange, Frame, scan
 
 from spanhouse_collector.quarantine.quarantine import METADATA_SUFFIX, RETRY_DIRECTORY, QuarantineKind

@@ -10,7 +10,7 @@ from contextlib import suppress
 from enum import StrEnum
 from pathlib import Path
 
-from spanhouse_storage.durable_files import TEMPORARY_SUFFIX, sync_directory, write_durably
+from spanhouse_runtime.durable_files import TEMPORARY_SUFFIX, sync_directory, write_durably
 
 METADATA_SUFFIX = ".json"
 RETRY_DIRECTORY = "retry"

@@ -13,7 +13,7 @@ from functools import cache
 from typing import Any
 
 from google.protobuf.descriptor import FieldDescriptor as Field
-from spanhouse_storage.varint import encode_varint
+from spanhouse_runtime.varint import encode_varint
 
 from spanhouse_collector.signals import Repairs
 from spanhouse_collector.transports.json_value_encoders import (

@@ -15,7 +15,7 @@ from itertools import islice
 from typing import Any
 
 from google.protobuf.descriptor import FieldDescriptor as Field
-from spanhouse_storage.varint import encode_varint
+from spanhouse_runtime.varint import encode_varint
 
 from spanhouse_collector.signals import Repairs
 

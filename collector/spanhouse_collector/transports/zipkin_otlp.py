@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, InstrumentationScope, KeyValue
 from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, Status
-from spanhouse_storage.varint import encode_varint
+from spanhouse_runtime.varint import encode_varint
 
 from spanhouse_collector.transports.conventions import database_attributes, messaging_attributes
 from spanhouse_collector.transports.zipkin_span import MICROSECOND, ZipkinSpan

@@ -13,7 +13,7 @@ from typing import Any
 from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.descriptor_pb2 import DescriptorProto, FieldDescriptorProto
 from google.protobuf.message import DecodeError, Message
-from spanhouse_storage.varint import encode_varint
+from spanhouse_runtime.varint import encode_varint
 
 from spanhouse_collector.signals import Repairs
 from spanhouse_collector.validation.schema_variants import create_variant

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from spanhouse_storage.varint import decode_varint, encode_varint
+from spanhouse_runtime.varint import decode_varint, encode_varint
 
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge
 from spanhouse_collector.signals import OtlpSignal

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from spanhouse_storage.durable_files import TEMPORARY_SUFFIX, sync_directory, write_durably
+from spanhouse_runtime.durable_files import TEMPORARY_SUFFIX, sync_directory, write_durably
 from spanhouse_storage.frame import SEGMENT_SUFFIX, DamagedRange, Frame, read_segment
 
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind

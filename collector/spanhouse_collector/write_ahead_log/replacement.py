@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from spanhouse_storage.durable_files import sync_directory, write_durably
+from spanhouse_runtime.durable_files import sync_directory, write_durably
 from spanhouse_storage.frame import Frame
 
 from spanhouse_collector.write_ahead_log.segment import SHARDS_MARK, VIEWS_MARK, Segment, SegmentShards

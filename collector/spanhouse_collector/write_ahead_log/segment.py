@@ -13,8 +13,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from spanhouse_runtime.durable_files import sync_directory
 from spanhouse_storage import native
-from spanhouse_storage.durable_files import sync_directory
 from spanhouse_storage.frame import SEGMENT_SUFFIX
 
 _PERMANENT_READ_ERRORS = {

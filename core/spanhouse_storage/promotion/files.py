@@ -10,9 +10,10 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Literal
 
+from spanhouse_runtime.durable_files import sync_directory, write_durably
+
 from spanhouse_storage.config import ServerConfig
 from spanhouse_storage.data_dir import DataDirectory
-from spanhouse_storage.durable_files import sync_directory, write_durably
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.promotion.blocks import Block
 from spanhouse_storage.promotion.plan import Plan, Step

@@ -14,10 +14,10 @@ from typing import Any
 
 import anyio
 from anyio import to_thread
+from spanhouse_runtime.durable_files import sync_directory
 
 from spanhouse_storage.config import MIB, EmbeddedConfig, QueryLimits, ServerConfig, StoreConfig
 from spanhouse_storage.data_dir import DataDirectory
-from spanhouse_storage.durable_files import sync_directory
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import check_schema, migrate
 from spanhouse_storage.pool import QueryPool

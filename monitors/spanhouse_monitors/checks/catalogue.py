@@ -8,7 +8,7 @@ from pathlib import Path
 
 import anyio
 from anyio import to_thread
-from spanhouse_alerting.files.documents import InvalidFile, read_document
+from spanhouse_runtime.config_file import InvalidFile, read_document
 from spanhouse_storage import Store, StoreError
 from spanhouse_storage.leases import unix_milliseconds
 from spanhouse_storage.tenant import DEFAULT_TENANT

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
 from spanhouse_alerting.files.alerting_file import TenantName
-from spanhouse_alerting.files.documents import reject
+from spanhouse_runtime.config_file import reject
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_monitors.checks.check import Check, offset_of

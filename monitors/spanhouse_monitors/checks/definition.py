@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Annotated, Any, Literal, Self, TypeAlias, get_args
 
 from pydantic import AfterValidator, ConfigDict, Field, model_validator
-from spanhouse_alerting.files.documents import Problem, reject
+from spanhouse_runtime.config_file import Problem, reject
 
 from spanhouse_monitors.checks import values
 from spanhouse_monitors.checks.keys import Keys

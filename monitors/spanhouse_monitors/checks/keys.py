@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from difflib import get_close_matches
 
 from pydantic import model_validator
-from spanhouse_alerting.files.documents import Section, reject
+from spanhouse_runtime.config_file import Section, reject
 
 
 def suggest(name: str, candidates: Iterable[str]) -> str:

@@ -7,7 +7,7 @@ from pathlib import PurePosixPath, PureWindowsPath
 from typing import Annotated, Literal, TypeAlias
 
 from pydantic import AfterValidator, BeforeValidator, Field, PlainValidator, WithJsonSchema
-from spanhouse_alerting.files.documents import Duration, parse_duration
+from spanhouse_runtime.config_file import Duration, parse_duration
 
 from spanhouse_monitors.checks.json_condition import parse_json_condition
 from spanhouse_monitors.checks.targets import parse_address

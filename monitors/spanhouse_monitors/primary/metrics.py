@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from spanhouse_storage.declared_metric import DeclaredMetrics, gauge
+from spanhouse_runtime.declared_metric import DeclaredMetrics, gauge
 
 
 class GroupMetrics(DeclaredMetrics):

@@ -23,7 +23,7 @@ from spanhouse_query.service_map.topology.answer import Status
 from spanhouse_query.service_map.topology.health import find_problems
 from spanhouse_query.service_map.topology.usual_latency import read_usual_p95
 from spanhouse_query.store_access.time_range import MILLISECOND, TimeRange
-from spanhouse_storage.concurrently import both
+from spanhouse_runtime.concurrently import both
 from spanhouse_storage.leases import unix_milliseconds
 
 from spanhouse_monitors.agreement.agreement import Agreement

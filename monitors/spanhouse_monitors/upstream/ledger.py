@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import Any
 
 import orjson
+from spanhouse_runtime.varint import encode_varint
 from spanhouse_storage import QueryPool
 from spanhouse_storage.columns import native, native_text
-from spanhouse_storage.varint import encode_varint
 
 from spanhouse_monitors.upstream.places import Place
 

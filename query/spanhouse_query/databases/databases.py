@@ -8,7 +8,7 @@ from anyio import to_thread
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
 from spanhouse_calls import EdgeTable
-from spanhouse_storage.concurrently import both
+from spanhouse_runtime.concurrently import both
 
 from spanhouse_query.databases.calls import no_calls, read_calls
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from prometheus_client import CollectorRegistry
+from spanhouse_runtime.declared_metric import DeclaredMetrics, counter, gauge, histogram
 from spanhouse_storage import Store
-from spanhouse_storage.declared_metric import DeclaredMetrics, counter, gauge, histogram
 
 _SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 _PROBLEMS = ("query-timeout", "query-too-large", "query-cancelled", "store-unavailable", "store-error")

@@ -6,7 +6,7 @@ import math
 
 from anyio import to_thread
 from spanhouse_access.roles import Action
-from spanhouse_storage.concurrently import both
+from spanhouse_runtime.concurrently import both
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters

@@ -13,8 +13,8 @@ from spanhouse_calls.addresses import ServiceAddress
 from spanhouse_calls.edges import LATENCIES
 from spanhouse_calls.nested_clients import MAX_LEVELS
 from spanhouse_calls.reading import READ_SETTINGS
+from spanhouse_runtime.concurrently import both
 from spanhouse_storage import QueryTooLarge, Retention
-from spanhouse_storage.concurrently import both
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.live_spans import LiveReader, SpanCounts

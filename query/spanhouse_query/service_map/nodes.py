@@ -9,7 +9,7 @@ from typing import TypeVar
 import numpy as np
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.spans import SERVICE
-from spanhouse_storage.concurrently import every
+from spanhouse_runtime.concurrently import every
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import NO_LATENCY, Place, build_latencies

@@ -16,8 +16,8 @@ from numpy.typing import NDArray
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EDGE
 from spanhouse_calls.rollup_tables import DAYS, DURATION_SUMS, HOURS, MINUTES, EdgeTier
+from spanhouse_runtime.concurrently import every
 from spanhouse_storage import StoreUnavailable
-from spanhouse_storage.concurrently import every
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.reader import Reader

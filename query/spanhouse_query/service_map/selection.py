@@ -12,7 +12,7 @@ from typing import Any
 from anyio import to_thread
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EDGE
-from spanhouse_storage.concurrently import both
+from spanhouse_runtime.concurrently import both
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.filters.related_spans import spans_with

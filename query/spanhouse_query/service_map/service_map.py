@@ -18,7 +18,7 @@ from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_access.roles import Action
 from spanhouse_calls import EdgeTable
-from spanhouse_storage.concurrently import both
+from spanhouse_runtime.concurrently import both
 from starlette.responses import Response
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext

@@ -15,7 +15,7 @@ from typing import Annotated, Any, Literal
 from anyio import to_thread
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 from spanhouse_access.roles import Action
-from spanhouse_storage.concurrently import both
+from spanhouse_runtime.concurrently import both
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.filters import parse_names

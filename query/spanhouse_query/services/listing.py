@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from spanhouse_storage.concurrently import run_both
+from spanhouse_runtime.concurrently import run_both
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.marks import (

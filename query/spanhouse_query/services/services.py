@@ -8,7 +8,7 @@ from typing import Any, Literal, cast
 from anyio import to_thread
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
-from spanhouse_storage.concurrently import run_both
+from spanhouse_runtime.concurrently import run_both
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Duration, RangeParameters

@@ -140,7 +140,7 @@ def analyse(api: Api, look_ahead: str | None, analysis: str) -> None:
 def _read_files(paths: Sequence[Path], tenant: str) -> tuple[FileContents, list[str]]:
     """Return the contents of the valid files, and the errors of the others."""
     from spanhouse_alerting.check import FileContents
-    from spanhouse_alerting.files.documents import InvalidFile
+    from spanhouse_runtime.config_file import InvalidFile
 
     contents, errors = FileContents(), []
     for path in paths:

@@ -65,8 +65,8 @@ def try_(tenant: str, file: Path, name: str) -> None:
 
     Nothing is stored. Exit code 1 means that the check has failed, and 2 that the file or the name is invalid.
     """
-    from spanhouse_alerting.files.documents import InvalidFile, read_document
     from spanhouse_monitors.checks.checks_file import ChecksFile
+    from spanhouse_runtime.config_file import InvalidFile, read_document
 
     try:
         section = read_document(file, ChecksFile).sections.get(tenant)

@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import Any, TypeVar
 from urllib.parse import SplitResult, urlsplit
 
+from spanhouse_runtime.units import format_duration, format_size, parse_duration, parse_size
+
 from spanhouse_server.configuration.address import Address, parse_address
-from spanhouse_server.configuration.units import format_duration, format_size, parse_duration, parse_size
 
 Number = TypeVar("Number", int, float)
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
+from spanhouse_runtime.units import format_size, parse_size
+
 from spanhouse_server.configuration.option_types import OptionType
-from spanhouse_server.configuration.units import format_size, parse_size
 
 _UNLIMITED = "unlimited"
 _ALL_OTHERS = "*"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from prometheus_client import CollectorRegistry, ProcessCollector
-from spanhouse_storage.declared_metric import DeclaredMetrics, gauge
+from spanhouse_runtime.declared_metric import DeclaredMetrics, gauge
 
 
 class ProcessMetrics(DeclaredMetrics):

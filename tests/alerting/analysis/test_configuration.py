@@ -3,7 +3,7 @@ import subprocess
 import pytest
 import yaml
 from spanhouse_alerting.analysis import Baseline, Capacity, Count, Slo
-from spanhouse_alerting.files.documents import InvalidFile, format_duration, parse_document
+from spanhouse_runtime.config_file import InvalidFile, format_duration, parse_document
 
 from tests.support.programs import require_program
 

@@ -14,10 +14,10 @@ import anyio
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.delivery.destinations import Destinations
 from spanhouse_alerting.delivery.sending import deliver
-from spanhouse_alerting.files.documents import parse_document
 from spanhouse_alerting.files.receivers import GlobalSettings, Receiver
 from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.templates import NotificationTemplates
+from spanhouse_runtime.config_file import parse_document
 
 NOW = 1_700_000_000_000
 EXTERNAL_URL = "http://127.0.0.1:1/spanhouse"

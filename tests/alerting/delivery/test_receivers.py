@@ -2,8 +2,8 @@ import sys
 
 import pytest
 from spanhouse_alerting.files.alertmanager_file import read_alertmanager_file
-from spanhouse_alerting.files.documents import InvalidFile
 from spanhouse_alerting.templates import TemplateError
+from spanhouse_runtime.config_file import InvalidFile
 
 from tests.alerting.delivery.recipients import destinations, send
 

@@ -1,10 +1,10 @@
 import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.files.alertmanager_file import default_alertmanager_file, read_alertmanager_file
-from spanhouse_alerting.files.documents import InvalidFile
 from spanhouse_alerting.routing.reachability import unreachable_routes
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.state import TenantState
+from spanhouse_runtime.config_file import InvalidFile
 
 from tests.alerting.routing.timeline import parse_file
 

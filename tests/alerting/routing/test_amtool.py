@@ -7,8 +7,8 @@ import subprocess
 import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.files.alertmanager_file import read_alertmanager_file
-from spanhouse_alerting.files.documents import InvalidFile
 from spanhouse_alerting.routing.router import Router
+from spanhouse_runtime.config_file import InvalidFile
 
 from tests.support.programs import require_program
 

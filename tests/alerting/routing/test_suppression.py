@@ -1,8 +1,8 @@
 import pytest
-from spanhouse_alerting.files.documents import InvalidFile, parse_document
 from spanhouse_alerting.routing.policies import Escalation
 from spanhouse_alerting.routing.router import Suppression
 from spanhouse_alerting.routing.time_intervals import Period
+from spanhouse_runtime.config_file import InvalidFile, parse_document
 
 from tests.alerting.routing.timeline import Timeline, instant
 

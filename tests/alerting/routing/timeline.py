@@ -7,7 +7,6 @@ import yaml
 from pydantic import TypeAdapter
 from spanhouse_alerting.alert import Alert, fingerprint, severity_of
 from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
-from spanhouse_alerting.files.documents import format_duration, parse_document, parse_duration
 from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.routing.dispatch import RECORD_TYPES, dispatch, next_dispatch
 from spanhouse_alerting.routing.matchers import parse_matchers
@@ -15,6 +14,7 @@ from spanhouse_alerting.routing.policies import Escalation, Maintenance
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.state import TenantState
+from spanhouse_runtime.config_file import format_duration, parse_document, parse_duration
 
 ADAPTERS = {record_type: TypeAdapter(record_type) for record_type in (Alert, *RECORD_TYPES)}
 

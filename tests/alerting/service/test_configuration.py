@@ -3,7 +3,7 @@
 import pytest
 from spanhouse_alerting.check import FileContents
 from spanhouse_alerting.configuration import Configuration
-from spanhouse_alerting.files.documents import InvalidFile
+from spanhouse_runtime.config_file import InvalidFile
 
 from tests.alerting.service.files import write_files
 

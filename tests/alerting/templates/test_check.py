@@ -5,7 +5,7 @@ import re
 
 import pytest
 from spanhouse_alerting.check import FileContents
-from spanhouse_alerting.files.documents import InvalidFile
+from spanhouse_runtime.config_file import InvalidFile
 
 RULE = "groups:\n- name: g\n  rules:\n  - alert: A\n"
 ROUTE = "receivers: [{name: a}]\nroute:\n  receiver: a\n"

@@ -5,8 +5,8 @@ import re
 import subprocess
 
 import pytest
-from spanhouse_alerting.files.documents import InvalidFile, parse_document
 from spanhouse_alerting.files.rule_file import RuleFile
+from spanhouse_runtime.config_file import InvalidFile, parse_document
 
 from tests.support.programs import require_program
 

@@ -122,7 +122,7 @@ def parse(data):
 def main():
     """Fuzz with the command line options of libFuzzer."""
     atheris = import_module("atheris")
-    for name in (*(f"spanhouse_collector.{name}" for name in _MODULES), "spanhouse_storage.varint"):
+    for name in (*(f"spanhouse_collector.{name}" for name in _MODULES), "spanhouse_runtime.varint"):
         module = sys.modules[name]
         for value in list(vars(module).values()):
             if callable(value) and getattr(value, "__module__", "") == module.__name__ and hasattr(value, "__code__"):

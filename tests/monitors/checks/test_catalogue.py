@@ -1,9 +1,9 @@
 import anyio
 import pytest
-from spanhouse_alerting.files.documents import InvalidFile
 from spanhouse_monitors.checks import catalogue as catalogue_module
 from spanhouse_monitors.checks.catalogue import Catalogue, EditRejected
 from spanhouse_monitors.checks.definition import StoredDefinition
+from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_storage import StoreUnavailable
 
 pytestmark = pytest.mark.anyio

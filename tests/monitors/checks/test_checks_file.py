@@ -3,9 +3,9 @@ from pathlib import Path
 
 import pytest
 from spanhouse_agent.checks.check import Check as AgentCheck
-from spanhouse_alerting.files.documents import InvalidFile, parse_document
 from spanhouse_monitors.checks.checks_file import ChecksFile, Peers
 from spanhouse_monitors.checks.definition import Definition, Expectations
+from spanhouse_runtime.config_file import InvalidFile, parse_document
 
 GUIDE = (Path(__file__).parents[3] / "docs/guides/checks.md").read_text("utf-8").partition("## Assignment")[0]
 

@@ -10,10 +10,10 @@ from pydantic import RootModel
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import Problem
+from spanhouse_runtime.config_file import format_duration
 from starlette.responses import PlainTextResponse, Response
 
 from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
-from spanhouse_alerting.files.documents import format_duration
 from spanhouse_alerting.http_api.alertmanager.adapter import Message, Time
 from spanhouse_alerting.http_api.alertmanager.alerts import ReceiverName, ReceiversParameters
 from spanhouse_alerting.routing.time_intervals import Period

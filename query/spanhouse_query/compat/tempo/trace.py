@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 
-from spanhouse_storage.varint import encode_varint
+from spanhouse_runtime.varint import encode_varint
 from starlette.responses import Response
 
 from spanhouse_query.compat.tempo.app import TempoEndpoint

@@ -11,7 +11,7 @@ from functools import partial
 from typing import TypeVar
 
 from anyio import to_thread
-from spanhouse_storage.concurrently import every
+from spanhouse_runtime.concurrently import every
 
 from spanhouse_query.metrics.clickhouse.minutes.evaluation import (
     can_use_minutes,

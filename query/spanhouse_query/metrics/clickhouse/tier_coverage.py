@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from spanhouse_storage.concurrently import both
+from spanhouse_runtime.concurrently import both
 
 from spanhouse_query.metrics.series.steps import Steps
 from spanhouse_query.store_access.reader import Reader

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from anyio import to_thread
 from spanhouse_calls import EdgeTable
-from spanhouse_storage.concurrently import run_both
+from spanhouse_runtime.concurrently import run_both
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import Place

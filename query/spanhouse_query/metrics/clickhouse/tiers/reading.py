@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_storage.concurrently import every
+from spanhouse_runtime.concurrently import every
 
 from spanhouse_query.metrics.clickhouse.points.columns import (
     SERIES,

@@ -1,4 +1,4 @@
-"""Declaration of Prometheus metrics and their documentation. All packages use it, so it is in the lowest one."""
+"""Declaration of Prometheus metrics and their documentation."""
 
 from __future__ import annotations
 
