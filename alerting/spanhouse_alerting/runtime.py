@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 
 from spanhouse_query import QueryConfig
 from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryPool, Store
-from spanhouse_storage.leases import unix_milliseconds
 
 from spanhouse_alerting.commits.journal import Journal
 from spanhouse_alerting.configuration import Configuration

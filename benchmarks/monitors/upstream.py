@@ -18,10 +18,10 @@ from spanhouse_alerting.queries import TenantQueries
 from spanhouse_monitors.upstream.options import UpstreamOptions
 from spanhouse_monitors.upstream.points import PointSource
 from spanhouse_monitors.upstream.revisions import revise
-from spanhouse_monitors.upstream.rollups import MINUTE
+from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, migrate, open_store
 
-_HOUR = 60 * MINUTE
+_HOUR = 60 * MINUTE_MS
 _METRIC = "concat('system.metric', toString(series % 20))"
 _RESOURCES = """
 INSERT INTO resources (tenant, id, service, attributes, first_seen, last_seen)
@@ -51,7 +51,7 @@ async def _measure(store: Store, agents: int, minutes: int) -> dict[str, float]:
     for sql in (_RESOURCES, _SERIES, _ARRIVAL):
         store.command(sql, {"agents": agents, "until": until})
     for minute in range(minutes):
-        store.command(_POINTS, {"agents": agents, "until": until - minute * MINUTE})
+        store.command(_POINTS, {"agents": agents, "until": until - minute * MINUTE_MS})
     store.command("SYSTEM STOP MERGES")
     options = UpstreamOptions(collectors=(), metrics=["system.*"], min_nodes=5)
     source, pool = PointSource(options.metrics), store.open_pool(1, QueryLimits(seconds=120, threads=1))

@@ -11,8 +11,9 @@ from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
 from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.edges.rollup import EdgeRollup
-from spanhouse_collector.edges.tiers import DAY, EdgeTiers
+from spanhouse_collector.edges.tiers import EdgeTiers
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
+from spanhouse_runtime.units import DAY_S
 from spanhouse_storage import QueryLimits, Store, migrate
 
 from benchmarks.queries.generated_data import (
@@ -135,7 +136,7 @@ async def _roll_up_history(store: Store, pool: TimedPool, dataset: Dataset) -> N
     """Roll the history up into hours and days as the collector does, and record the cost."""
     log_progress("rolling up hours and days")
     pool.statements.clear()
-    start = (dataset.history_end - dataset.days * DAY) // DAY * DAY
+    start = (dataset.history_end - dataset.days * DAY_S) // DAY_S * DAY_S
     tiers = EdgeTiers(store, QueryLimits(seconds=300, threads=1))
     await tiers.step(time.time_ns() // 1000, settled_until=dataset.history_end, since=start)
     for unit, table, per_day in (("hour", "service_edges_1h", 24), ("day", "service_edges_1d", 1)):

@@ -8,7 +8,7 @@ from ipaddress import IPv4Network, IPv6Network
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from spanhouse_storage.config import DAY
+from spanhouse_runtime.units import DAY_S
 
 from spanhouse_access.roles import Grants
 
@@ -38,5 +38,5 @@ class AccessConfig:
     proxy_groups_header: str | None = None
     group_roles: Mapping[str, Grants] = field(default_factory=dict)
     provider: ProviderConfig | None = None
-    session_lifetime: float = 30 * DAY
-    retention_audit: int = 365 * DAY
+    session_lifetime: float = 30 * DAY_S
+    retention_audit: int = 365 * DAY_S

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from prometheus_client import CollectorRegistry
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, Store
-from spanhouse_storage.leases import unix_milliseconds
 
 from spanhouse_access.audit.log import AuditLog
 from spanhouse_access.config import AccessConfig

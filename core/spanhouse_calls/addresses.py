@@ -8,13 +8,13 @@ from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
+from spanhouse_runtime.units import DAY_S
 from spanhouse_storage.columns import Flags, native, native_text
 
 from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_calls.nested_clients import MAX_LEVELS, nested_clients
 from spanhouse_calls.spans import EXTERNAL, SERVICE, CallSpans, KeyIndex, Kind, Pairs, Side
 
-_DAY = 86_400
 # A request that starts later than this after a successful call has ended is a callback, such as a webhook.
 _MAX_DELAY_NS = 10**9
 # If so many more calls succeed without a server span, something else answers at the address.
@@ -59,7 +59,7 @@ def find_addresses(pairs: Pairs, unanswered: CallSpans, names: Sequence[str]) ->
     answers, successes = (np.bincount(part, minlength=len(first)) for part in np.split(group, [len(rows)]))
     is_usual = (successes <= _MAX_UNANSWERED_RATIO * answers)[group[: len(rows)]]
     rows, address = rows[is_usual], address[is_usual]
-    columns = (address, caller.service[rows], callee.service[rows], callee.minute[rows] // _DAY, is_messaging[rows])
+    columns = (address, caller.service[rows], callee.service[rows], callee.minute[rows] // DAY_S, is_messaging[rows])
     distinct = group_rows(*columns)[1]
     return frozenset(
         ServiceAddress(names[host], names[client], names[service], day, is_message)

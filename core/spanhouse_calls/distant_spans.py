@@ -12,6 +12,7 @@ from typing import NamedTuple, Self
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
+from spanhouse_runtime.units import MINUTE_S
 from spanhouse_storage.columns import Flags, Table
 
 from spanhouse_calls.regions import (
@@ -24,7 +25,7 @@ from spanhouse_calls.regions import (
     minutes_between,
     times_sql,
 )
-from spanhouse_calls.spans import MAX_DISPLACEMENT, MINUTE, CallSpans, Kind, Operation, Side, clock_skew, is_displaced
+from spanhouse_calls.spans import MAX_DISPLACEMENT, CallSpans, Kind, Operation, Side, clock_skew, is_displaced
 
 MAX_DISPLACED_SPANS = 1 << 19
 """Limit for the displaced spans that one search reads. An import or a backlog consists of such spans."""
@@ -121,10 +122,10 @@ class DistantSpans:
 
     def __init__(self, read: ReadColumns, minutes: range, lookback: int) -> None:
         self._read = read
-        self._lookback, self._skew = lookback * MINUTE, clock_skew(lookback) * MINUTE
+        self._lookback, self._skew = lookback * MINUTE_S, clock_skew(lookback) * MINUTE_S
         # With this margin, one statement is enough for all spans that are neither long nor displaced.
         margin = self._lookback + 2 * MAX_DISPLACEMENT
-        self._surroundings = np.arange(minutes.start - margin, minutes.stop + margin, MINUTE)
+        self._surroundings = np.arange(minutes.start - margin, minutes.stop + margin, MINUTE_S)
         self._catalog, self._times, self._arrivals = _EMPTY_CATALOG, range(0), NO_MINUTES
 
     async def regions(self, spans: Unmatched, side: Side, searched: range) -> list[tuple[Region, NDArray[np.uint64]]]:

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
+from spanhouse_runtime.units import MINUTE_S
 from spanhouse_storage.columns import Columns, Flags, Names, columns_of
 
 from spanhouse_calls.distant_spans import DistantSpans, Unmatched
@@ -29,7 +30,7 @@ from spanhouse_calls.span_sources import (
     spans_in_role,
     union,
 )
-from spanhouse_calls.spans import MINUTE, NO_SPANS, CallSpans, Side, clock_skew
+from spanhouse_calls.spans import NO_SPANS, CallSpans, Side, clock_skew
 
 Read = Callable[[str, Mapping[str, Any]], Awaitable[bytes]]
 """Runs a statement with bound parameters and returns its answer in the format `Native`."""
@@ -56,12 +57,12 @@ class Part:
 
     @property
     def until(self) -> int:
-        return self.minutes[-1] + MINUTE
+        return self.minutes[-1] + MINUTE_S
 
     @property
     def has_gaps(self) -> bool:
         """Whether this part of the time range leaves out minutes between its first and its last minute."""
-        return self.until - self.since > len(self.minutes) * MINUTE
+        return self.until - self.since > len(self.minutes) * MINUTE_S
 
     def contains(self, keys: NDArray[np.uint64]) -> Flags:
         """Return for each span key whether it is in this part, if minutes are divided. The time is not checked."""
@@ -272,7 +273,7 @@ class SpanReader:
         return {**self.parameters, "since": max(0, minutes.start), "until": minutes.stop}
 
     def _minutes(self, before: int, after: int) -> range:
-        return range(self.part.since - before * MINUTE, self.part.until + after * MINUTE, MINUTE)
+        return range(self.part.since - before * MINUTE_S, self.part.until + after * MINUTE_S, MINUTE_S)
 
 
 async def _in_roles(columns: Columns, *sides: Side) -> CallSpans:

@@ -9,11 +9,11 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
+from spanhouse_runtime.units import DAY_S, MINUTE_S
 from spanhouse_storage.columns import Columns, Flags, Table
 from spanhouse_storage.span_columns import LONG_DURATIONS
 
 from spanhouse_calls.span_sources import Source
-from spanhouse_calls.spans import MINUTE
 
 Minutes = NDArray[np.int64]
 ReadColumns = Callable[[str, Mapping[str, Any]], Awaitable[Columns]]
@@ -22,7 +22,6 @@ ReadColumns = Callable[[str, Mapping[str, Any]], Awaitable[Columns]]
 NO_MINUTES: Minutes = np.zeros(0, np.int64)
 IS_LONG = f"s.duration >= {LONG_DURATIONS.start}"
 
-_DAY = 86_400
 # Reading so few minutes costs less than a lookup in the trace index.
 _FEW_MINUTES = 2
 _MAX_RANGES = 64
@@ -49,7 +48,7 @@ class Region:
     @property
     def bounds(self) -> dict[str, int]:
         """The parameters of `Source.select`."""
-        return {"since": max(0, int(self.minutes[0])), "until": int(self.minutes[-1]) + MINUTE}
+        return {"since": max(0, int(self.minutes[0])), "until": int(self.minutes[-1]) + MINUTE_S}
 
     def where(self, source: Source) -> str:
         """Return the SQL condition for these spans. It names the sorting keys, so that only their rows are read."""
@@ -97,7 +96,7 @@ class Windows(Table):
 
     async def _limit_to_traces(self, read: ReadColumns, minutes: Minutes) -> tuple[NDArray[np.void], Minutes]:
         """Return the traces that can have other spans in these windows, and which of the minutes can have them."""
-        days = np.unique(np.concatenate([minutes, self.minute]).clip(0) // _DAY).astype("<u2")
+        days = np.unique(np.concatenate([minutes, self.minute]).clip(0) // DAY_S).astype("<u2")
         sql = _TRACES.format(days=array_sql("Date", days), traces=array_sql("FixedString(16)", self.trace_id))
         traces = await read(sql, {})
         if not traces:
@@ -115,17 +114,17 @@ def minutes_between(first: Minutes, last: Minutes) -> Minutes:
     if not len(first):
         return NO_MINUTES
     origin = int(first.min())
-    ends = np.bincount((last - origin) // MINUTE + 1)
-    starts = np.bincount((first - origin) // MINUTE, minlength=len(ends))
-    return origin + MINUTE * np.flatnonzero(np.cumsum(starts - ends))
+    ends = np.bincount((last - origin) // MINUTE_S + 1)
+    starts = np.bincount((first - origin) // MINUTE_S, minlength=len(ends))
+    return origin + MINUTE_S * np.flatnonzero(np.cumsum(starts - ends))
 
 
 def _ranges(minutes: Minutes) -> list[tuple[int, int]]:
     """Return start and end of the ranges that have these minutes. If there are too many, the closest are joined."""
     gaps = np.diff(minutes)
     widest = np.argsort(gaps)[1 - _MAX_RANGES :]
-    runs = np.split(minutes, np.sort(widest[gaps[widest] > MINUTE]) + 1)
-    return [(int(run[0]), int(run[-1]) + MINUTE) for run in runs]
+    runs = np.split(minutes, np.sort(widest[gaps[widest] > MINUTE_S]) + 1)
+    return [(int(run[0]), int(run[-1]) + MINUTE_S) for run in runs]
 
 
 def without(minutes: Minutes, excluded: range) -> Minutes:

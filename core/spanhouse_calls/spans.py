@@ -8,13 +8,13 @@ from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
+from spanhouse_runtime.units import MINUTE_S
 from spanhouse_storage.columns import Flags, Table
 
 NODE_TYPES = ("none", "service", "database", "messaging", "external", "user")
 NONE, SERVICE, DATABASE, MESSAGING, EXTERNAL, USER = range(6)
 
-MINUTE = 60
-MAX_DISPLACEMENT = 2 * MINUTE
+MAX_DISPLACEMENT = 2 * MINUTE_S
 """A span is displaced if its minute is further than this from that of its arrival (schema/0020_displaced_spans.sql)."""
 
 _MAX_CLOCK_SKEW = 5
@@ -80,7 +80,7 @@ class CallSpans(Table):
 
     @property
     def start_minute(self) -> NDArray[np.int64]:
-        return self.ts // (MINUTE * 10**9) * MINUTE
+        return self.ts // (MINUTE_S * 10**9) * MINUTE_S
 
     @property
     def is_entry(self) -> Flags:
@@ -178,13 +178,13 @@ def pair(callees: CallSpans, callers: CallSpans, position: NDArray[np.int64], lo
 def _is_within(
     minute: NDArray[np.int64], first: NDArray[np.integer], last: NDArray[np.integer], lookback: int
 ) -> Flags:
-    return np.asarray((minute - first >= -clock_skew(lookback) * MINUTE) & (minute - last <= lookback * MINUTE))
+    return np.asarray((minute - first >= -clock_skew(lookback) * MINUTE_S) & (minute - last <= lookback * MINUTE_S))
 
 
 def _arrived_together(callees: CallSpans, callers: CallSpans, lookback: int) -> Flags:
     """Return for each pair whether one of its spans is displaced, and the other one arrived within the lookback."""
     has_displaced = is_displaced(callees.minute, callees.arrival) | is_displaced(callers.minute, callers.arrival)
-    return np.asarray(has_displaced & (abs(callees.arrival.astype(np.int64) - callers.arrival) <= lookback * MINUTE))
+    return np.asarray(has_displaced & (abs(callees.arrival.astype(np.int64) - callers.arrival) <= lookback * MINUTE_S))
 
 
 def is_displaced(minute: NDArray[np.integer], arrival: NDArray[np.integer]) -> Flags:

@@ -3,7 +3,24 @@
 from __future__ import annotations
 
 import re
+import time
 from fractions import Fraction
+
+MINUTE_S = 60
+HOUR_S = 60 * MINUTE_S
+DAY_S = 24 * HOUR_S
+
+SECOND_MS = 1000
+MINUTE_MS = 60 * SECOND_MS
+HOUR_MS = 60 * MINUTE_MS
+DAY_MS = 24 * HOUR_MS
+
+MICROSECOND_NS = 1000
+MILLISECOND_NS = 1000 * MICROSECOND_NS
+SECOND_NS = 1000 * MILLISECOND_NS
+MINUTE_NS = 60 * SECOND_NS
+HOUR_NS = 60 * MINUTE_NS
+DAY_NS = 24 * HOUR_NS
 
 _SIZE_UNITS = {
     "TiB": 1 << 40,
@@ -21,6 +38,10 @@ _DURATION_UNITS = {"d": 86_400.0, "h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, 
 _SIZE = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([kmgt]?i?b)?", re.IGNORECASE)
 _DURATION_PART = re.compile(r"([0-9]+(?:\.[0-9]+)?)(ns|us|µs|ms|s|m|h|d)")
 _SIZE_UNITS_LOWERCASE = {name.lower(): size for name, size in _SIZE_UNITS.items()}
+
+
+def unix_milliseconds() -> int:
+    return time.time_ns() // MILLISECOND_NS
 
 
 def parse_size(text: str) -> int:

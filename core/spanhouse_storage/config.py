@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from spanhouse_runtime.units import DAY_S
+
 MIB = 1 << 20
-DAY = 86_400
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,12 +45,12 @@ class Retention:
     audit: for the audit log, also independent.
     """
 
-    spans: int = 7 * DAY
-    minutes: int = 30 * DAY
-    hours: int = 365 * DAY
+    spans: int = 7 * DAY_S
+    minutes: int = 30 * DAY_S
+    hours: int = 365 * DAY_S
     days: int | None = None
-    alerts: int = 90 * DAY
-    audit: int = 365 * DAY
+    alerts: int = 90 * DAY_S
+    audit: int = 365 * DAY_S
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -19,6 +19,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import anyio
+from spanhouse_runtime.units import unix_milliseconds
 
 from spanhouse_storage.errors import StoreUnavailable
 from spanhouse_storage.pool import QueryPool
@@ -72,10 +73,6 @@ class Epoch:
     note: str = ""
     is_released: bool = True
     is_settled: bool = False
-
-
-def unix_milliseconds() -> int:
-    return time.time_ns() // 1_000_000
 
 
 def new_claim_id() -> int:

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 
+from spanhouse_runtime.units import DAY_S
+
 from spanhouse_storage.cluster.exclusive import exclusively
-from spanhouse_storage.config import DAY, Retention
+from spanhouse_storage.config import Retention
 from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.store import Store
 
 # Versions of rollups outlive the rollups, which would otherwise seem to be missing.
-_VERSION_MARGIN = 2 * DAY
+_VERSION_MARGIN = 2 * DAY_S
 
 TABLE_TTL = "extract(engine_full, ' TTL (.*?)( SETTINGS|$)')"
 """SQL for the time at which the rows of a table in `system.tables` expire; empty for never."""

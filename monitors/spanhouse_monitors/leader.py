@@ -11,8 +11,9 @@ from functools import partial
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.service import Alerting
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, StoreError
-from spanhouse_storage.leases import Lease, unix_milliseconds
+from spanhouse_storage.leases import Lease
 
 from spanhouse_monitors.agreement.conditions import PARTIAL_ALERT, UNKNOWN_ALERT
 from spanhouse_monitors.backlog import BACKLOG_LEASE, MAX_BACKLOG_SECONDS

@@ -9,8 +9,8 @@ from spanhouse_alerting.queries import TenantQueries
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import Store
-from spanhouse_storage.leases import unix_milliseconds
 
 from spanhouse_monitors.agreement.agreement import Agreement
 from spanhouse_monitors.agreement.http_api import Primary, check_endpoints

@@ -37,7 +37,7 @@ from spanhouse_query.services.totals import all_services, operations_of, totals_
 from spanhouse_query.services.versions import versions_sql as service_versions_sql
 from spanhouse_query.store_access.span_filter import IS_ENTRY_SPAN, SpanFilter
 from spanhouse_query.store_access.tiers import HOUR_TIER, TIERS, TierRange, conditions_by_tier
-from spanhouse_query.store_access.time_range import DAY, HOUR, MINUTE, SPANS_IN_RANGE, TimeRange
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
 from spanhouse_query.traces.analysis.selection import sizes_sql, values_sql
 from spanhouse_query.traces.analysis.tree import TREE_SQL
 from spanhouse_query.traces.attribute_sample import values_sql as attribute_values_sql
@@ -50,6 +50,7 @@ from spanhouse_query.traces.recent_traces import latest_sql
 from spanhouse_query.traces.span_ranges import IN_RANGE, NEXT_PAGE_SQL, RANGES_SQL
 from spanhouse_query.traces.stored_spans import spans_sql
 from spanhouse_query.traces.summaries import page_sql, summaries_sql
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 from spanhouse_storage import Retention
 
 SNAPSHOTS = Path(__file__).parent / "snapshots"
@@ -68,9 +69,9 @@ FILTERED = SpanFilter(compile_filter(parse(FILTER), STORED).sql, {})
 FILTERED_ENTRIES = SpanFilter(f"{FILTERED.sql} AND {IS_ENTRY_SPAN}", FILTERED.parameters)
 GROUPED = Selection(TimeRange(0, 10**18), "service.namespace", None)
 OF_TRACES = Selection(TimeRange(0, 10**18), None, FILTERED)
-RED_SOURCE = select_red_source(TimeRange(DAY - MINUTE, 2 * DAY + HOUR), Retention(), 3 * DAY)
+RED_SOURCE = select_red_source(TimeRange(DAY_NS - MINUTE_NS, 2 * DAY_NS + HOUR_NS), Retention(), 3 * DAY_NS)
 RED = RED_SOURCE.sql
-HOUR_CONDITION = conditions_by_tier([TierRange(HOUR_TIER, TimeRange(DAY, 2 * DAY))])[HOUR_TIER].sql
+HOUR_CONDITION = conditions_by_tier([TierRange(HOUR_TIER, TimeRange(DAY_NS, 2 * DAY_NS))])[HOUR_TIER].sql
 RELATED = parse_traceql(
     '{ kind = server } >> { .deployment = "x" } < { event.n > 1 && traceDuration > 1s && span:childCount > 2 }'
     " ~ { status = error } | by(resource.zone) | avg(duration) > 1ms"
@@ -118,7 +119,7 @@ STATEMENTS = {
     "service_versions": service_versions_sql(SpanFilter(SPANS_IN_RANGE, {}), Bindings()),
     "selection_sizes": sizes_sql(SpanFilter(SPANS_IN_RANGE, {}), FILTERED),
     "selection_values": values_sql(SpanFilter(SPANS_IN_RANGE, {}), FILTERED),
-    "database_statements": statements_sql([TimeRange(0, MINUTE), TimeRange(HOUR, DAY)], Bindings()),
+    "database_statements": statements_sql([TimeRange(0, MINUTE_NS), TimeRange(HOUR_NS, DAY_NS)], Bindings()),
     "trace_tree": TREE_SQL % TRACE_ID_IN,
     "traces_latest": latest_sql(FILTERED, 42),
     "traces_matches": matches_sql(TraceExtent({}, 0, 1), FILTERED, [value_of(Attribute("span", "n"), Bindings())]),

@@ -3,8 +3,9 @@ import math
 from contextlib import closing
 
 import pytest
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, StoreUnavailable, leases, open_store
-from spanhouse_storage.leases import HOLD_SECONDS, TAKEOVER_SECONDS, Lease, unix_milliseconds
+from spanhouse_storage.leases import HOLD_SECONDS, TAKEOVER_SECONDS, Lease
 
 from tests.support.replicas import Replica, create_alerting_tables, lose_request, lose_response
 

@@ -14,6 +14,7 @@ from spanhouse_query.metrics.promql import BadExpression, parse
 from spanhouse_query.metrics.promql.parser import selectors_in, strip_parentheses
 from spanhouse_query.metrics.series import METRIC_NAME
 from spanhouse_runtime.config_file import Section
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.insight import Finding
@@ -22,10 +23,7 @@ from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 
-MINUTE = 60_000
-HOUR = 60 * MINUTE
-DAY = 24 * HOUR
-STEP = 5 * MINUTE
+STEP = 5 * MINUTE_MS
 """Time between the runs of an analysis, and the window of the finest rollup of metrics."""
 DELAY = 30_000
 """How long after a step it is analysed, so that its data has arrived."""
@@ -129,4 +127,4 @@ def step_samples(name: str, labels: Labels, step: int, value: float) -> Iterable
 
     PromQL sees a sample for five minutes, and the next one is stored later than that. So the value is repeated ahead.
     """
-    return [({**labels, METRIC_NAME: name}, at, float(value)) for at in (step, step + STEP - MINUTE)]
+    return [({**labels, METRIC_NAME: name}, at, float(value)) for at in (step, step + STEP - MINUTE_MS)]

@@ -16,9 +16,10 @@ from pydantic import field_validator
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.arrays import Integers
 from spanhouse_runtime.config_file import parse_duration
+from spanhouse_runtime.units import DAY_MS, HOUR_MS
 
 from spanhouse_alerting.alert import fingerprint
-from spanhouse_alerting.analysis.base import DAY, HOUR, STEP, Result, Sample, latest_step
+from spanhouse_alerting.analysis.base import STEP, Result, Sample, latest_step
 from spanhouse_alerting.analysis.expected_range import (
     CONSECUTIVE_STEPS,
     HISTORY_STEPS,
@@ -34,8 +35,8 @@ from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 
-_HISTORY = HISTORY_STEPS * STEP + DAY
-_MODEL_STEPS = 6 * HOUR // STEP
+_HISTORY = HISTORY_STEPS * STEP + DAY_MS
+_MODEL_STEPS = 6 * HOUR_MS // STEP
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,7 +77,7 @@ class Baseline(SeriesAnalysis):
 
     type: ClassVar[str] = "baseline"
 
-    false_alarms: int = 30 * DAY
+    false_alarms: int = 30 * DAY_MS
     location: ZoneInfo | None = None
 
     @field_validator("false_alarms", mode="before")
@@ -86,7 +87,7 @@ class Baseline(SeriesAnalysis):
         if match is None:
             raise ValueError(f"{value!r} is not a rate such as 1 in 30d")
         interval = parse_duration(match[2]) // int(match[1])
-        if not DAY <= interval <= 365 * DAY:
+        if not DAY_MS <= interval <= 365 * DAY_MS:
             raise ValueError("four weeks of history support rates from 1 in 1d to 1 in 1y")
         return interval
 
@@ -121,7 +122,7 @@ class Baseline(SeriesAnalysis):
             local[positions[is_used]] = values[is_used]
             expected[fingerprint(labels)], margins[fingerprint(labels)] = (
                 tuple(float(f"{value:.6g}") if math.isfinite(value) else None for value in week[:_MODEL_STEPS])
-                for week in fit_range(local, self.false_alarms / DAY)
+                for week in fit_range(local, self.false_alarms / DAY_MS)
             )
         return BaselineModel(analysis=self.id, digest=self.digest, start=start, expected=expected, margins=margins)
 

@@ -13,9 +13,10 @@ from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.arrays import Floats
 from spanhouse_query.metrics.trends import fit_trend
 from spanhouse_runtime.config_file import Duration, format_duration
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 
 from spanhouse_alerting.alert import Labels
-from spanhouse_alerting.analysis.base import DAY, HOUR, MINUTE, STEP, Result, Sample, latest_step
+from spanhouse_alerting.analysis.base import STEP, Result, Sample, latest_step
 from spanhouse_alerting.analysis.insight import Finding, Insight
 from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
@@ -23,8 +24,8 @@ from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState
 
-MIN_HORIZON, MAX_HORIZON = 15 * MINUTE, 366 * DAY
-_MAX_DEFAULT_HISTORY = 28 * DAY
+MIN_HORIZON, MAX_HORIZON = 15 * MINUTE_MS, 366 * DAY_MS
+_MAX_DEFAULT_HISTORY = 28 * DAY_MS
 _MAX_STEPS = 28 * 24
 _MIN_VALUES = 6
 
@@ -69,7 +70,7 @@ class Capacity(SeriesAnalysis):
     type: ClassVar[str] = "capacity"
 
     limit: FiniteFloat
-    horizon: Duration = 7 * DAY
+    horizon: Duration = 7 * DAY_MS
     history: Duration | None = None
     direction: Literal["up", "down"] | None = None
 
@@ -77,7 +78,7 @@ class Capacity(SeriesAnalysis):
     def _check_durations(self) -> Self:
         if not MIN_HORIZON <= self.horizon <= MAX_HORIZON:
             raise ValueError("horizon must be between 15m and 1y")
-        if self.history is not None and self.history < max(HOUR, self.horizon // 20):
+        if self.history is not None and self.history < max(HOUR_MS, self.horizon // 20):
             raise ValueError("history must be at least 1h, and at least a twentieth of the horizon")
         return self
 
@@ -88,7 +89,7 @@ class Capacity(SeriesAnalysis):
         return self._warning("CapacityLimit", expr, summary)
 
     async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
-        history = self.history or max(HOUR, min(4 * self.horizon, _MAX_DEFAULT_HISTORY))
+        history = self.history or max(HOUR_MS, min(4 * self.horizon, _MAX_DEFAULT_HISTORY))
         step, end = -(-history // (_MAX_STEPS * STEP)) * STEP, latest_step(now)
         steps = Steps(end - history // step * step, end, step)
         matrix = await evaluate_expression(queries, self.expr, steps, now)
@@ -149,5 +150,11 @@ async def forecast_capacity(queries: TenantQueries, capacity: Capacity, now: int
 
 
 def _approximately(milliseconds: float) -> str:
-    unit, name = (DAY, "d") if milliseconds >= 2 * DAY else (HOUR, "h") if milliseconds >= 2 * HOUR else (MINUTE, "m")
+    unit, name = (
+        (DAY_MS, "d")
+        if milliseconds >= 2 * DAY_MS
+        else (HOUR_MS, "h")
+        if milliseconds >= 2 * HOUR_MS
+        else (MINUTE_MS, "m")
+    )
     return f"{milliseconds / unit:.0f}{name}"

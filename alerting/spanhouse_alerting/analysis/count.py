@@ -12,19 +12,20 @@ from spanhouse_query.filters.values import Bindings, has_value, value_of
 from spanhouse_query.metrics.series import METRIC_NAME
 from spanhouse_query.metrics.series.prometheus_names import label_name
 from spanhouse_query.store_access.span_filter import build_span_filter
-from spanhouse_query.store_access.time_range import MILLISECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_runtime.config_file import Duration
+from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS
 from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_alerting.alert import Labels
-from spanhouse_alerting.analysis.base import DAY, DELAY, MINUTE, ConfiguredAnalysis, Result, Sample, SeriesName
+from spanhouse_alerting.analysis.base import DELAY, ConfiguredAnalysis, Result, Sample, SeriesName
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 
 _MINUTES_PER_RUN = 10
-_MAX_DELAY = 3 * MINUTE
+_MAX_DELAY = 3 * MINUTE_MS
 _MAX_LABEL_LENGTH = 200
 _OVERFLOW_KEY = 0
 _OVERFLOW_LABELS = {"otel_metric_overflow": "true"}
@@ -86,7 +87,7 @@ class CountTotals(Record):
 
     @property
     def expires_at(self) -> int:
-        return self.until + DAY
+        return self.until + DAY_MS
 
 
 class Count(ConfiguredAnalysis):
@@ -107,7 +108,7 @@ class Count(ConfiguredAnalysis):
     group_by: tuple[str, ...] = ()
     max_groups: int = Field(100, ge=1, le=1000)
     delay: Duration = DELAY
-    max_duration: Duration = 15 * MINUTE
+    max_duration: Duration = 15 * MINUTE_MS
 
     @field_validator("q")
     @classmethod
@@ -131,7 +132,7 @@ class Count(ConfiguredAnalysis):
     @field_validator("max_duration")
     @classmethod
     def _check_max_duration(cls, duration: int) -> int:
-        if not 0 < duration <= DAY:
+        if not 0 < duration <= DAY_MS:
             raise ValueError("max_duration must be longer than 0s and at most 1d")
         return duration
 
@@ -139,12 +140,12 @@ class Count(ConfiguredAnalysis):
         return None
 
     async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
-        latest = (now - self.delay) // MINUTE * MINUTE
+        latest = (now - self.delay) // MINUTE_MS * MINUTE_MS
         totals = state[CountTotals].get(self.id)
         if totals is None or totals.group_by != self.group_by or totals.expires_at <= now:
-            totals = CountTotals(analysis=self.id, group_by=self.group_by, until=latest - MINUTE)
-        until = max(totals.until, min(latest, totals.until + _MINUTES_PER_RUN * MINUTE))
-        groups = {group.key: group for group in totals.groups if group.increased_at > until - DAY}
+            totals = CountTotals(analysis=self.id, group_by=self.group_by, until=latest - MINUTE_MS)
+        until = max(totals.until, min(latest, totals.until + _MINUTES_PER_RUN * MINUTE_MS))
+        groups = {group.key: group for group in totals.groups if group.increased_at > until - DAY_MS}
         increases: dict[tuple[int, int], float] = {}
         samples: list[Sample] = []
         for row in await self._read(queries, totals.until, until, [*groups.keys() - {_OVERFLOW_KEY}], now):
@@ -155,17 +156,17 @@ class Count(ConfiguredAnalysis):
                 groups[key] = GroupTotal(key=key, labels=labels, total=0.0, increased_at=until)
                 # A counter begins at 0, so that `increase` sees its first spans.
                 samples.append(self._sample(labels, totals.until, 0.0))
-        for minute in range(totals.until, until, MINUTE):
+        for minute in range(totals.until, until, MINUTE_MS):
             for key, group in groups.items():
                 if increase := increases.get((key, minute)):
-                    group = groups[key] = replace(group, total=group.total + increase, increased_at=minute + MINUTE)
-                samples.append(self._sample(group.labels, minute + MINUTE, group.total))
+                    group = groups[key] = replace(group, total=group.total + increase, increased_at=minute + MINUTE_MS)
+                samples.append(self._sample(group.labels, minute + MINUTE_MS, group.total))
             if not groups and not self.group_by:
-                samples.append(self._sample({}, minute + MINUTE, 0.0))
+                samples.append(self._sample({}, minute + MINUTE_MS, 0.0))
         summary = f"{self.name} has more than {self.max_groups} groups; the others are counted together"
         findings = [Finding(type=self.type, category="overflow", summary=summary)] if _OVERFLOW_KEY in groups else []
         totals = replace(totals, until=until, groups=tuple(groups.values()))
-        return Result(findings, samples, [totals], next_at=until + MINUTE + self.delay)
+        return Result(findings, samples, [totals], next_at=until + MINUTE_MS + self.delay)
 
     async def _read(
         self, queries: TenantQueries, start: int, until: int, known: Sequence[int], now: int
@@ -175,7 +176,7 @@ class Count(ConfiguredAnalysis):
         values = (value_of(name, bind) for name in _parse_groups(self.group_by).values())
         # A value begins with a letter for its type.
         groups = ", ".join(f"toValidUTF8(substringUTF8({value}, 2, {_MAX_LABEL_LENGTH}))" for value in values)
-        starts = TimeRange((start - self.max_duration) * MILLISECOND, until * MILLISECOND)
+        starts = TimeRange((start - self.max_duration) * MILLISECOND_NS, until * MILLISECOND_NS)
         with queries.context(now) as context:
             where = await build_span_filter(context.reader, starts, q=self.q)
             return await context.reader.rows(
@@ -183,7 +184,7 @@ class Count(ConfiguredAnalysis):
                 where.parameters | bind.parameters,
                 known=known,
                 free=max(0, self.max_groups - len(known)),
-                max_duration=self.max_duration * MILLISECOND,
+                max_duration=self.max_duration * MILLISECOND_NS,
                 first_minute=start,
                 until=until,
             )

@@ -9,8 +9,9 @@ from dataclasses import dataclass, replace
 from typing import ClassVar
 
 import anyio
+from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 
-from spanhouse_alerting.analysis.base import DELAY, HOUR, MINUTE, STEP, Analysis, Result, latest_step
+from spanhouse_alerting.analysis.base import DELAY, STEP, Analysis, Result, latest_step
 from spanhouse_alerting.analysis.baseline import Baseline, BaselineModel
 from spanhouse_alerting.analysis.capacity import Capacity
 from spanhouse_alerting.analysis.count import Count, CountTotals
@@ -106,7 +107,7 @@ async def _run(
             _log.warning("analysis %s (tenant %s); it is retried until it succeeds", summary, queries.tenant)
             _log.debug("failure of the analysis %s", analysis.id, exc_info=error)
         # A counter needs a sample each minute. Other analyses may be too expensive to repeat so soon.
-        retry_at = now + MINUTE if isinstance(analysis, Count) else None
+        retry_at = now + MINUTE_MS if isinstance(analysis, Count) else None
         result = Result([Finding(type="analysis", category="failure", summary=summary)], next_at=retry_at)
         has_failed = True
     next_at = result.next_at or latest_step(now) + STEP + DELAY
@@ -121,6 +122,6 @@ def _changed_insights(analysis: str, findings: Sequence[Finding], state: TenantS
     changed = [replace(insight, ended_at=now) for key, insight in previous.items() if key not in current]
     for key, insight in current.items():
         old = previous.get(key)
-        if old is None or (old.category, old.summary) != (insight.category, insight.summary) or old.at <= now - HOUR:
+        if old is None or (old.category, old.summary) != (insight.category, insight.summary) or old.at <= now - HOUR_MS:
             changed.append(insight)
     return changed

@@ -15,8 +15,9 @@ from spanhouse_query.metrics.promql.parser import strip_parentheses
 from spanhouse_query.metrics.series import Steps
 from spanhouse_query.store_access.time_range import parse_duration
 from spanhouse_runtime.config_file import Duration, format_duration
+from spanhouse_runtime.units import DAY_MS
 
-from spanhouse_alerting.analysis.base import DAY, AlertingAnalysis, Result, latest_step, parse_expression, step_samples
+from spanhouse_alerting.analysis.base import AlertingAnalysis, Result, latest_step, parse_expression, step_samples
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.files.rule_file import RuleGroup
@@ -62,7 +63,7 @@ class Slo(AlertingAnalysis):
     type: ClassVar[str] = "slo"
 
     objective: float
-    window: Duration = 30 * DAY
+    window: Duration = 30 * DAY_MS
     service: str = ""
     operation: str = ""
     faster_than: float | None = None
@@ -99,7 +100,7 @@ class Slo(AlertingAnalysis):
             raise ValueError("an objective needs either service, or both errors and total")
         if self.total and (self.operation or self.faster_than):
             raise ValueError("operation and faster_than select spans, so they cannot be used with errors and total")
-        if self.window < DAY:
+        if self.window < DAY_MS:
             raise ValueError("window must be at least 1d")
         return self
 
@@ -154,7 +155,7 @@ class Slo(AlertingAnalysis):
         finding = Finding(
             type=self.type,
             category=category,
-            summary=f"{self.name} {verdict} over the last {self.window / DAY:g}d",
+            summary=f"{self.name} {verdict} over the last {self.window / DAY_MS:g}d",
             labels=self.series_labels,
             start=step - self.window,
             end=step,

@@ -8,8 +8,9 @@ from functools import reduce
 from operator import xor
 
 import anyio
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, Store, StoreUnavailable
-from spanhouse_storage.leases import Epoch, Lease, new_claim_id, unix_milliseconds
+from spanhouse_storage.leases import Epoch, Lease, new_claim_id
 
 from spanhouse_alerting.commits.clean_up import confirm_and_retire, delete_invalid_changes
 from spanhouse_alerting.commits.current import CurrentRecords

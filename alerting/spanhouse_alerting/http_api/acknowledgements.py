@@ -6,10 +6,11 @@ from pydantic import Field
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Instant, Parameters
 from spanhouse_query.http_api.problems import conflict, not_found
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.http_api.answers import MILLISECOND, AcknowledgementAnswer
+from spanhouse_alerting.http_api.answers import AcknowledgementAnswer
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.service import Alerting
 
@@ -62,7 +63,7 @@ async def _acknowledge(
     alerting: Alerting, context: RequestContext, target: str, body: AcknowledgeBody
 ) -> AcknowledgementAnswer:
     now = alerting.clock()
-    until = now + _DEFAULT_ACKNOWLEDGEMENT if body.until is None else max(now, body.until // MILLISECOND)
+    until = now + _DEFAULT_ACKNOWLEDGEMENT if body.until is None else max(now, body.until // MILLISECOND_NS)
     by = context.identity.name or body.by
     acknowledgement = Acknowledgement(target=target, by=by, comment=body.comment, at=now, until=until)
     await alerting.write(context.reader.tenant, [acknowledgement])

@@ -9,10 +9,11 @@ from pydantic import AfterValidator, Field, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Instant
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
 from spanhouse_alerting.alert import SEVERITIES, Alert
-from spanhouse_alerting.http_api.answers import MILLISECOND, AcknowledgementAnswer, AlertAnswer, AlertsAnswer, Status
+from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, AlertAnswer, AlertsAnswer, Status
 from spanhouse_alerting.http_api.listing import MAX_VERSIONS, Limit, ListParameters, list_meta, list_records
 from spanhouse_alerting.incidents.incident import nodes_of
 from spanhouse_alerting.routing.matchers import matches, parse_matchers
@@ -45,7 +46,7 @@ class AlertsParameters(ListParameters):
 
 async def list_alerts(alerting: Alerting, context: RequestContext, parameters: AlertsParameters) -> AlertsAnswer:
     tenant, now, matchers = context.reader.tenant, alerting.clock(), parse_matchers(parameters.filter)
-    at = now if parameters.at is None else min(now, parameters.at // MILLISECOND)
+    at = now if parameters.at is None else min(now, parameters.at // MILLISECOND_NS)
     acknowledgements = alerting.state(tenant)[Acknowledgement]
 
     def includes(alert: Alert) -> bool:

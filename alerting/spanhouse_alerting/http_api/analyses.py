@@ -5,18 +5,12 @@ from __future__ import annotations
 from pydantic import Field, field_validator
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, NoParameters, Parameters
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.analysis import Finding, Insight, forecast_capacity, read_budget
 from spanhouse_alerting.analysis.capacity import MAX_HORIZON, MIN_HORIZON
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
-from spanhouse_alerting.http_api.answers import (
-    MILLISECOND,
-    InsightAnswer,
-    InsightsAnswer,
-    ListMeta,
-    SloAnswer,
-    SlosAnswer,
-)
+from spanhouse_alerting.http_api.answers import InsightAnswer, InsightsAnswer, ListMeta, SloAnswer, SlosAnswer
 from spanhouse_alerting.http_api.listing import ListParameters, list_records
 from spanhouse_alerting.service import Alerting
 
@@ -32,13 +26,13 @@ class ForecastParameters(Parameters):
     @field_validator("look_ahead")
     @classmethod
     def _check_range(cls, duration: int | None) -> int | None:
-        if duration is not None and not MIN_HORIZON <= duration // MILLISECOND <= MAX_HORIZON:
+        if duration is not None and not MIN_HORIZON <= duration // MILLISECOND_NS <= MAX_HORIZON:
             raise ValueError("look_ahead must be between 15m and 366d")
         return duration
 
     @property
     def horizon(self) -> int | None:
-        return None if self.look_ahead is None else self.look_ahead // MILLISECOND
+        return None if self.look_ahead is None else self.look_ahead // MILLISECOND_NS
 
 
 async def list_slos(alerting: Alerting, context: RequestContext, parameters: NoParameters) -> SlosAnswer:
@@ -50,7 +44,7 @@ async def list_slos(alerting: Alerting, context: RequestContext, parameters: NoP
                 name=slo.name,
                 service=slo.service or None,
                 objective=slo.objective,
-                window_ns=slo.window * MILLISECOND,
+                window_ns=slo.window * MILLISECOND_NS,
                 total=budget.total,
                 errors=budget.errors,
                 remaining=budget.remaining,

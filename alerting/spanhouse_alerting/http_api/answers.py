@@ -5,14 +5,13 @@ from __future__ import annotations
 from typing import Annotated, Literal, TypeAlias
 
 from pydantic import BaseModel, ConfigDict, Field, PlainSerializer
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import Resolution, Severity
 from spanhouse_alerting.incidents.incident import Basis, Verdict
 from spanhouse_alerting.notification import Outcome, Reason
 
-MILLISECOND = 1_000_000
-
-Time = Annotated[int, PlainSerializer(lambda milliseconds: str(milliseconds * MILLISECOND), return_type=str)]
+Time = Annotated[int, PlainSerializer(lambda milliseconds: str(milliseconds * MILLISECOND_NS), return_type=str)]
 """Unix milliseconds in Python, a string of nanoseconds in JSON."""
 Status: TypeAlias = Literal["pending", "firing", "acknowledged", "resolved"]
 Health: TypeAlias = Literal["ok", "no data", "error", "unknown"]

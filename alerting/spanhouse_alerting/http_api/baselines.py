@@ -11,13 +11,14 @@ from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.metrics.clickhouse.catalogue import named_parts, read_catalogue
 from spanhouse_query.metrics.promql.parser import selectors_in
 from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Steps
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import fingerprint
 from spanhouse_alerting.analysis.base import STEP, parse_expression
 from spanhouse_alerting.analysis.baseline import Baseline
 from spanhouse_alerting.analysis.series_analysis import split_series
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error, evaluate_expression
-from spanhouse_alerting.http_api.answers import MILLISECOND, BaselineAnswer, BaselinesAnswer, BaselineSeries
+from spanhouse_alerting.http_api.answers import BaselineAnswer, BaselinesAnswer, BaselineSeries
 from spanhouse_alerting.http_api.listing import Limit, list_meta
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.service import Alerting
@@ -40,7 +41,7 @@ async def list_baselines(
         metrics = [entry.metric for entry in entries if entry.metric.name == parameters.metric]
         names = {name for part in named_parts(metrics) for name in (part.prometheus, part.opentelemetry)}
         baselines = [baseline for baseline in baselines if _concerns(baseline, {parameters.metric, *names})]
-    start, end = (max(0, min(now, instant // MILLISECOND)) for instant in (parameters.from_, parameters.to))
+    start, end = (max(0, min(now, instant // MILLISECOND_NS)) for instant in (parameters.from_, parameters.to))
     # Ranges exist only for the steps of the analysis.
     step = STEP * max(1, math.ceil((end - start) / STEP / _MAX_STEPS))
     steps, queries = Steps(start - start % step, end, step), alerting.queries(tenant)

@@ -9,8 +9,9 @@ from typing import Annotated, Self, TypeVar
 from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_query.http_api.parameters import Instant, Parameters
+from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.http_api.answers import MILLISECOND, ListMeta
+from spanhouse_alerting.http_api.answers import ListMeta
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.service import Alerting
 
@@ -39,8 +40,8 @@ class ListParameters(Parameters):
 
     def overlaps(self, start: int, end: int | None) -> bool:
         """Return whether a period in milliseconds overlaps the time range. Without a range, all periods do."""
-        begins_in_time = self.to is None or start * MILLISECOND < self.to
-        return begins_in_time and (self.from_ is None or end is None or end * MILLISECOND >= self.from_)
+        begins_in_time = self.to is None or start * MILLISECOND_NS < self.to
+        return begins_in_time and (self.from_ is None or end is None or end * MILLISECOND_NS >= self.from_)
 
 
 async def list_records(
@@ -60,8 +61,8 @@ async def list_records(
     """
     versions: list[tuple[int, R]] = []
     if parameters.from_ is not None:
-        until = alerting.clock() if parameters.to is None else parameters.to // MILLISECOND
-        since = parameters.from_ // MILLISECOND
+        until = alerting.clock() if parameters.to is None else parameters.to // MILLISECOND_NS
+        since = parameters.from_ // MILLISECOND_NS
         versions = await alerting.journal.history(tenant, record_type, since, until, limit=MAX_VERSIONS)
     records = (*(record for _, record in versions), *alerting.state(tenant)[record_type].values())
     latest = {identity(record): record for record in records}.values()

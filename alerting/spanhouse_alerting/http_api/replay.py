@@ -13,13 +13,14 @@ from spanhouse_query.http_api.parameters import Parameters, RangeParameters
 from spanhouse_query.http_api.problems import invalid_body, not_found
 from spanhouse_query.metrics.promql import BadExpression
 from spanhouse_query.store_access.compute_budget import check_deadline
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.replay import replay
 from spanhouse_alerting.evaluation.transitions import QUIET_PERIOD, begin, calm_down, fire, resolve
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.http_api.alerts import alert_answer
-from spanhouse_alerting.http_api.answers import MILLISECOND, ReplayAnswer
+from spanhouse_alerting.http_api.answers import ReplayAnswer
 from spanhouse_alerting.http_api.listing import Limit, list_meta
 from spanhouse_alerting.http_api.notifications import notification_answer
 from spanhouse_alerting.notification import Notification
@@ -57,7 +58,7 @@ async def replay_group(alerting: Alerting, context: RequestContext, parameters: 
     group = body.group or alerting.rule_groups(tenant).get(body.key or "")
     if group is None:
         raise not_found(f"no rule group with the key {body.key!r} is in use")
-    start, end = body.range.start // MILLISECOND, min(now, (body.range.end - 1) // MILLISECOND)
+    start, end = body.range.start // MILLISECOND_NS, min(now, (body.range.end - 1) // MILLISECOND_NS)
     try:
         result = await replay(
             alerting.queries(tenant),

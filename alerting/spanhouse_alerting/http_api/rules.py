@@ -11,6 +11,7 @@ from pydantic import Field, model_validator
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import conflict, invalid_body, not_found
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.rule_set import identify_rule
@@ -18,7 +19,6 @@ from spanhouse_alerting.evaluation.status import GroupStatus, RuleStatus
 from spanhouse_alerting.files.rule_file import Rule, RuleGroup
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.http_api.answers import (
-    MILLISECOND,
     ConfiguredGroupAnswer,
     ListMeta,
     RuleAnswer,
@@ -154,7 +154,7 @@ def _group_answer(state: GroupState, *, is_paused: bool, is_behind: bool) -> Rul
         key=state.key,
         name=state.group.name,
         source=state.source,
-        interval_ns=state.group.interval * MILLISECOND,
+        interval_ns=state.group.interval * MILLISECOND_NS,
         paused=is_paused,
         evaluated=state.status.evaluated_at if state.status else None,
         behind=is_behind,
@@ -171,8 +171,8 @@ def _rule_answer(
         name=rule.name,
         type="alert" if rule.alert else "record",
         expr=rule.expr,
-        for_ns=rule.for_ * MILLISECOND,
-        keep_firing_for_ns=rule.keep_firing_for * MILLISECOND,
+        for_ns=rule.for_ * MILLISECOND_NS,
+        keep_firing_for_ns=rule.keep_firing_for * MILLISECOND_NS,
         labels=group.labels | rule.labels,
         annotations=rule.annotations,
         health=status.health if status else "unknown",

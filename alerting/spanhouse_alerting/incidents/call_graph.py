@@ -11,7 +11,8 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.changes import EdgeSample, find_changes
 from spanhouse_query.service_map.diff import read_window
 from spanhouse_query.service_map.edges import align_window
-from spanhouse_query.store_access.time_range import HOUR, MILLISECOND, MINUTE, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
 
 Call: TypeAlias = tuple[str, str]
 """The names of a client and a server."""
@@ -37,10 +38,10 @@ class Period:
     @classmethod
     def since(cls, active_at: int, now: int) -> Period:
         """Return the ranges for a problem that rules noticed at `active_at`, usually some minutes after it began."""
-        noticed, end = min(active_at, now) * MILLISECOND, now * MILLISECOND
-        usual_end = (noticed - 5 * MINUTE) // MINUTE * MINUTE
-        recent = TimeRange(max(noticed - MINUTE, end - 5 * MINUTE), end)
-        return cls(align_window(recent, end), align_window(TimeRange(usual_end - HOUR, usual_end), end))
+        noticed, end = min(active_at, now) * MILLISECOND_NS, now * MILLISECOND_NS
+        usual_end = (noticed - 5 * MINUTE_NS) // MINUTE_NS * MINUTE_NS
+        recent = TimeRange(max(noticed - MINUTE_NS, end - 5 * MINUTE_NS), end)
+        return cls(align_window(recent, end), align_window(TimeRange(usual_end - HOUR_NS, usual_end), end))
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,8 @@ from dataclasses import replace
 
 from anyio import to_thread
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import MILLISECOND, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, Period, Reachability, Symptom
@@ -25,7 +26,7 @@ _NEW_FOR = 30 * 60_000
 # Two samples of equal requests can differ by chance, but rarely by this part of their duration.
 _MIN_SLOWDOWN = 0.25
 # Until the server's span has arrived, a failed call looks as if the failure began at the client.
-_SPAN_DELAY = 10 * SECOND
+_SPAN_DELAY = 10 * SECOND_NS
 
 
 def guess_cause(alerts: Sequence[Alert], graph: CallGraph) -> Cause | None:
@@ -99,7 +100,7 @@ def _explain_latency(before: Sequence[Trace], after: Sequence[Trace], services: 
         return None
     cause = _rank(added, sum(added.values()), "latency")
     slowest = dict.fromkeys(trace_id for trace_id, _ in sorted(recent, key=lambda request: -request[1][cause.node]))
-    return replace(cause, added_ms=round(added[cause.node] / MILLISECOND, 3), traces=tuple(slowest)[:_MAX_ITEMS])
+    return replace(cause, added_ms=round(added[cause.node] / MILLISECOND_NS, 3), traces=tuple(slowest)[:_MAX_ITEMS])
 
 
 def _average(requests: Sequence[Counter[str]]) -> dict[str, float]:

@@ -12,12 +12,13 @@ from spanhouse_query.service_map.node_names import display_names
 from spanhouse_query.service_map.peer_services import Peer, find_callees
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.span_filter import SpanFilter, build_span_filter
-from spanhouse_query.store_access.time_range import MINUTE, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.critical_path import find_critical_path
 from spanhouse_query.traces.analysis.tree import SpanTree, build_tree, read_trees
 from spanhouse_query.traces.extent import NO_TRACES, TRACE_ID_IN, TraceExtent
 from spanhouse_query.traces.search import locate_recent_traces
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 MAX_TRACES = 200
 MAX_SPANS = 20_000
@@ -113,8 +114,10 @@ async def read_traces(
 
 async def _read_peers(reader: Reader, extent: TraceExtent) -> dict[str, dict[tuple[str, int], str]]:
     """Return `Trace.peers` by trace id, with the names that the service map shows."""
-    minutes = TimeRange(extent.first, extent.last + 1).align(MINUTE)
-    rows = await reader.rows(_PEERS_SQL, extent.parameters, since=minutes.start // SECOND, until=minutes.end // SECOND)
+    minutes = TimeRange(extent.first, extent.last + 1).align(MINUTE_NS)
+    rows = await reader.rows(
+        _PEERS_SQL, extent.parameters, since=minutes.start // SECOND_NS, until=minutes.end // SECOND_NS
+    )
     node_names = await reader.fetch_node_names()
     databases = display_names(node_names.databases)
     hosts = {Peer(row["service"], row["peer"]) for row in rows if row["peer_type"] in (SERVICE, EXTERNAL)}

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import dataclass, replace
 
+from spanhouse_runtime.units import MINUTE_MS
+
 from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
 from spanhouse_alerting.alert import RESOLVED_RETENTION, Alert
 from spanhouse_alerting.routing.matchers import matches
@@ -14,8 +16,6 @@ from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.routing.tree import GroupIdentity, Node
 from spanhouse_alerting.state import TenantState
-
-_MINUTE = 60_000
 
 
 @dataclass(slots=True)
@@ -201,7 +201,7 @@ class Membership:
         return instant is not None and instant <= self._now
 
     def _check_next_minute(self) -> None:
-        self.deadlines.add(self._now - self._now % _MINUTE + _MINUTE)
+        self.deadlines.add(self._now - self._now % MINUTE_MS + MINUTE_MS)
 
 
 def _episode(alert: Alert) -> tuple[int | None, int | None, bool]:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from spanhouse_query.metrics.series import METRIC_NAME
-from spanhouse_query.store_access.time_range import MILLISECOND, SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.evaluation.recording import Sample, store_series
 from spanhouse_alerting.queries import TenantQueries
@@ -65,7 +66,7 @@ class NewExceptionCounter:
         with self._queries.context(now) as context:
             for release in (await read_releases(context.reader, now - _WATCH_TIME))[:_MAX_RELEASES]:
                 names = {"service": release.service, "version": release.version}
-                time_range = TimeRange((release.since - _COMPARED_TIME) * MILLISECOND, now * MILLISECOND)
+                time_range = TimeRange((release.since - _COMPARED_TIME) * MILLISECOND_NS, now * MILLISECOND_NS)
                 for row in await context.reader.rows(_NEW_TYPES_SQL, range_parameters(time_range), **names):
                     labels = {METRIC_NAME: "traces_new_exceptions", **names, "exception_type": row["type"]}
                     samples.append((labels, now, row["exceptions"]))

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import math
 
+from spanhouse_runtime.units import SECOND_NS
+
 from spanhouse_alerting.templates.errors import MismatchError
 from spanhouse_alerting.templates.formatting import format_value, sprintf
-from spanhouse_alerting.templates.times import SECOND, Duration, Time
+from spanhouse_alerting.templates.times import Duration, Time
 from spanhouse_alerting.templates.values import type_name
 
 
 def to_float(value: object) -> float:
     if isinstance(value, Duration):
-        return value / SECOND
+        return value / SECOND_NS
     if isinstance(value, str | int | float) and not isinstance(value, bool):
         return float(value)
     raise MismatchError(f"a value of type {type_name(type(value))} is not a number")
@@ -61,7 +63,7 @@ def humanize_timestamp(value: object) -> str:
 
 def to_time(value: object) -> Time:
     """Convert unix seconds to a time with a precision of milliseconds."""
-    nanoseconds = to_float(value) * SECOND
+    nanoseconds = to_float(value) * SECOND_NS
     if not abs(nanoseconds) < 2**63:
         raise ValueError(f"{format_value(value)} is not a time in unix seconds")
     return Time(int(Duration(nanoseconds).truncate(10**6)))

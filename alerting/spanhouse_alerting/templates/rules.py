@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 
 from spanhouse_query.metrics.promql import QueryError
 from spanhouse_runtime.config_file import parse_duration
+from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.templates import humanize
@@ -24,7 +25,7 @@ from spanhouse_alerting.templates.inspection import find_problems
 from spanhouse_alerting.templates.output import Output
 from spanhouse_alerting.templates.parser import parse
 from spanhouse_alerting.templates.syntax import Definitions, Template
-from spanhouse_alerting.templates.times import SECOND, Duration
+from spanhouse_alerting.templates.times import Duration
 from spanhouse_alerting.templates.values import Functions, StringMap, Struct, field_of
 
 Query: TypeAlias = Callable[[str], Sequence[tuple[Labels, float]]]
@@ -184,7 +185,7 @@ _FUNCTIONS: Functions = {
     "humanizePercentage": humanize.humanize_percentage,
     "humanizeTimestamp": humanize.humanize_timestamp,
     "toTime": humanize.to_time,
-    "toDuration": lambda value: Duration(humanize.to_float(value) * SECOND),
+    "toDuration": lambda value: Duration(humanize.to_float(value) * SECOND_NS),
     "parseDuration": _parse_duration,
     "now": _now,
     "graphLink": string_function(lambda expression: f"/graph?g0.expr={escape_query(expression)}&g0.tab=0"),

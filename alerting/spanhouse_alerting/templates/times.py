@@ -10,13 +10,14 @@ from time import localtime
 from typing import ClassVar
 from zoneinfo import ZoneInfo
 
+from spanhouse_runtime.units import SECOND_NS
+
 from spanhouse_alerting.templates.errors import spend
 from spanhouse_alerting.templates.values import Bytes, Functions, HasMethods, NamedNumber
 
-SECOND = 10**9
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-_YEAR_ONE = -62_135_596_800 * SECOND
-_CALENDAR_CYCLE = 146_097 * 86_400 * SECOND
+_YEAR_ONE = -62_135_596_800 * SECOND_NS
+_CALENDAR_CYCLE = 146_097 * 86_400 * SECOND_NS
 RFC_3339 = "2006-01-02T15:04:05.999999999Z07:00"
 MONTHS = "January February March April May June July August September October November December".split()  # noqa: SIM905
 WEEKDAYS = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"]
@@ -39,10 +40,10 @@ class Duration(HasMethods, int):
 
     def text(self) -> str:
         sign, size = "-" * (self < 0), abs(self)
-        if 0 < size < SECOND:
+        if 0 < size < SECOND_NS:
             digits, unit = (0, "ns") if size < 1000 else (3, "µs") if size < 10**6 else (6, "ms")
             return sign + _decimal(size, digits) + unit
-        minutes, rest = divmod(size, 60 * SECOND)
+        minutes, rest = divmod(size, 60 * SECOND_NS)
         hours_and_minutes = f"{minutes // 60}h" * (minutes >= 60) + f"{minutes % 60}m" * (minutes > 0)
         return f"{sign}{hours_and_minutes}{_decimal(rest, 9)}s"
 
@@ -56,9 +57,9 @@ class Duration(HasMethods, int):
         "String": text,
         "Round": round,
         "Truncate": truncate,
-        "Hours": lambda duration: duration / (3600 * SECOND),
-        "Minutes": lambda duration: duration / (60 * SECOND),
-        "Seconds": lambda duration: duration / SECOND,
+        "Hours": lambda duration: duration / (3600 * SECOND_NS),
+        "Minutes": lambda duration: duration / (60 * SECOND_NS),
+        "Seconds": lambda duration: duration / SECOND_NS,
         "Abs": lambda duration: Duration(min(abs(duration), 2**63 - 1)),
         "Milliseconds": lambda duration: duration.truncate(10**6) // 10**6,
         "Microseconds": lambda duration: duration.truncate(1000) // 1000,
@@ -96,7 +97,7 @@ class Time(HasMethods):
         """Return the year, and a datetime with the other fields."""
         # datetime cannot convert the zero time to western zones, but the calendar repeats every 400 years.
         cycles = int(self.nanoseconds < _YEAR_ONE // 2)
-        seconds = (self.nanoseconds + cycles * _CALENDAR_CYCLE) // SECOND
+        seconds = (self.nanoseconds + cycles * _CALENDAR_CYCLE) // SECOND_NS
         time = (_EPOCH + timedelta(seconds=seconds)).astimezone(self.zone)
         return time.year - 400 * cycles, time
 
@@ -118,7 +119,7 @@ class Time(HasMethods):
             if element in texts:
                 return texts[element]
             if element[0] in ".,":
-                fraction = element[0] + f"{self.nanoseconds % SECOND:09}"[: len(element) - 1]
+                fraction = element[0] + f"{self.nanoseconds % SECOND_NS:09}"[: len(element) - 1]
                 return fraction.rstrip("0").rstrip(".,") if element[1] == "9" else fraction
             if element[0] in "-Z":
                 offset = f"{time:%z}00"
@@ -144,7 +145,7 @@ class Time(HasMethods):
         year, time = self.calendar()
         seconds = time.hour * 3600 + time.minute * 60 + time.second
         result = from_calendar(year + years, time.month + months, time.day + days, seconds, self.zone)
-        return result.add(self.nanoseconds % SECOND)
+        return result.add(self.nanoseconds % SECOND_NS)
 
     def in_location(self, location: Location) -> Time:
         return Time(self.nanoseconds, location.zone)
@@ -154,13 +155,13 @@ class Time(HasMethods):
         return int((self.calendar()[1].utcoffset() or timedelta()).total_seconds())
 
     def is_summer_time(self) -> bool:
-        return bool(self.calendar()[1].dst()) if self.zone else localtime(self.nanoseconds // SECOND).tm_isdst > 0
+        return bool(self.calendar()[1].dst()) if self.zone else localtime(self.nanoseconds // SECOND_NS).tm_isdst > 0
 
     def go_syntax(self) -> str:
         year, time = self.calendar()
         name = str(self.zone or "Local")
         zone = name if name in ("UTC", "Local") else f'Location("{name}")'
-        clock = f"{time.hour}, {time.minute}, {time.second}, {self.nanoseconds % SECOND}"
+        clock = f"{time.hour}, {time.minute}, {time.second}, {self.nanoseconds % SECOND_NS}"
         return f"time.Date({year}, time.{MONTHS[time.month - 1]}, {time.day}, {clock}, time.{zone})"
 
     def append_format(self, start: Bytes, layout: str) -> Bytes:
@@ -173,7 +174,7 @@ class Time(HasMethods):
     def append_binary(self, start: Bytes) -> Bytes:
         spend(characters=len(start))
         minutes = self.offset() // 60 - (str(self.zone) == "UTC")  # Go marks UTC with -1
-        return Bytes([*start, *struct.pack(">bqih", 1, *divmod(self.nanoseconds - _YEAR_ONE, SECOND), minutes)])
+        return Bytes([*start, *struct.pack(">bqih", 1, *divmod(self.nanoseconds - _YEAR_ONE, SECOND_NS), minutes)])
 
     def compare(self, other: Time) -> int:
         return self.is_after(other) - self.is_before(other)
@@ -203,7 +204,7 @@ class Time(HasMethods):
         "String": lambda time: time.format("2006-01-02 15:04:05.999999999 -0700 MST"),
         "UTC": lambda time: Time(time.nanoseconds),
         "Local": lambda time: Time(time.nanoseconds, None),
-        "Unix": lambda time: time.nanoseconds // SECOND,
+        "Unix": lambda time: time.nanoseconds // SECOND_NS,
         "UnixMilli": lambda time: time.nanoseconds // 10**6,
         "UnixMicro": lambda time: time.nanoseconds // 1000,
         "UnixNano": lambda time: time.nanoseconds,
@@ -215,7 +216,7 @@ class Time(HasMethods):
         "Hour": lambda time: int(time.format("15")),
         "Minute": lambda time: int(time.format("4")),
         "Second": lambda time: int(time.format("5")),
-        "Nanosecond": lambda time: time.nanoseconds % SECOND,
+        "Nanosecond": lambda time: time.nanoseconds % SECOND_NS,
         "GoString": go_syntax,
         "AppendFormat": append_format,
         "AppendText": append_text,
@@ -231,9 +232,9 @@ def from_calendar(year: int, month: int, day: int, seconds: int, zone: tzinfo | 
     """Return the time that a clock in a zone shows. Values overflow, so 32 October is 1 November."""
     cycles, months = divmod((year - 2000) * 12 + month - 1, 400 * 12)
     days = (datetime(2000 + months // 12, months % 12 + 1, 1, tzinfo=UTC) - _EPOCH).days + day - 1
-    clock = Time(cycles * _CALENDAR_CYCLE + (days * 86_400 + seconds) * SECOND, zone)
-    estimate = clock.add(-clock.offset() * SECOND)
-    return clock.add(-estimate.offset() * SECOND)
+    clock = Time(cycles * _CALENDAR_CYCLE + (days * 86_400 + seconds) * SECOND_NS, zone)
+    estimate = clock.add(-clock.offset() * SECOND_NS)
+    return clock.add(-estimate.offset() * SECOND_NS)
 
 
 def in_zone(name: str, time: Time) -> Time:

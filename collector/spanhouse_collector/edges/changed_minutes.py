@@ -23,10 +23,11 @@ from spanhouse_calls.span_sources import (
     union,
 )
 from spanhouse_calls.spans import Side
+from spanhouse_runtime.units import MINUTE_S
 from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_collector.background_job import DatabaseTask
-from spanhouse_collector.edges.units import MINUTE, Unit
+from spanhouse_collector.edges.units import Unit
 
 WATERMARK = "fromUnixTimestamp64Milli({watermark:Int64}, 'UTC')"
 _ARRIVALS = f"""
@@ -126,7 +127,7 @@ class ChangedMinutes(DatabaseTask):
             tenants = sorted({tenant for tenant, start in minutes if first <= start <= last})
             if not tenants:
                 continue
-            end = last + MINUTE
+            end = last + MINUTE_S
             new_spans = {"tenants": tenants, "watermark": watermark, "first": first, "end": end}
             bounds = {"since": first - self._lookback, "until": end + self._lookback}
             candidates = _units(await self._rows(PUBLISHED, tenants=tenants, **bounds)).difference(minutes, pending)
@@ -134,7 +135,7 @@ class ChangedMinutes(DatabaseTask):
                 with_new_traces = await self._search(_WITH_NEW_TRACES, new_spans | bounds)
                 candidates &= with_new_traces
                 shared = [start for _, start in with_new_traces]
-                bounds = {"since": min(shared, default=first), "until": max(shared, default=last) + MINUTE}
+                bounds = {"since": min(shared, default=first), "until": max(shared, default=last) + MINUTE_S}
             if candidates:
                 changed_minutes |= candidates & await self._search(_WITH_NEW_KEYS, new_spans | bounds)
         return changed_minutes

@@ -18,13 +18,14 @@ from spanhouse_calls.distant_spans import IS_DISPLACED, smallest_minutes
 from spanhouse_calls.regions import IS_LONG, Minutes, Region, Windows, array_sql, minutes_between
 from spanhouse_calls.span_sources import CALLED_SOURCES, CALLER_SOURCES, OF_TENANT, PARENTS, Source, union
 from spanhouse_calls.spans import MAX_DISPLACEMENT, Kind, Operation
+from spanhouse_runtime.units import MINUTE_S
 from spanhouse_storage import QueryLimits, Store
 from spanhouse_storage.columns import Columns, Names, columns_of
 from spanhouse_storage.span_columns import start_ns
 
 from spanhouse_collector.background_job import DatabaseTask
 from spanhouse_collector.edges.changed_minutes import PUBLISHED, WATERMARK, new_keys_sql
-from spanhouse_collector.edges.units import MINUTE, Unit
+from spanhouse_collector.edges.units import Unit
 
 Row = Mapping[str, Any]
 
@@ -55,7 +56,7 @@ WHERE tenant = {tenant:String} AND s.minute > toDateTime({first:Int64}, 'UTC')
     AND arrayExists(m -> m >= toInt64(start_minute) - {lookback:UInt32} AND m < toInt64(s.minute) - {lookback:UInt32},
         {minutes:Array(Int64)})
 """
-_START = f"intDiv({start_ns('s.')}, {MINUTE * 10**9}) * {MINUTE}"
+_START = f"intDiv({start_ns('s.')}, {MINUTE_S * 10**9}) * {MINUTE_S}"
 # One row for the parent and for each link. service_key: 0 if children in the same service can change the span's call.
 _LONG_SPANS = f"""
 SELECT trace_id, {_START} AS start, toInt64(toStartOfMinute(s.ts)) AS minute, toUInt8(s.kind) AS kind,
@@ -94,7 +95,7 @@ class DistantMinutes(DatabaseTask):
         for row in rows:
             if not row["is_long"]:
                 displaced[row["tenant"]].append(row)
-            elif row["minute"] - row["other"] == MINUTE:
+            elif row["minute"] - row["other"] == MINUTE_S:
                 starts.update([(row["tenant"], row["other"])] if row["time"] >= watermark else [])
             elif row["time"] >= watermark or tuple(row.values()) not in self._handled:
                 long[row["tenant"]].append(row)

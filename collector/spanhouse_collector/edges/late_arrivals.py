@@ -10,13 +10,13 @@ from __future__ import annotations
 
 from collections import Counter
 
+from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_collector.background_job import DatabaseTask
 
-_MINUTE_MS = 60_000
-_MAX_LAG_MS = 60 * _MINUTE_MS
-_MAX_LAG_OF_VIEWS_MS = 2 * _MINUTE_MS  # `call_halves` has a row for each span, so counting costs far more
+_MAX_LAG_MS = 60 * MINUTE_MS
+_MAX_LAG_OF_VIEWS_MS = 2 * MINUTE_MS  # `call_halves` has a row for each span, so counting costs far more
 
 
 def _period(column: str) -> str:
@@ -63,7 +63,7 @@ class LateArrivals(DatabaseTask):
 
     async def resume(self, watermark: int, counted_since: int, counted_spans: int) -> None:
         """Continue after the process that saved the result of `summarize`."""
-        starts = (*range(counted_since or watermark, watermark, _MINUTE_MS), watermark)
+        starts = (*range(counted_since or watermark, watermark, MINUTE_MS), watermark)
         blocks = await self._count(_BLOCKS, starts, starts[0])
         views = await self._count(_VIEWS, starts, watermark - _MAX_LAG_OF_VIEWS_MS)
         self._starts, self._views, self._incomplete = starts[:-1], views, frozenset()
@@ -74,7 +74,7 @@ class LateArrivals(DatabaseTask):
         since = now - _MAX_LAG_MS
         starts = (
             *(start for start in self._starts if start >= since),
-            *range(max(watermark, since), now, _MINUTE_MS),
+            *range(max(watermark, since), now, MINUTE_MS),
             now,
         )
         blocks = await self._count(_BLOCKS, starts, starts[0])

@@ -18,6 +18,7 @@ from anyio import CapacityLimiter
 from spanhouse_calls import Matching
 from spanhouse_calls.addresses import ADDRESS_COLUMNS, ServiceAddress, encode_addresses
 from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTE_COLUMNS, MINUTES, encode_minutes
+from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_S
 from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_collector.background_job import BackgroundJob
@@ -27,14 +28,14 @@ from spanhouse_collector.edges.changed_minutes import ChangedMinutes
 from spanhouse_collector.edges.distant_minutes import DistantMinutes
 from spanhouse_collector.edges.late_arrivals import LateArrivals
 from spanhouse_collector.edges.sweep import EdgeSweep
-from spanhouse_collector.edges.tiers import DAY, HOUR, EdgeTiers
-from spanhouse_collector.edges.units import MINUTE, IncompleteMinutes, Unit, Window, split_into_windows
+from spanhouse_collector.edges.tiers import EdgeTiers
+from spanhouse_collector.edges.units import IncompleteMinutes, Unit, Window, split_into_windows
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.internal_telemetry.slow_spans import trace_if_slow
 
 logger = logging.getLogger(__name__)
 
-_MAX_WINDOW = 30 * MINUTE
+_MAX_WINDOW = 30 * MINUTE_S
 _SWEEP_INTERVAL_MS = 3_600_000
 _TIER_INTERVAL_MS = 60_000
 _VERSIONS_PER_MS = 1000
@@ -98,7 +99,7 @@ class EdgeRollup(BackgroundJob):
         self._config = config
         self._inserting = inserting
         self._metrics = metrics
-        self._finder = ChangedMinutes(store, self._limits, config.lookback * MINUTE)
+        self._finder = ChangedMinutes(store, self._limits, config.lookback * MINUTE_S)
         self._tiers = EdgeTiers(store, self._limits)
         self._sweeper = EdgeSweep(store, self._limits)
         self._process_digits = secrets.randbelow(_VERSIONS_PER_MS)
@@ -111,8 +112,8 @@ class EdgeRollup(BackgroundJob):
         self._watermark: int | None = None
         self._held_watermark: int | None = None
         self._pending: dict[Unit, int] = {}  # with the watermark from which on their spans arrived
-        self._incomplete = IncompleteMinutes(int(self._config.recheck * 1000), self._config.lookback * MINUTE * 1000)
-        self._distant = DistantMinutes(self._store, self._limits, self._config.lookback * MINUTE)
+        self._incomplete = IncompleteMinutes(int(self._config.recheck * 1000), self._config.lookback * MINUTE_S * 1000)
+        self._distant = DistantMinutes(self._store, self._limits, self._config.lookback * MINUTE_S)
         self._announced = AnnouncedSpans(self._store, self._limits, self._metrics.edge_minutes_incomplete)
         self._late = LateArrivals(self._store, self._limits)
         self._known_addresses: set[tuple[str, ServiceAddress]] = set()
@@ -128,7 +129,7 @@ class EdgeRollup(BackgroundJob):
             return []
         async with self._inserting:
             now: int = (await self._rows(_NOW))[0]["now"]
-        history_since, lookback = self._store.history_since, self._config.lookback * MINUTE
+        history_since, lookback = self._store.history_since, self._config.lookback * MINUTE_S
         if bool(history_since) != (self._held_watermark is not None):
             self.forget_progress()
         watermark = await self._resume(now) if self._watermark is None else self._watermark
@@ -151,12 +152,12 @@ class EdgeRollup(BackgroundJob):
         due = sorted(minute for minute in {*self._pending, *self._incomplete.due(now)} if minute[1] < settled_until)
         if history_since:
             due = [minute for minute in due if minute[1] >= history_since + lookback]
-        changes = [start for _, start in due if start < settled_until // HOUR * HOUR]
+        changes = [start for _, start in due if start < settled_until // HOUR_S * HOUR_S]
         if self._earliest_change is not None:
             changes.append(self._earliest_change)
         self._earliest_change = min(changes, default=None)
         published = []
-        for window in split_into_windows(due, MINUTE, _MAX_WINDOW):
+        for window in split_into_windows(due, MINUTE_S, _MAX_WINDOW):
             published += await self._roll_up(window, now)
         if is_shared:
             self._late.confirm()
@@ -201,7 +202,7 @@ class EdgeRollup(BackgroundJob):
         watermark: int = min(row["watermark"] for row in rows)
         if not self._store.is_embedded:
             await self._late.resume(watermark, progress["counted_since"], progress["counted_spans"])
-        since = _start_of_minute(watermark // 1000) - (self._config.lookback + 2) * MINUTE
+        since = _start_of_minute(watermark // 1000) - (self._config.lookback + 2) * MINUTE_S
         for row in await self._rows(_INCOMPLETE, since=since):
             self._incomplete.record((row["tenant"], row["start"]), now, is_incomplete=True, has_new_spans=True)
         return watermark
@@ -226,7 +227,7 @@ class EdgeRollup(BackgroundJob):
 
     def _complete_since(self, now: int) -> int:
         """Return the first minute whose spans are all still stored, in unix seconds."""
-        return now // 1000 - self._config.retention.spans + self._config.lookback * MINUTE
+        return now // 1000 - self._config.retention.spans + self._config.lookback * MINUTE_S
 
     async def _roll_up(self, window: Window, now: int) -> list[Unit]:
         """Compute the edges of some minutes, and return those that were published. The others stay due."""
@@ -277,10 +278,10 @@ class EdgeRollup(BackgroundJob):
 
     async def _roll_up_tiers(self, now: int, settled_until: int) -> None:
         """Compute edges by hour and day when an hour ends or an earlier one has changed, at most once a minute."""
-        until = settled_until // HOUR * HOUR
+        until = settled_until // HOUR_S * HOUR_S
         has_changed = self._earliest_change is not None or until > self._tiers_until
         if has_changed and now - self._last_tier_step >= _TIER_INTERVAL_MS:
-            minutes_since = (now // 1000 - self._config.retention.minutes) // DAY * DAY + DAY
+            minutes_since = (now // 1000 - self._config.retention.minutes) // DAY_S * DAY_S + DAY_S
             since = max(self._tiers_changed_since(now), minutes_since)
             await self._tiers.step(self._version(), settled_until=settled_until, since=since)
             self._last_tier_step, self._tiers_until, self._earliest_change = now, until, None
@@ -290,7 +291,7 @@ class EdgeRollup(BackgroundJob):
         if not self._last_tier_step:
             return 0
         since = now // 1000 - self._config.retention.spans
-        return (since if self._earliest_change is None else min(since, self._earliest_change)) // DAY * DAY
+        return (since if self._earliest_change is None else min(since, self._earliest_change)) // DAY_S * DAY_S
 
     async def _sweep(self, now: int) -> None:
         """Delete versions an hour after a newer one replaced them, when no query can read them any more."""
@@ -308,4 +309,4 @@ class EdgeRollup(BackgroundJob):
 
 
 def _start_of_minute(seconds: int) -> int:
-    return seconds // MINUTE * MINUTE
+    return seconds // MINUTE_S * MINUTE_S

@@ -13,16 +13,16 @@ from collections.abc import Mapping
 
 from spanhouse_calls.edges import EDGE
 from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTES, EdgeTier
+from spanhouse_runtime.units import DAY_S, HOUR_S
 from spanhouse_storage import QueryTooLarge
 
 from spanhouse_collector.background_job import DatabaseTask
 from spanhouse_collector.edges.units import Unit, Window, split_into_windows
 
-HOUR, DAY = HOURS.seconds, DAYS.seconds
 # A failed attempt may leave rows behind. The next one has another version, so these never count.
 _VERSIONS_PER_ATTEMPT = 1000
 # The rollup, what it is made of, and how many seconds one statement may cover.
-_STEPS = ((HOURS, MINUTES, 6 * HOUR), (DAYS, HOURS, 7 * DAY))
+_STEPS = ((HOURS, MINUTES, 6 * HOUR_S), (DAYS, HOURS, 7 * DAY_S))
 # The trace in the middle of the typical ones of the finer units.
 _TYPICAL = "arraySort(groupArrayIf(e.typical, e.stored > 0))[intDiv(countIf(e.stored > 0) + 1, 2)]"
 _CURRENT_VERSION = "argMax(version, (v.stamp, version))"

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-MINUTE = 60
-
 Unit = tuple[str, int]
 """A tenant, and the start of the unit in unix seconds."""
 

@@ -13,6 +13,7 @@ from collections.abc import Collection, Sequence
 from google.protobuf.message import DecodeError
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage import Store
 from spanhouse_storage.errors import ShardUnavailable
 from spanhouse_storage.frame import Frame
@@ -23,7 +24,6 @@ from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
 from spanhouse_collector.signals.spans import has_valid_ids
 
 _MAX_FRAMES = 500
-_DAY = 86_400 * 10**9
 
 _COUNT = """
 SELECT uniqExact(tenant, trace_id, span_id) AS count FROM all_spans
@@ -64,7 +64,7 @@ def are_spans_stored(signal: OtlpSignal, store: Store, data: memoryview, frames:
     for frame in frames[:: len(frames) // _MAX_FRAMES + 1]:
         for span in _first_and_last_span(bytes(data[frame.body : frame.end])):
             time = _stored_time(frame, span)
-            days[time // _DAY][frame.tenant, span.trace_id.hex(), span.span_id.hex()] = time
+            days[time // DAY_NS][frame.tenant, span.trace_id.hex(), span.span_id.hex()] = time
     if not days:
         return False
     times = max(days.values(), key=len)

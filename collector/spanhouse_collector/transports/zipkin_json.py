@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from spanhouse_runtime.units import MICROSECOND_NS
 
 from spanhouse_collector.errors import MalformedRequest
 from spanhouse_collector.signals import Repairs
@@ -28,7 +29,7 @@ from spanhouse_collector.transports.zipkin_records import (
     find_main_record,
     find_parent_id,
 )
-from spanhouse_collector.transports.zipkin_span import MICROSECOND, Endpoint, ZipkinSpan, merge_records
+from spanhouse_collector.transports.zipkin_span import Endpoint, ZipkinSpan, merge_records
 
 _VERSION_1 = "the body is Zipkin's JSON version 1, which is not supported; send version 2"
 
@@ -148,8 +149,8 @@ class _Request:
         span.trace_id, span.span_id = trace_id, span_id
         span.parent_span_id = (index is None and self._find_local_parent(record)) or span_id
         span.kind = Span.SPAN_KIND_INTERNAL
-        span.start_time_unix_nano = start * MICROSECOND
-        span.end_time_unix_nano = (start + record.header.duration) * MICROSECOND
+        span.start_time_unix_nano = start * MICROSECOND_NS
+        span.end_time_unix_nano = (start + record.header.duration) * MICROSECOND_NS
         return scope, span.SerializeToString()
 
     def _find_local_parent(self, record: _Record) -> bytes | None:

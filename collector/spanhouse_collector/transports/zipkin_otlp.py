@@ -11,10 +11,11 @@ from collections.abc import Iterator, Mapping
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, InstrumentationScope, KeyValue
 from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, Status
+from spanhouse_runtime.units import MICROSECOND_NS
 from spanhouse_runtime.varint import encode_varint
 
 from spanhouse_collector.transports.conventions import database_attributes, messaging_attributes
-from spanhouse_collector.transports.zipkin_span import MICROSECOND, ZipkinSpan
+from spanhouse_collector.transports.zipkin_span import ZipkinSpan
 
 _KINDS = {
     None: Span.SPAN_KIND_INTERNAL,
@@ -45,15 +46,16 @@ def convert_content(zipkin_span: ZipkinSpan) -> tuple[ScopeKey, bytes]:
         tags |= database
         # Zipkin counts a span without a kind as a call if it names both ends.
         kind = "CLIENT" if database or (zipkin_span.service and zipkin_span.peer) else kind
-    start = zipkin_span.start * MICROSECOND
+    start = zipkin_span.start * MICROSECOND_NS
     span = Span(
         name=zipkin_span.name or "",
         kind=_KINDS[kind],
         start_time_unix_nano=start,
-        end_time_unix_nano=start + (zipkin_span.duration or 0) * MICROSECOND,
+        end_time_unix_nano=start + (zipkin_span.duration or 0) * MICROSECOND_NS,
         status=_pop_status(tags),
         events=[
-            Span.Event(time_unix_nano=event.timestamp * MICROSECOND, name=event.value) for event in zipkin_span.events
+            Span.Event(time_unix_nano=event.timestamp * MICROSECOND_NS, name=event.value)
+            for event in zipkin_span.events
         ],
         attributes=[
             *_endpoint_attributes(zipkin_span, tags),

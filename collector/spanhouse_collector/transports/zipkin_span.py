@@ -15,12 +15,12 @@ from pydantic import (
     ValidatorFunctionWrapHandler,
     WrapValidator,
 )
+from spanhouse_runtime.units import MICROSECOND_NS
 
 from spanhouse_collector.transports.json_value_encoders import add_repair, to_text
 from spanhouse_collector.transports.zipkin_records import Header
 
-MICROSECOND = 1000
-_MAX_TIME = (1 << 63) // MICROSECOND
+_MAX_TIME = (1 << 63) // MICROSECOND_NS
 
 
 def _none_if_invalid(value: Any, validate: ValidatorFunctionWrapHandler, info: ValidationInfo[Any]) -> Any:

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import asdict
 
 import anyio
+from spanhouse_runtime.units import HOUR_MS
 from spanhouse_storage import QueryPool, StoreError
 
 from spanhouse_access.audit.records import CHECKPOINT, Event, Head, Record
@@ -17,7 +18,6 @@ from spanhouse_access.rows import insert_rows, select_rows
 
 logger = logging.getLogger("spanhouse")
 
-_HOUR = 3_600_000
 _FLUSH_SECONDS = 5
 _MAX_EVENTS = 1000
 _MAX_READERS = 20_000
@@ -25,7 +25,7 @@ _MAX_READERS = 20_000
 _HEADS = f"""
 SELECT chain, max(number) AS last, argMax(at, number) AS last_at, argMax(hash, number) AS last_hash
 FROM audit_log
-WHERE chain != {{chain:String}} AND at >= (SELECT max(at) FROM audit_log WHERE action = '{CHECKPOINT}') - {_HOUR}
+WHERE chain != {{chain:String}} AND at >= (SELECT max(at) FROM audit_log WHERE action = '{CHECKPOINT}') - {HOUR_MS}
 GROUP BY chain
 ORDER BY chain
 """
@@ -75,7 +75,7 @@ class AuditLog:
         while True:
             try:
                 await self._flush(self._events)
-                if hour != (current_hour := self._clock() // _HOUR):
+                if hour != (current_hour := self._clock() // HOUR_MS):
                     await self.checkpoint()
                     hour = current_hour
                 has_failed = False

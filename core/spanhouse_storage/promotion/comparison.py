@@ -13,7 +13,8 @@ from collections import Counter
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from spanhouse_storage.config import DAY
+from spanhouse_runtime.units import DAY_S
+
 from spanhouse_storage.errors import StoreUnavailable
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.promotion.blocks import WITHIN_PARTITIONS
@@ -35,7 +36,7 @@ async def compare(source: QueryPool, target: QueryPool, steps: Sequence[Step]) -
         table, rule = tables[step.table], step.rule
         expiry = int(time.time()) + _EXPIRY_MARGIN
         is_current = [f"{ttl} > {expiry}" for ttl in sorted({table.ttl, target_tables[step.table].ttl}) if ttl]
-        day = f"intDiv(toUnixTimestamp({rule.time}), {DAY})" if rule.time else "NULL"
+        day = f"intDiv(toUnixTimestamp({rule.time}), {DAY_S})" if rule.time else "NULL"
         sql = f"""
 SELECT {day} AS of_day, toString({rule.insert or 0}) AS of_insert, {rule.measure} AS amount FROM {table.merged}
 WHERE {" AND ".join([step.condition, *is_current])} GROUP BY of_day, of_insert"""
@@ -57,4 +58,4 @@ async def _measure(pool: QueryPool, sql: str) -> Counter[tuple[int | None, str]]
 
 
 def _format_day(number: int | None) -> str:
-    return "" if number is None else f" on {datetime.fromtimestamp(number * DAY, UTC):%Y-%m-%d}"
+    return "" if number is None else f" on {datetime.fromtimestamp(number * DAY_S, UTC):%Y-%m-%d}"

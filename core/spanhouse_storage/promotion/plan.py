@@ -10,7 +10,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from spanhouse_storage.config import DAY
+from spanhouse_runtime.units import DAY_S
+
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.promotion.rules import HISTORY, RECENT_SPANS, RECENT_SUMMARIES, Rule
 from spanhouse_storage.promotion.tables import read_tables
@@ -81,7 +82,7 @@ async def make_plan(source: QueryPool, shards: int, now: int) -> Plan:
 async def _count_rows(source: QueryPool, table: str, rule: Rule, recent: list[int]) -> Counter[int]:
     """Return the number of rows by the start of their day or recent period."""
     time = f"toUnixTimestamp({rule.time})"
-    start = f"multiIf({''.join(f'{time} >= {since}, {since}, ' for since in recent)}intDiv({time}, {DAY}) * {DAY})"
+    start = f"multiIf({''.join(f'{time} >= {since}, {since}, ' for since in recent)}intDiv({time}, {DAY_S}) * {DAY_S})"
     rows = (await source.rows(f"SELECT {start} AS start, count() AS rows FROM {table} GROUP BY start")).rows
     return Counter({row["start"]: row["rows"] for row in rows})
 

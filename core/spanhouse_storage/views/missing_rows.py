@@ -12,7 +12,8 @@ import re
 import time
 from collections.abc import Callable, Collection, Iterator
 
-from spanhouse_storage.config import DAY
+from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_S
+
 from spanhouse_storage.engine import Settings
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.retention import TABLE_TTL
@@ -22,7 +23,6 @@ from spanhouse_storage.store import Store
 RED_TIERS = {"red_1h": "hour", "red_1d": "day"}
 CALL_VIEWS = ("callers_mv", "callees_mv", "call_links_mv")
 
-_MINUTE, _HOUR = 60, 3600
 _SPANS_PER_STATEMENT = 300_000
 _ATTEMPTS = 10
 _PAUSE_SECONDS = 0.2
@@ -78,8 +78,8 @@ class MissingRows:
             for name, function in columns.items()
         )
         count = 0
-        for day in sorted({start // DAY * DAY for start in gaps}):
-            in_day = f"{_between(unit, day, day + DAY)} AND {self._is_retained(table)}"
+        for day in sorted({start // DAY_S * DAY_S for start in gaps}):
+            in_day = f"{_between(unit, day, day + DAY_S)} AND {self._is_retained(table)}"
             rows = f"""
                 SELECT {values}, cityHash64({keys}, spans) AS gap
                 FROM (
@@ -96,7 +96,7 @@ class MissingRows:
         count = 0
         for start, end in self._span_windows(hours):
             # A view looks for parents among the spans that it gets. Those that it does not find cost an unused row.
-            spans = f"FROM (SELECT * FROM spans WHERE {_between('ts', start - _MINUTE, end)})"
+            spans = f"FROM (SELECT * FROM spans WHERE {_between('ts', start - MINUTE_S, end)})"
             in_window = _between("minute", start, end)
             for query, names in zip(queries, columns, strict=True):
                 missing = f"""
@@ -139,7 +139,7 @@ class MissingRows:
         """Yield the start and end of ranges of minutes that together have all rows of `spans` in some hours."""
         if hours is not None and not hours:
             return
-        condition = "true" if hours is None else _between("ts", min(hours), max(hours) + _HOUR)
+        condition = "true" if hours is None else _between("ts", min(hours), max(hours) + HOUR_S)
         self._before_step()
         minutes = self._store.rows(
             "SELECT toUnixTimestamp(toStartOfMinute(ts)) AS start, count() AS spans FROM spans "
@@ -147,17 +147,17 @@ class MissingRows:
         )
         start = end = spans = 0
         for minute in minutes:
-            if spans and (spans + minute["spans"] > _SPANS_PER_STATEMENT or minute["start"] - start >= DAY):
+            if spans and (spans + minute["spans"] > _SPANS_PER_STATEMENT or minute["start"] - start >= DAY_S):
                 yield start, end
                 spans = 0
-            start, end, spans = start if spans else minute["start"], minute["start"] + _MINUTE, spans + minute["spans"]
+            start, end, spans = start if spans else minute["start"], minute["start"] + MINUTE_S, spans + minute["spans"]
         if spans:
             yield start, end
 
     def _is_retained(self, table: str) -> str:
         """Return the condition for rows that have not expired. Others may be missing because they were deleted."""
         ttl = self._table(table)["ttl"]
-        return f"{ttl} > now() + {_HOUR}" if ttl else "true"
+        return f"{ttl} > now() + {HOUR_S}" if ttl else "true"
 
     def _table(self, name: str) -> dict[str, str]:
         return self._store.rows(_TABLE + "{name:String}", {"name": name})[0]

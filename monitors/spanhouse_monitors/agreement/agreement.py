@@ -9,13 +9,14 @@ from dataclasses import dataclass, field
 
 import anyio
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 from spanhouse_storage import StoreError
 
 from spanhouse_monitors.agreement.conditions import Failures, UnknownChecks, certificate_conditions
 from spanhouse_monitors.agreement.minutes import read_checkpoint, record_minutes
 from spanhouse_monitors.agreement.results import ResultReader, read_certificates
 from spanhouse_monitors.agreement.rules import assigned_until
-from spanhouse_monitors.agreement.state import DAY, HOUR, MINUTE, Checkpoint, CheckState
+from spanhouse_monitors.agreement.state import Checkpoint, CheckState
 from spanhouse_monitors.agreement.tally import Tally
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.check import Check
@@ -25,9 +26,9 @@ from spanhouse_monitors.nodes.registry import Queries, Registry
 logger = logging.getLogger("spanhouse")
 
 _RECORDING_DELAY = 20_000
-_MAX_BACKLOG = 6 * HOUR
+_MAX_BACKLOG = 6 * HOUR_MS
 # After an outage, agents need this long to notice that the collector is back and to send what they have spooled.
-_SPOOL_DELAY = MINUTE
+_SPOOL_DELAY = MINUTE_MS
 _CHECK_MINUTES_PER_STEP = 3_000
 _CERTIFICATES_MAX_AGE = 30_000
 _PAUSED = CheckState("paused", None, {})
@@ -125,7 +126,7 @@ class Agreement:
         # A request that has waited for the lock may be a moment behind. Anything more means that the clock was set.
         has_gone_back = now < own.tally.start
         # A tally keeps every location that it has seen, and locations can be the names of short-lived hosts.
-        is_new_day = 0 < own.tally.start // DAY < (due - MINUTE) // DAY
+        is_new_day = 0 < own.tally.start // DAY_MS < (due - MINUTE_MS) // DAY_MS
         if checks is not own.checks or has_gone_back or is_new_day:
             own.checks, own.tally, own.results, own.certificates_read_at = checks, Tally(checks), ResultReader(), 0
         if has_gone_back:
@@ -133,9 +134,9 @@ class Agreement:
         if not own.tally.checks:
             return
         if own.checkpoint is None or own.checkpoint.at < due:
-            after = own.checkpoint.at if own.checkpoint else due - DAY
+            after = own.checkpoint.at if own.checkpoint else due - DAY_MS
             own.checkpoint = await read_checkpoint(reader, after, now) or own.checkpoint
-        start = max(own.tally.start, due - MINUTE)
+        start = max(own.tally.start, due - MINUTE_MS)
         await self._count(own.tally, own.results, reader, start, now, now)
 
     async def _count(self, tally: Tally, results: ResultReader, reader: Reader, start: int, end: int, now: int) -> None:
@@ -146,7 +147,7 @@ class Agreement:
     async def _record(self, own: _Tenant, reader: Reader, now: int) -> None:
         own.leading_since = min(own.leading_since or now, now)
         tally, until = own.tally, _last_due_minute(now)
-        after = max(own.checkpoint.at, until - _MAX_BACKLOG) if own.checkpoint else until - MINUTE
+        after = max(own.checkpoint.at, until - _MAX_BACKLOG) if own.checkpoint else until - MINUTE_MS
         # Without the stored checks, the minute would lose the starts of their states.
         if after >= until or not self.catalogue.is_complete:
             return
@@ -154,14 +155,14 @@ class Agreement:
             if now < own.leading_since + _SPOOL_DELAY:
                 return
             tally = Tally(own.checks)
-            until = min(until, after + max(2, _CHECK_MINUTES_PER_STEP // len(tally.checks)) * MINUTE)
+            until = min(until, after + max(2, _CHECK_MINUTES_PER_STEP // len(tally.checks)) * MINUTE_MS)
             await self._count(tally, ResultReader(), reader, after, until, now)
         own.checkpoint = await record_minutes(reader, tally, after, until, own.checkpoint)
 
 
 def _last_due_minute(now: int) -> int:
     """Return the end of the last minute that is to be recorded."""
-    return (now - _RECORDING_DELAY) // MINUTE * MINUTE
+    return (now - _RECORDING_DELAY) // MINUTE_MS * MINUTE_MS
 
 
 async def _read_certificates(own: _Tenant, reader: Reader, now: int) -> Mapping[str, int]:

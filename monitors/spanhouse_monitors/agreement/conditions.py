@@ -7,9 +7,10 @@ from datetime import UTC, datetime
 from urllib.parse import urlencode
 
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.agreement.details import Details, read_details
-from spanhouse_monitors.agreement.state import MINUTE, CheckState, Run
+from spanhouse_monitors.agreement.state import CheckState, Run
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.condition import Condition
 
@@ -22,7 +23,7 @@ _MAX_NAMED_LOCATIONS = 10
 # These last until somebody changes the check or the agent.
 _PERMANENT_ERRORS = frozenset({"unsupported", "file", "not_allowed", "invalid", "permission"})
 # Shorter than the validity of an alert, so that a new leader renews it in time.
-_MAX_UNKNOWN_TIME = 5 * MINUTE
+_MAX_UNKNOWN_TIME = 5 * MINUTE_MS
 
 
 class Failures:
@@ -66,7 +67,7 @@ class UnknownChecks:
     ) -> list[Condition]:
         """Return the conditions for the states of all checks that are unknown."""
         self._noticed_at = {name: self._noticed_at.get(name, now) for name in states}
-        states = {name: state for name, state in states.items() if now >= self._noticed_at[name] + MINUTE}
+        states = {name: state for name, state in states.items() if now >= self._noticed_at[name] + MINUTE_MS}
         runs = {vote.run for state in states.values() for vote in state.locations.values() if vote.run}
         details = self._details | await read_details(reader, runs - self._details.keys())
         self._details = {run: details[run] for run in runs if run in details}
@@ -96,7 +97,7 @@ def _is_settling(check: Check, state: CheckState, now: int) -> bool:
 
     The results of one run arrive at different times, and some locations notice a change only with their next run.
     """
-    settling_time = min(check.interval, MINUTE) + 2 * check.timeout + _RESULT_DELAY
+    settling_time = min(check.interval, MINUTE_MS) + 2 * check.timeout + _RESULT_DELAY
     return state.state == "partial" and now < (state.since or 0) + settling_time
 
 

@@ -13,13 +13,14 @@ from numpy.typing import NDArray
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice, split_by_tier
 from spanhouse_query.metrics.series import Steps
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import DAY_MS, MINUTE_MS
 
 from spanhouse_monitors.agreement.minutes import RECORDED_STATES
-from spanhouse_monitors.agreement.state import DAY, MINUTE, State
+from spanhouse_monitors.agreement.state import State
 
 Values: TypeAlias = NDArray[np.float64]
 
-TIMELINE_STEP = 30 * MINUTE
+TIMELINE_STEP = 30 * MINUTE_MS
 _MAX_AGE = 30_000
 
 _SERIES = """
@@ -116,7 +117,7 @@ class Overview:
     def timeline(self, name: str) -> list[State | None]:
         """Return the worst known state in each step of the day."""
         if name not in self.day:
-            return [None] * (DAY // TIMELINE_STEP)
+            return [None] * (DAY_MS // TIMELINE_STEP)
         return [
             "down" if down else "partial" if partial else "up" if up else "unknown" if unknown else None
             for up, partial, down, unknown in self.day[name].T.tolist()
@@ -126,11 +127,11 @@ class Overview:
 async def read_overview(reader: Reader, now: int, previous: Overview | None, *, has_checks: bool) -> Overview:
     """Return the overview, and reuse what is still valid of the previous one."""
     end = (now // TIMELINE_STEP + 1) * TIMELINE_STEP
-    start = end - DAY
+    start = end - DAY_MS
     if not has_checks:
         return Overview(now, start, {}, {})
     if previous is None or previous.day_start != start:
-        earlier: Mapping[str, Values] = await read_minutes(reader, start - 29 * DAY, start, 29 * DAY)
+        earlier: Mapping[str, Values] = await read_minutes(reader, start - 29 * DAY_MS, start, 29 * DAY_MS)
     elif abs(now - previous.read_at) < _MAX_AGE:
         return previous
     else:

@@ -11,7 +11,6 @@ from typing import TypeAlias, get_args
 import numpy as np
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_alerting.http_api.answers import MILLISECOND
 from spanhouse_alerting.http_api.listing import Limit
 from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
@@ -20,7 +19,7 @@ from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.service_map.node_names import closest_names
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import finest_tier
-from spanhouse_storage.leases import unix_milliseconds
+from spanhouse_runtime.units import MILLISECOND_NS, unix_milliseconds
 
 from spanhouse_monitors.agreement import history
 from spanhouse_monitors.agreement.agreement import Agreement
@@ -93,13 +92,15 @@ class _Api:
             raise not_found(f"there is no check {name!r}", allowed=closest_names(name, states))
         current = await self._describe(context, [check], states, now, 1)
         stored_step = finest_tier(parameters.from_, context.settings.retention, reader.now).unit
-        window, step_ns = align_to_step(parameters.range, None, min_step=max(stored_step, check.interval * MILLISECOND))
-        after, until, step = window.start // MILLISECOND, window.end // MILLISECOND, step_ns // MILLISECOND
+        window, step_ns = align_to_step(
+            parameters.range, None, min_step=max(stored_step, check.interval * MILLISECOND_NS)
+        )
+        after, until, step = window.start // MILLISECOND_NS, window.end // MILLISECOND_NS, step_ns // MILLISECOND_NS
         times = list(range(after, until, step))
         recorded = await history.read_minutes(reader, after, until, step, name=name)
         minutes = recorded.get(name, np.zeros((len(RECORDED_STATES), len(times))))
         shares = {state: _divide(row, minutes.sum(axis=0)) for state, row in zip(RECORDED_STATES, minutes, strict=True)}
-        start, end = parameters.range.start // MILLISECOND, (parameters.range.end - 1) // MILLISECOND
+        start, end = parameters.range.start // MILLISECOND_NS, (parameters.range.end - 1) // MILLISECOND_NS
         failures = await read_failures(reader, name, start, end, parameters.limit)
         newest_first = sorted(failures, key=lambda run: (-run.at, run))
         return CheckDetails(
@@ -150,7 +151,7 @@ class _Api:
             primary=primary,
             epoch=epoch,
             timeline_from=overview.day_start,
-            timeline_step_ns=history.TIMELINE_STEP * MILLISECOND,
+            timeline_step_ns=history.TIMELINE_STEP * MILLISECOND_NS,
         )
         return ChecksAnswer(checks=answers, meta=meta)
 

@@ -10,8 +10,9 @@ from anyio import to_thread
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import NumberDataPoint
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_monitors.agreement.state import MINUTE, Checkpoint, Outcome, State
+from spanhouse_monitors.agreement.state import Checkpoint, Outcome, State
 from spanhouse_monitors.agreement.tally import Tally
 from spanhouse_monitors.agreement.timeline import Timeline, periods
 
@@ -65,7 +66,7 @@ async def record_minutes(reader: Reader, tally: Tally, after: int, until: int, l
             for key, text in (("check.name", name), ("check.type", check.type), ("state", "")):
                 template.attributes.add(key=key).value.string_value = text
             state_attribute = template.attributes[-1].value
-            for end in range(after + MINUTE, until + 1, MINUTE):
+            for end in range(after + MINUTE_MS, until + 1, MINUTE_MS):
                 template.time_unix_nano = end * 1_000_000
                 for metric, state, value in _summarize(tally, name, end, last):
                     state_attribute.string_value, template.as_double = state, value
@@ -90,6 +91,6 @@ def _summarize(tally: Tally, name: str, end: int, last: Checkpoint | None) -> It
 def _shares(timelines: Iterable[Timeline[str]], states: Iterable[str], end: int) -> list[tuple[str, float]]:
     durations = dict.fromkeys(states, 0)
     for timeline in timelines:
-        for since, until, state in periods(timeline, end - MINUTE, end):
+        for since, until, state in periods(timeline, end - MINUTE_MS, end):
             durations[state] += until - since
-    return [(state, duration / MINUTE) for state, duration in durations.items()]
+    return [(state, duration / MINUTE_MS) for state, duration in durations.items()]

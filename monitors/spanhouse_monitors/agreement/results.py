@@ -8,9 +8,10 @@ from typing import Any
 
 import orjson
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.agreement.rules import freshness
-from spanhouse_monitors.agreement.state import MINUTE, Outcome, Run
+from spanhouse_monitors.agreement.state import Outcome, Run
 from spanhouse_monitors.checks.check import Check
 
 SERIES = """
@@ -45,9 +46,9 @@ INNER JOIN ({series}) AS s USING series
 GROUP BY name, location
 """
 _OUTCOMES: tuple[Outcome, ...] = ("unknown", "down", "up")
-_USUAL_FRESHNESS = 3 * MINUTE
+_USUAL_FRESHNESS = 3 * MINUTE_MS
 # A target that is down for a moment does not end the warning about its certificate.
-_CERTIFICATE_MEMORY = 15 * MINUTE
+_CERTIFICATE_MEMORY = 15 * MINUTE_MS
 
 
 class ResultReader:

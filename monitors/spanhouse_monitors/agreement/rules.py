@@ -7,7 +7,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from typing import TypeAlias
 
-from spanhouse_monitors.agreement.state import MINUTE, Outcome, State
+from spanhouse_runtime.units import MINUTE_MS
+
+from spanhouse_monitors.agreement.state import Outcome, State
 from spanhouse_monitors.agreement.timeline import FOREVER, Period, Timeline, combine, periods
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.nodes.agent import Agent
@@ -21,7 +23,7 @@ NEVER_FAULTY: Timeline[bool] = [(0, False)]
 _DELIVERY = 15_000
 _RETRY_PAUSE = 2_000
 _MIN_FAILING_CHECKS = 3
-_MAX_SILENCE = 15 * MINUTE
+_MAX_SILENCE = 15 * MINUTE_MS
 
 
 def freshness(check: Check) -> int:

@@ -10,10 +10,6 @@ Outcome: TypeAlias = Literal["up", "down", "unknown"]
 State: TypeAlias = Literal["down", "partial", "unknown", "up", "paused"]
 """The states of a check, worst first."""
 
-MINUTE = 60_000
-HOUR = 60 * MINUTE
-DAY = 24 * HOUR
-
 
 class Run(NamedTuple):
     """A run of a check. agent: the id of its resource. at: when it was due."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import get_args
 
-from spanhouse_alerting.http_api.answers import MILLISECOND
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.agreement.answers import CheckSummary, Durations, LocationAnswer
 from spanhouse_monitors.agreement.details import Details, read_details
@@ -44,7 +44,7 @@ def _summary(check: Check, state: CheckState, details: Mapping[Run, Details], no
         service=check.service or None,
         source=check.source,
         paused=check.paused,
-        interval_ns=check.interval * MILLISECOND,
+        interval_ns=check.interval * MILLISECOND_NS,
         labels=dict(check.labels),
         state=state.state,
         since=state.since,

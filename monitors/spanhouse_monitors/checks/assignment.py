@@ -12,8 +12,8 @@ import orjson
 import xxhash
 from anyio import to_thread
 from spanhouse_query.http_api.problems import Problem, invalid_parameter
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import StoreError
-from spanhouse_storage.leases import unix_milliseconds
 from starlette.requests import Request
 from starlette.responses import Response
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import anyio
 from anyio import to_thread
 from spanhouse_runtime.config_file import InvalidFile, read_document
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import Store, StoreError
-from spanhouse_storage.leases import unix_milliseconds
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_monitors.checks.check import Check

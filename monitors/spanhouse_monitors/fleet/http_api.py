@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_alerting.http_api.answers import MILLISECOND
 from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.agreement.agreement import Agreement
 from spanhouse_monitors.fleet.answers import FleetAnswer, Level
@@ -29,6 +29,6 @@ def fleet_endpoints(nodes: Nodes, agreement: Agreement) -> list[Endpoint]:
 async def get_fleet(
     local: tuple[Nodes, Agreement], context: RequestContext, parameters: FleetParameters
 ) -> FleetAnswer:
-    now = context.reader.now // MILLISECOND
+    now = context.reader.now // MILLISECOND_NS
     own, received = await read_snapshot(*local, context.reader, 1), await read_lower_tiers(context.reader, now)
     return summarize([*own.items(), *received.items()], parameters.level, now)

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections import defaultdict
 
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.fleet.snapshot import FLEET, REPORT
 from spanhouse_monitors.upstream.histogram import Histogram
 from spanhouse_monitors.upstream.received import POINTS, SERIES, ReceivedSource
-from spanhouse_monitors.upstream.rollups import MINUTE, PREFIX, Rollups
+from spanhouse_monitors.upstream.rollups import PREFIX, Rollups
 from spanhouse_monitors.upstream.source import MINUTE_OF_POINT
 
-_MAX_AGE = 24 * 60 * MINUTE  # as for nodes
+_MAX_AGE = 24 * 60 * MINUTE_MS  # as for nodes
 _LAST_REPORTS = f"""
 SELECT sender, max(last) AS minute
 FROM (SELECT series, max({MINUTE_OF_POINT}) AS last {POINTS} GROUP BY series) AS p
@@ -23,7 +24,7 @@ GROUP BY sender
 
 async def read_lower_tiers(reader: Reader, now: int) -> Rollups:
     """Return the histograms of the snapshots, each with its origin."""
-    rows = await reader.rows(_LAST_REPORTS, prefix=PREFIX + REPORT, since=now - _MAX_AGE, until=now + MINUTE)
+    rows = await reader.rows(_LAST_REPORTS, prefix=PREFIX + REPORT, since=now - _MAX_AGE, until=now + MINUTE_MS)
     last = {row["sender"]: row["minute"] for row in rows}
     rollups: Rollups = defaultdict(Histogram)
     if last:

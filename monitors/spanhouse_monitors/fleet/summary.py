@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import get_args
 
-from spanhouse_alerting.http_api.answers import MILLISECOND
 from spanhouse_query.service_map.topology.health import judge_region
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 
 from spanhouse_monitors.agreement.state import State
 from spanhouse_monitors.fleet.answers import (
@@ -24,10 +24,10 @@ from spanhouse_monitors.fleet.snapshot import CHECKS, CPU, DISK, LINK_DURATION, 
 from spanhouse_monitors.nodes.node import STATUSES
 from spanhouse_monitors.upstream.histogram import Histogram
 from spanhouse_monitors.upstream.places import Place
-from spanhouse_monitors.upstream.rollups import MINUTE, Key, Origin
+from spanhouse_monitors.upstream.rollups import Key, Origin
 
 # A snapshot is taken once a minute, and can wait a minute in each further tier.
-_OLD_AGE = 5 * MINUTE
+_OLD_AGE = 5 * MINUTE_MS
 
 
 @dataclass(slots=True)
@@ -99,7 +99,7 @@ def _describe_group(place: Place, group: _Group, now: int) -> GroupAnswer:
         **dict(_describe(group)),
         is_local=None in group.origins,
         at=at,
-        age_ns=(now - at) * MILLISECOND,
+        age_ns=(now - at) * MILLISECOND_NS,
         is_old=now - at > _OLD_AGE,
         # The link is from another instance, and pages must not get a script as a URL.
         url=next((origin.link for origin in origins if origin.link.startswith(("http://", "https://"))), None),

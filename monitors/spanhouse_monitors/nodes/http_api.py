@@ -7,12 +7,12 @@ from functools import partial
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_alerting.http_api.answers import MILLISECOND
 from spanhouse_alerting.http_api.listing import Limit, list_meta
 from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import not_found
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.nodes.agent import Agent
 from spanhouse_monitors.nodes.answers import NodeAnswer, NodeDetailAnswer, NodesAnswer, UsageAnswer, WatcherAnswer
@@ -53,7 +53,7 @@ def node_endpoints(nodes: Nodes) -> list[Endpoint]:
 
 
 async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesParameters) -> NodesAnswer:
-    all_nodes = await nodes.read(context.reader.tenant, context.reader.now // MILLISECOND)
+    all_nodes = await nodes.read(context.reader.tenant, context.reader.now // MILLISECOND_NS)
     selected = [node for node in all_nodes if parameters.selects(node.agent)]
     counts = Counter(node.status for node in selected)
     selected = [node for node in selected if parameters.status in (None, node.status)]
@@ -66,7 +66,7 @@ async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesPar
 
 
 async def get_node(nodes: Nodes, context: RequestContext, parameters: NodeParameters) -> NodeDetailAnswer:
-    now = context.reader.now // MILLISECOND
+    now = context.reader.now // MILLISECOND_NS
     node = next((node for node in await nodes.read(context.reader.tenant, now) if node.agent.id == parameters.id), None)
     if node is None:
         raise not_found(f"no agent with the id {parameters.id!r} has reported in the last day")
@@ -91,7 +91,7 @@ def describe_node(node: Node) -> NodeAnswer:
         checks_version=agent.checks_version,
         collector=agent.collector,
         last_report=agent.last_report,
-        interval_ns=agent.interval * MILLISECOND,
+        interval_ns=agent.interval * MILLISECOND_NS,
         cpu=node.cpu,
         memory=node.memory,
         disk=node.disk,

@@ -10,8 +10,8 @@ from typing import Any, TypeAlias
 import anyio
 import orjson
 from spanhouse_alerting.queries import TenantQueries
+from spanhouse_runtime.units import DAY_MS, MINUTE_MS, unix_milliseconds
 from spanhouse_storage import Store
-from spanhouse_storage.leases import unix_milliseconds
 
 from spanhouse_monitors.nodes.agent import Agent
 
@@ -19,10 +19,9 @@ Queries: TypeAlias = Callable[[str], TenantQueries]
 
 MAX_AGE = 10_000
 """How long results of queries about agents are used, in milliseconds."""
-_MINUTE, _DAY = 60_000, 86_400_000
 _DEFAULT_INTERVAL = 30_000
 # Most reads only add the latest reports. A read of the whole day also finds those that arrived later than the overlap.
-_OVERLAP, _COMPLETE_READ_INTERVAL = 5 * _MINUTE, 15 * _MINUTE
+_OVERLAP, _COMPLETE_READ_INTERVAL = 5 * MINUTE_MS, 15 * MINUTE_MS
 
 _TENANTS = """
 SELECT DISTINCT tenant
@@ -107,8 +106,8 @@ class Registry:
     async def tenants(self) -> Collection[str]:
         """Return the tenants that have agents. A new one may be missing for a minute."""
         now = self._clock()
-        if abs(now - self._tenants_read_at) >= _MINUTE:
-            result = await self._store.queries.rows(_TENANTS, {"since": now - _DAY})
+        if abs(now - self._tenants_read_at) >= MINUTE_MS:
+            result = await self._store.queries.rows(_TENANTS, {"since": now - DAY_MS})
             self._tenants, self._tenants_read_at = frozenset(row["tenant"] for row in result.rows), now
         return self._tenants | {tenant for tenant, listing in self._listings.items() if listing.agents}
 
@@ -116,21 +115,21 @@ class Registry:
         """Limit the memory, because requests may name any tenant."""
         now = self._clock()
         for tenant, listing in list(self._listings.items()):
-            if not listing.agents and listing.read_at < now - _MINUTE and not listing.lock.locked():
+            if not listing.agents and listing.read_at < now - MINUTE_MS and not listing.lock.locked():
                 del self._listings[tenant]
 
     async def _read(self, tenant: str, listing: _Listing) -> None:
         now = self._clock()
         is_complete = not 0 <= now - listing.completely_read_at < _COMPLETE_READ_INTERVAL
-        since = now - _DAY if is_complete else min(now, listing.read_at) - _OVERLAP
+        since = now - DAY_MS if is_complete else min(now, listing.read_at) - _OVERLAP
         # A report from a wrong clock, far in the future, must not keep an agent alive.
-        window = {"since": since, "until": now + _MINUTE}
+        window = {"since": since, "until": now + MINUTE_MS}
         known = listing.series
         with self._queries(tenant).context(now) as context:
             points = list(map(orjson.loads, await context.reader.json_lines(_LAST_POINTS, **window)))
             if any(series not in known for series, _, _ in points):
                 known = known | _parse_series(await context.reader.json_lines(_SERIES, **window))
-        current = {} if is_complete else {key: series for key, series in known.items() if series.at >= now - _DAY}
+        current = {} if is_complete else {key: series for key, series in known.items() if series.at >= now - DAY_MS}
         for key, at, has_ended in points:
             if series := known.get(key):  # a point may be stored a moment before its series
                 series.at, series.has_ended, current[key] = at, bool(has_ended), series

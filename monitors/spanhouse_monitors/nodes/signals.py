@@ -8,9 +8,9 @@ from typing import TypeAlias
 
 import orjson
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 
 WINDOW = 5 * 60_000
-_MINUTE, _HOUR = 60_000, 3_600_000
 _CPU, _MEMORY, _DISK = "system.cpu.utilization", "system.memory.utilization", "system.filesystem.utilization"
 _PACKETS, _ERRORS = "system.network.packets", "system.network.errors"
 
@@ -104,7 +104,7 @@ async def read_usage(reader: Reader, now: int) -> dict[str, Usage]:
 
 async def read_history(reader: Reader, agent_id: str, now: int) -> dict[int, Usage]:
     """Return the usage of a node in each minute of the last hour that has points, oldest first."""
-    since = now // _MINUTE * _MINUTE - _HOUR - 1
+    since = now // MINUTE_MS * MINUTE_MS - HOUR_MS - 1
     lines = await reader.json_lines(_HISTORY, metrics=[_CPU, _MEMORY, _DISK], agent=agent_id, since=since, until=now)
     usages: defaultdict[int, Usage] = defaultdict(Usage)
     for minute, metric, mean in map(orjson.loads, lines):

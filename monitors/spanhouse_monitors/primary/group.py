@@ -16,7 +16,7 @@ from typing import Any
 from prometheus_client import CollectorRegistry
 from pydantic import TypeAdapter
 from spanhouse_alerting.standby.member import Entry
-from spanhouse_storage.leases import unix_milliseconds
+from spanhouse_runtime.units import unix_milliseconds
 from starlette import requests
 from starlette.responses import PlainTextResponse, Response
 

@@ -22,9 +22,9 @@ from spanhouse_query.service_map.service_map import MAX_DEPTH, build_edges
 from spanhouse_query.service_map.topology.answer import Status
 from spanhouse_query.service_map.topology.health import find_problems
 from spanhouse_query.service_map.topology.usual_latency import read_usual_p95
-from spanhouse_query.store_access.time_range import MILLISECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_runtime.concurrently import both
-from spanhouse_storage.leases import unix_milliseconds
+from spanhouse_runtime.units import MILLISECOND_NS, unix_milliseconds
 
 from spanhouse_monitors.agreement.agreement import Agreement
 from spanhouse_monitors.agreement.answers import CheckSummary
@@ -58,7 +58,7 @@ class _Api:
 
     async def show_health(self, context: RequestContext, parameters: HealthParameters) -> ServiceHealth:
         reader, now = context.reader, self.clock()
-        end = now * MILLISECOND
+        end = now * MILLISECOND_NS
         window = align_window(TimeRange(max(0, end - parameters.window), end), reader.now, context.settings.retention)
         map_edges, services = await both(read_map_edges(context, window, None), read_services(context, window))
         nodes = {node.place: node for node in list_nodes(services, map_edges.table, ObservedNode)}

@@ -11,7 +11,7 @@ from spanhouse_alerting.delivery.exchange import run_exchange
 from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.files.connections import HttpConfig
 from spanhouse_alerting.notification import Attempt
-from spanhouse_storage.leases import unix_milliseconds
+from spanhouse_runtime.units import unix_milliseconds
 
 from spanhouse_monitors.upstream.ledger import Ledger
 from spanhouse_monitors.upstream.options import UpstreamOptions

@@ -9,10 +9,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import orjson
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.upstream.histogram import BUCKETS_PER_OCTAVE, KEY_OFFSET, Histogram
 from spanhouse_monitors.upstream.places import REGION, ZONE, Place
-from spanhouse_monitors.upstream.rollups import MINUTE, PREFIX, build_key
+from spanhouse_monitors.upstream.rollups import PREFIX, build_key
 from spanhouse_monitors.upstream.source import IN_CHANGED_HOURS, MINUTE_OF_POINT, TIME_RANGE, Reading
 
 logger = logging.getLogger("spanhouse")
@@ -122,7 +123,7 @@ class PointSource:
 
     async def list_resources(self, reader: Reader, minute: int) -> set[int]:
         """Return the resources that may have points in a minute or later."""
-        rows = await reader.rows(_RESOURCES, metrics=self._metrics, since=minute - MINUTE)
+        rows = await reader.rows(_RESOURCES, metrics=self._metrics, since=minute - MINUTE_MS)
         return {int(row["resource_id"]) for row in rows}
 
     async def read(
@@ -130,7 +131,7 @@ class PointSource:
     ) -> Mapping[int, Reading]:
         """Read all points, or as additions only those of some resources."""
         sql = _HISTOGRAMS_OF_RESOURCES if resources else _HISTOGRAMS
-        times = {"minutes": list(minutes), "since": min(minutes) - MINUTE, "until": max(minutes)}
+        times = {"minutes": list(minutes), "since": min(minutes) - MINUTE_MS, "until": max(minutes)}
         readings: defaultdict[int, Reading] = defaultdict(lambda: Reading(is_addition=bool(resources)))
         for row in await reader.rows(
             sql, times, metrics=self._metrics, sent=list(SENT_ATTRIBUTES), resources=list(resources)

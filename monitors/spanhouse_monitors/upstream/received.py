@@ -6,9 +6,10 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.upstream.histogram import SCALE, Histogram
-from spanhouse_monitors.upstream.rollups import LINK, MINUTE, PREFIX, SENDER, SERVICE, Origin, build_buckets, build_key
+from spanhouse_monitors.upstream.rollups import LINK, PREFIX, SENDER, SERVICE, Origin, build_buckets, build_key
 from spanhouse_monitors.upstream.source import IN_CHANGED_HOURS, MINUTE_OF_POINT, TIME_RANGE, Reading
 
 _SELECTED = "tenant = {tenant:String} AND startsWith(metric, {prefix:String})"
@@ -58,7 +59,7 @@ class ReceivedSource:
         return {row["minute"]: row["inputs"] for row in rows}
 
     async def read(self, reader: Reader, minutes: Sequence[int]) -> Mapping[int, Reading]:
-        times = {"minutes": list(minutes), "since": min(minutes) - MINUTE, "until": max(minutes)}
+        times = {"minutes": list(minutes), "since": min(minutes) - MINUTE_MS, "until": max(minutes)}
         readings: defaultdict[int, Reading] = defaultdict(Reading)
         for row in await reader.rows(_HISTOGRAMS, times, prefix=self._prefix):
             reading = readings[row["minute"]]

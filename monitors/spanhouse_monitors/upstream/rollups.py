@@ -8,10 +8,10 @@ from typing import Any, NamedTuple, TypeAlias
 
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import AGGREGATION_TEMPORALITY_DELTA, ExponentialHistogramDataPoint
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.upstream.histogram import KEY_OFFSET, SCALE, Histogram
 
-MINUTE = 60_000
 PREFIX = "rollup."
 SERVICE, SENDER, LINK = "spanhouse-upstream", "service.instance.id", "spanhouse.upstream.link"
 
@@ -42,7 +42,7 @@ def build_key(metric: str, unit: str, attributes: Mapping[str, str], origin: Ori
 
 def end_of_minute(at: int) -> int:
     """Return the end of the minute that contains a time. As in queries, a minute includes its end, not its start."""
-    return -(-at // MINUTE) * MINUTE
+    return -(-at // MINUTE_MS) * MINUTE_MS
 
 
 def build_buckets(zeros: int, positive: tuple[int, Sequence[int]], negative: tuple[int, Sequence[int]]) -> Counter[int]:
@@ -116,7 +116,7 @@ def _outermost_lists(request: ExportMetricsServiceRequest) -> tuple[Any, ...]:
 def _fill_point(point: ExponentialHistogramDataPoint, key: Key, histogram: Histogram, at: int) -> None:
     for name, text in key.attributes:
         point.attributes.add(key=name).value.string_value = text
-    point.start_time_unix_nano, point.time_unix_nano = (end_of_minute(at) - MINUTE) * 1_000_000, at * 1_000_000
+    point.start_time_unix_nano, point.time_unix_nano = (end_of_minute(at) - MINUTE_MS) * 1_000_000, at * 1_000_000
     point.count, point.sum, point.min, point.max = histogram.count, histogram.sum, histogram.min, histogram.max
     point.scale, point.zero_count = SCALE, histogram.buckets[0]
     for sign, side in ((1, point.positive), (-1, point.negative)):

@@ -9,15 +9,16 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from spanhouse_calls.sketches import ZERO_BUCKET
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.upstream.histogram import KEY_OFFSET, Histogram
 from spanhouse_monitors.upstream.points import compile_patterns
-from spanhouse_monitors.upstream.rollups import MINUTE, build_key
+from spanhouse_monitors.upstream.rollups import build_key
 from spanhouse_monitors.upstream.source import Reading
 
 DURATION, ERRORS = "service.duration", "service.errors"
 # Not all ways of inserting spans record their arrival, so the rollups of this time are counted. They are small.
-_MAX_DELAY = 24 * 60 * MINUTE
+_MAX_DELAY = 24 * 60 * MINUTE_MS
 
 _ROWS = """
 FROM red_1m
@@ -51,14 +52,14 @@ class ServiceSource:
         if not self._metrics:
             return {}
         rows = await reader.rows(
-            _COUNTS, since=max(since, min(until, checked) // MINUTE * MINUTE - _MAX_DELAY), until=until
+            _COUNTS, since=max(since, min(until, checked) // MINUTE_MS * MINUTE_MS - _MAX_DELAY), until=until
         )
         return {row["end"]: row["inputs"] for row in rows}
 
     async def read(self, reader: Reader, minutes: Sequence[int]) -> Mapping[int, Reading]:
         readings: defaultdict[int, Reading] = defaultdict(Reading)
         for row in await reader.rows(
-            _HISTOGRAMS, minutes=list(minutes), since=min(minutes) - MINUTE, until=max(minutes)
+            _HISTOGRAMS, minutes=list(minutes), since=min(minutes) - MINUTE_MS, until=max(minutes)
         ):
             reading, attributes = readings[row["end"]], {"service": row["service"]}
             reading.inputs += row["inputs"]

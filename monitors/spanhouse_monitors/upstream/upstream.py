@@ -9,6 +9,7 @@ from itertools import islice
 
 from anyio import to_thread
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_monitors.nodes.registry import Queries
@@ -19,16 +20,16 @@ from spanhouse_monitors.upstream.options import UpstreamOptions
 from spanhouse_monitors.upstream.points import PointSource
 from spanhouse_monitors.upstream.received import ReceivedSource
 from spanhouse_monitors.upstream.revisions import revise
-from spanhouse_monitors.upstream.rollups import MINUTE, Origin, Rollups, encode_rollups, end_of_minute
+from spanhouse_monitors.upstream.rollups import Origin, Rollups, encode_rollups, end_of_minute
 from spanhouse_monitors.upstream.services import ServiceSource
 from spanhouse_monitors.upstream.source import Reading, Source
 
 _DELAY = 10_000
-_MAX_LATENESS = 14 * 24 * 60 * MINUTE  # as long as agents keep data
+_MAX_LATENESS = 14 * 24 * 60 * MINUTE_MS  # as long as agents keep data
 # Changes of the last minutes are looked for every minute, those of older ones at this interval.
-_RECENT = 5 * MINUTE
+_RECENT = 5 * MINUTE_MS
 # Inserts may still be running, with arrival times up to this much earlier.
-_INSERT_MARGIN = 2 * MINUTE
+_INSERT_MARGIN = 2 * MINUTE_MS
 # A backlog must not delay the next minute.
 _MAX_BATCHES, _MAX_MINUTES_OF_BATCH = 10, 15
 _LIMITS = QueryLimits(seconds=120, threads=1)
@@ -67,7 +68,7 @@ class Upstream:
     async def step(self, now: int) -> None:
         """Store revisions once a minute, and send those that wait. Raises StoreError."""
         self._follow_primary(now)
-        minute = (now - _DELAY) // MINUTE * MINUTE
+        minute = (now - _DELAY) // MINUTE_MS * MINUTE_MS
         try:
             if minute != self._last_minute:
                 self._last_minute, self._is_delivered = minute, False

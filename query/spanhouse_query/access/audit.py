@@ -8,11 +8,11 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, Field
 from spanhouse_access.users import normalize_name
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.access.administration import admin_endpoint, administration, format_time
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Instant, Parameters, RangeParameters
-from spanhouse_query.store_access.time_range import MILLISECOND
 
 
 def _parse_hash(value: Any) -> str:
@@ -67,8 +67,8 @@ class AuditVerification(BaseModel):
 
 
 async def list_records(context: RequestContext, parameters: AuditParameters) -> AuditRecords:
-    time_range, limit = parameters.range.align(MILLISECOND), parameters.limit
-    start, end = time_range.start // MILLISECOND, time_range.end // MILLISECOND
+    time_range, limit = parameters.range.align(MILLISECOND_NS), parameters.limit
+    start, end = time_range.start // MILLISECOND_NS, time_range.end // MILLISECOND_NS
     actor = normalize_name(parameters.actor)
     records = await administration(context).audit_records(start, end, actor=actor, limit=limit + 1)
     answers = [AuditRecord(**asdict(record) | {"at": format_time(record.at)}) for record in records[:limit]]

@@ -7,13 +7,13 @@ from typing import Annotated
 from pydantic import BaseModel, Field, ValidatorFunctionWrapHandler, WrapValidator
 from spanhouse_access.roles import Grants
 from spanhouse_access.tokens import NEVER
+from spanhouse_runtime.units import SECOND_NS
 from starlette.responses import Response
 
 from spanhouse_query.access.administration import NameParameters, Roles, admin_endpoint, administration, format_time
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, NoParameters, Parameters
 from spanhouse_query.http_api.problems import invalid_body
-from spanhouse_query.store_access.time_range import SECOND
 
 
 def _parse_lifetime(value: object, parse_duration: ValidatorFunctionWrapHandler) -> object:
@@ -79,7 +79,7 @@ async def add_token(context: RequestContext, parameters: NewTokenParameters) -> 
     token = parameters.body
     if token.expires == 0:
         raise invalid_body("expires must be longer than 0; leave it out for a token that does not expire")
-    seconds = None if token.expires is None else token.expires / SECOND
+    seconds = None if token.expires is None else token.expires / SECOND_NS
     return TokenSecret(token=await administration(context).add_token(token.name, Grants.parse(token.roles), seconds))
 
 

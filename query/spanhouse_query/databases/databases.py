@@ -9,6 +9,7 @@ from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
 from spanhouse_calls import EdgeTable
 from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.databases.calls import no_calls, read_calls
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
@@ -25,14 +26,14 @@ from spanhouse_query.service_map.peer_calls import (
 )
 from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.time_range import MILLISECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 State = Literal["failing", "slower", "ok"]
 _WORST_FIRST: tuple[State, ...] = ("failing", "slower", "ok")
 _MIN_CALLS = 10
 _FAILING_RATIO = 0.05
 _SLOWER_FACTOR = 2
-_MIN_SLOWDOWN = 5 * MILLISECOND
+_MIN_SLOWDOWN = 5 * MILLISECOND_NS
 
 
 class DatabaseCalls(CallTotals):

@@ -7,6 +7,7 @@ from typing import Any
 
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.databases.calls import no_calls, read_calls
 from spanhouse_query.databases.sample import select_periods
@@ -21,7 +22,7 @@ from spanhouse_query.service_map.peer_calls import CallTotals, build_totals
 from spanhouse_query.services.percentiles import Latency, build_latency
 from spanhouse_query.services.rollups import select_red_source
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.time_range import MINUTE, SECOND, TimeRange, range_parameters
+from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 
 
 class StatementsParameters(RangeParameters):
@@ -78,8 +79,8 @@ async def list_statements(context: RequestContext, parameters: StatementsParamet
     database = edges.table.merge("server")
     if not len(database):
         raise no_calls(name)
-    first, last = (int(database.exemplars[end].rank[0]) * SECOND for end in ("first", "last"))
-    active = TimeRange(first, last + MINUTE)
+    first, last = (int(database.exemplars[end].rank[0]) * SECOND_NS for end in ("first", "last"))
+    active = TimeRange(first, last + MINUTE_NS)
     periods = select_periods(active, await _count_spans(context, active), database.counts["stored"][0])
     bind = Bindings()
     sql = statements_sql(periods, bind)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from spanhouse_runtime.units import DAY_NS
+
 from spanhouse_query.filters.ast import Calculation, CompareTerms, FieldName, Operator, Term, Value
 from spanhouse_query.filters.nested_values import any_value_satisfies, encodings, has_value_equal
 from spanhouse_query.filters.values import COLUMNS, LIST_COLUMNS, Bindings, number_of, value_of
@@ -23,7 +25,6 @@ _TRACE_FIELDS: dict[FieldName, str] = {
     "root_operation": "min(i.root).5",
 }
 _ID_LENGTHS: dict[FieldName, int] = {"trace_id": 16, "span_id": 8, "parent_id": 8}
-_DAY = 86_400_000_000_000
 _OPPOSITES: Mapping[Operator, Operator] = {"!=": "=", "!~": "=~"}
 
 
@@ -50,8 +51,8 @@ class Comparisons:
             return f"arrayExists(x -> {operation('x', operator, bound)}, {_LISTS[name]})"
         if name in _TRACE_FIELDS:
             return f"""trace_id IN (SELECT trace_id FROM trace_index AS i WHERE tenant = {{tenant:String}}
-    AND day >= toDate(greatest(intDiv({{from:Int64}}, {_DAY}) - 1, 0)::UInt16)
-    AND (day <= toDate(least(intDiv({{to:Int64}}, {_DAY}) + 1, 65535)::UInt16) OR day IN ({DAYS_OF_LONG_SPANS}))
+    AND day >= toDate(greatest(intDiv({{from:Int64}}, {DAY_NS}) - 1, 0)::UInt16)
+    AND (day <= toDate(least(intDiv({{to:Int64}}, {DAY_NS}) + 1, 65535)::UInt16) OR day IN ({DAYS_OF_LONG_SPANS}))
     GROUP BY trace_id HAVING {operation(_TRACE_FIELDS[name], operator, bound)})"""
         return _children(operator, bound)
 

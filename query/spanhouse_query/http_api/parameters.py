@@ -7,6 +7,7 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationInfo, WithJsonSchema, model_validator
 from pydantic_core import PydanticCustomError
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.filters.trace_ids import parse_trace_id, shorten_trace_id, strip_quotes
 from spanhouse_query.http_api.problems import invalid_parameter
@@ -14,8 +15,6 @@ from spanhouse_query.store_access.time_range import (
     DURATION_FORMATS,
     INSTANT_FORMATS,
     MAX_STORED_TIME,
-    MINUTE,
-    SECOND,
     TimeRange,
     parse_duration,
     parse_instant,
@@ -25,7 +24,8 @@ DEFAULT_POINTS = 120
 MAX_POINTS = 11_000
 _OTHER_FORMS = "UUIDs, X-Ray ids, headers such as traceparent, base64 and decimal ids work too"
 _ROUND_STEPS = [
-    seconds * SECOND for seconds in (1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 86400)
+    seconds * SECOND_NS
+    for seconds in (1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 86400)
 ]
 
 
@@ -143,7 +143,7 @@ def align_to_step(
     time_range: TimeRange,
     step: int | None,
     *,
-    min_step: int = SECOND,
+    min_step: int = SECOND_NS,
     require_multiple: bool = False,
     default_points: int = DEFAULT_POINTS,
 ) -> tuple[TimeRange, int]:
@@ -160,8 +160,8 @@ def align_to_step(
     if step <= 0:
         raise invalid_parameter("step", "step must be longer than 0")
     if require_multiple and step % min_step:
-        reason = ": finer rollups of that time are deleted" if min_step > MINUTE else ""
-        raise invalid_parameter("step", f"step must be a multiple of {min_step // SECOND} s{reason}")
+        reason = ": finer rollups of that time are deleted" if min_step > MINUTE_NS else ""
+        raise invalid_parameter("step", f"step must be a multiple of {min_step // SECOND_NS} s{reason}")
     effective = time_range.align(step)
     count = (effective.end - effective.start) // step
     if count > MAX_POINTS:

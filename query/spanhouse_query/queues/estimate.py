@@ -13,18 +13,18 @@ from __future__ import annotations
 import math
 
 import numpy as np
+from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.queues.answer import NoEstimate
 from spanhouse_query.queues.flows import Floats, Flow
 from spanhouse_query.service_map.peer_calls import Timeline
-from spanhouse_query.store_access.time_range import SECOND
 
 MIN_UNRECEIVED = 10
 """Number of stored messages without a receipt from which chance and sampling are no likely explanation."""
 _TEMPORARY = "(temporary)"
 _MAX_RECEIVED_PER_SENT = 1.5
 # In a shorter step, the spans of the producers may have arrived and those of the consumers not.
-_MIN_ELAPSED = 20 * SECOND
+_MIN_ELAPSED = 20 * SECOND_NS
 
 
 def find_obstacle(name: str, flow: Flow) -> NoEstimate | None:

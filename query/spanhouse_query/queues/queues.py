@@ -7,6 +7,7 @@ import math
 from anyio import to_thread
 from spanhouse_access.roles import Action
 from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.units import MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
@@ -19,7 +20,7 @@ from spanhouse_query.queues.summary import RECENT, Present, build_queues
 from spanhouse_query.service_map.answer import round_all
 from spanhouse_query.service_map.edges import MapEdges, align_window
 from spanhouse_query.service_map.peer_calls import PeerParameters, Timeline, build_meta
-from spanhouse_query.store_access.time_range import MINUTE, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 _PROBLEMS: tuple[State, ...] = ("stalled", "behind", "growing")
 
@@ -35,7 +36,7 @@ async def get_queue(context: RequestContext, parameters: PeerParameters) -> Queu
     """Return the messages, wait times and backlog of a queue over time. The range is extended to whole steps."""
     name, timeline = parameters.name, Timeline.of(context, parameters.range, parameters.step)
     # The messages that wait at the start were sent before it.
-    earlier = min(-(-context.settings.lookback * MINUTE // timeline.step), timeline.window.start // timeline.step)
+    earlier = min(-(-context.settings.lookback * MINUTE_NS // timeline.step), timeline.window.start // timeline.step)
     extended = Timeline(TimeRange(timeline.window.start - earlier * timeline.step, timeline.window.end), timeline.step)
     window = align_window(parameters.range, context.reader.now, context.settings.retention)
     edges, queues = await read_queues(context, window, name)
@@ -74,7 +75,7 @@ async def read_queues(
     context: RequestContext, window: TimeRange, name: str | None = None
 ) -> tuple[MapEdges, list[Queue]]:
     """Return all queues or one, with their state at the end of an aligned time range, and their edges."""
-    now, lookback = context.reader.now, context.settings.lookback * MINUTE
+    now, lookback = context.reader.now, context.settings.lookback * MINUTE_NS
     edges = await read_totals(context, window, name)
     end = edges.covered_range.elapsed(now).end
     timeline = Timeline.of(context, TimeRange(end - lookback - 3 * RECENT, end))

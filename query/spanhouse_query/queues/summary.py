@@ -10,6 +10,7 @@ import numpy as np
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EDGE
 from spanhouse_calls.spans import MESSAGING
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.queues.answer import Backlog, Consumer, Producer, Queue, State
 from spanhouse_query.queues.broker import BrokerBacklog, broker_name
@@ -19,10 +20,9 @@ from spanhouse_query.service_map.answer import NO_LATENCY, build_latencies
 from spanhouse_query.service_map.edges import MapEdges
 from spanhouse_query.service_map.peer_calls import Timeline, build_totals
 from spanhouse_query.services.percentiles import Latency
-from spanhouse_query.store_access.time_range import MINUTE, SECOND
 
-RECENT = 5 * MINUTE
-_BEHIND = 30 * SECOND
+RECENT = 5 * MINUTE_NS
+_BEHIND = 30 * SECOND_NS
 _LARGE_BACKLOG = 100
 # Wait times that come this close to the longest measurable one and then disappear have grown beyond it.
 _NEAR_LOOKBACK = 0.8
@@ -113,7 +113,7 @@ def _build_consumers(edges: MapEdges, present: Present) -> defaultdict[str, list
                 latency_ns=latency,
                 wait_ns=wait,
                 behind_ns=_measure_delay(recent_waits.get(edge), wait, present.lookback),
-                last_seen=str(last_minute * SECOND),
+                last_seen=str(last_minute * SECOND_NS),
                 **totals | messages,
             )
         )

@@ -11,6 +11,7 @@ from pydantic import BaseModel, Field, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_access.roles import Action
 from spanhouse_calls.edges import EdgeKey
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Instant, RangeParameters
@@ -21,7 +22,7 @@ from spanhouse_query.service_map.selection import parse_selection, read_map_edge
 from spanhouse_query.service_map.service_map import build_edges
 from spanhouse_query.service_map.versions import ServiceVersions, Versions, read_versions, versions_of
 from spanhouse_query.store_access.reader import Meta, RangeAnswer, Sampling, format_range
-from spanhouse_query.store_access.time_range import MINUTE, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 
 class DiffParameters(RangeParameters):
@@ -119,7 +120,9 @@ async def service_map_diff(context: RequestContext, parameters: DiffParameters) 
     now, retention = context.reader.now, context.settings.retention
     later = align_window(parameters.range, now, retention)
     base = align_window(parameters.base, now, retention)
-    earlier = align_window(TimeRange(min(base.start, later.start - MINUTE), min(base.end, later.start)), now, retention)
+    earlier = align_window(
+        TimeRange(min(base.start, later.start - MINUTE_NS), min(base.end, later.start)), now, retention
+    )
     before = await read_window(context, earlier, parameters.q)
     after = await read_window(context, later, parameters.q)
 
@@ -191,7 +194,7 @@ def _describe(
 ) -> SeenEdge:
     minute, trace_id = traces[edge.key]
     versions_then = versions_of(edge, versions, window)
-    return SeenEdge(edge=edge, minute=str(minute * SECOND), trace=trace_id.hex(), versions=versions_then)
+    return SeenEdge(edge=edge, minute=str(minute * SECOND_NS), trace=trace_id.hex(), versions=versions_then)
 
 
 ENDPOINTS = [

@@ -8,10 +8,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
+from spanhouse_runtime.units import MILLISECOND_NS
 from starlette.responses import Response
 
 from spanhouse_query.service_map.answer import Edge, Place, ServiceMap, label
-from spanhouse_query.store_access.time_range import MILLISECOND, format_duration
+from spanhouse_query.store_access.time_range import format_duration
 
 MEDIA_TYPES = {"text/vnd.graphviz": {"type": "string"}, "text/vnd.mermaid": {"type": "string"}}
 # The defaults of Mermaid's options maxTextSize and maxEdges, which a diagram cannot change itself.
@@ -101,9 +102,9 @@ class Drawing:
 def _pen(latency: int | None) -> tuple[str, int]:
     if latency is None:
         return "gray", 1
-    if latency < 50 * MILLISECOND:
+    if latency < 50 * MILLISECOND_NS:
         return "green", 3
-    return ("orange", 2) if latency < 200 * MILLISECOND else ("red", 1)
+    return ("orange", 2) if latency < 200 * MILLISECOND_NS else ("red", 1)
 
 
 def _shown_latency(edge: Edge) -> int | None:

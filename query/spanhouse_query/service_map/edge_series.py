@@ -11,6 +11,7 @@ from anyio import to_thread
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
 from spanhouse_calls import EdgeTable
+from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, RangeParameters, align_to_step
@@ -28,7 +29,7 @@ from spanhouse_query.service_map.peer_services import IS_UNANSWERED, assign_peer
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.store_access.reader import Meta, NodeNames
 from spanhouse_query.store_access.tiers import finest_tier
-from spanhouse_query.store_access.time_range import SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 
 class EdgeParameters(RangeParameters):
@@ -124,7 +125,7 @@ async def _check_ends(
 
 def _build_series(calls: EdgeTable, window: TimeRange, step: int) -> list[EdgeSeries]:
     kind = ("connection", "client_type", "server_type")
-    steps = (calls.start.astype(np.int64) - window.start // SECOND) // (step // SECOND)
+    steps = (calls.start.astype(np.int64) - window.start // SECOND_NS) // (step // SECOND_NS)
     points = replace(calls, start=steps).merge("start", *kind)
     numbers: dict[tuple[str, ...], dict[int, dict[str, Any]]] = defaultdict(dict)
     for key, point, values in zip(points.edges(), points.start.tolist(), build_numbers(points), strict=True):

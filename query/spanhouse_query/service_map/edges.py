@@ -14,6 +14,7 @@ from spanhouse_calls.edges import LATENCIES
 from spanhouse_calls.nested_clients import MAX_LEVELS
 from spanhouse_calls.reading import READ_SETTINGS
 from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, MINUTE_S, SECOND_NS
 from spanhouse_storage import QueryTooLarge, Retention
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -21,7 +22,7 @@ from spanhouse_query.service_map.live_spans import LiveReader, SpanCounts
 from spanhouse_query.service_map.rollup import PROGRESS_SQL, EdgeQuery, read_rollup
 from spanhouse_query.store_access.reader import Sampling, summarize_sampling
 from spanhouse_query.store_access.tiers import TierName, TierPredicate, align_to_tiers, tier_names
-from spanhouse_query.store_access.time_range import DAY, HOUR, MILLISECOND, MINUTE, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 ALL_MEASURES = (
     *("stored", "calls", "errors", "retries", "named", "found", *LATENCIES),
@@ -30,9 +31,9 @@ ALL_MEASURES = (
 WHOLE_RANGE = EdgeQuery(ALL_MEASURES)
 
 # Spans are never dated more than an hour after their arrival.
-_MAX_AHEAD = 2 * HOUR
+_MAX_AHEAD = 2 * HOUR_NS
 # SDKs send spans every five seconds, and two seconds later they are stored.
-_MAX_SPAN_DELAY = 10 * SECOND
+_MAX_SPAN_DELAY = 10 * SECOND_NS
 # Matching needs as much memory as a query, so only some requests with many calls do it at once.
 _MATCHING = Semaphore(2)
 
@@ -95,10 +96,10 @@ def align_window(time_range: TimeRange, now: int, retention: Retention | None = 
     now: the current time in unix nanoseconds.
     retention: if set, the range is also extended to whole hours or days where data by minute is already deleted.
     """
-    minutes = time_range.align(MINUTE)
-    latest = -(-(now + _MAX_AHEAD) // MINUTE) * MINUTE
-    start = min(max(minutes.start, DAY), latest - MINUTE)
-    window = TimeRange(start, max(min(minutes.end, latest), start + MINUTE))
+    minutes = time_range.align(MINUTE_NS)
+    latest = -(-(now + _MAX_AHEAD) // MINUTE_NS) * MINUTE_NS
+    start = min(max(minutes.start, DAY_NS), latest - MINUTE_NS)
+    window = TimeRange(start, max(min(minutes.end, latest), start + MINUTE_NS))
     return align_to_tiers(window, retention, now) if retention else window
 
 
@@ -144,8 +145,8 @@ async def read_live_addresses(context: RequestContext, window: TimeRange) -> fro
 async def _read_progress(context: RequestContext, window: TimeRange) -> tuple[TimeRange | None, int | None]:
     """Return the part of a time range that has no rollup yet, and `MapEdges.rolled_up`."""
     (progress,) = await context.reader.rows(PROGRESS_SQL)
-    start = max(progress["settled"] * SECOND, window.start)
-    return TimeRange(start, window.end) if start < window.end else None, progress["last_step"] * MILLISECOND or None
+    start = max(progress["settled"] * SECOND_NS, window.start)
+    return TimeRange(start, window.end) if start < window.end else None, progress["last_step"] * MILLISECOND_NS or None
 
 
 async def _match_live(context: RequestContext, live: TimeRange | None, *, is_required: bool) -> MatchedEdges | None:
@@ -153,7 +154,7 @@ async def _match_live(context: RequestContext, live: TimeRange | None, *, is_req
     if live is None:
         return MatchedEdges([], 0)
     cache, minutes = context.cache, minutes_of(live)
-    counts = await SpanCounts.read(context.reader, live, MAX_LEVELS * context.settings.lookback * MINUTE)
+    counts = await SpanCounts.read(context.reader, live, MAX_LEVELS * context.settings.lookback * MINUTE_NS)
     key = ("live edges", live, counts.version())
     if (edges := cache.get(key, MatchedEdges)) is not None:
         return edges
@@ -199,4 +200,4 @@ def matching(
 
 def minutes_of(window: TimeRange) -> Sequence[int]:
     """Return the start of each minute in a time range, in unix seconds."""
-    return range(window.start // SECOND, window.end // SECOND, MINUTE // SECOND)
+    return range(window.start // SECOND_NS, window.end // SECOND_NS, MINUTE_S)

@@ -15,11 +15,12 @@ from anyio import to_thread
 from numpy.typing import NDArray
 from spanhouse_calls.reading import SpanReader
 from spanhouse_calls.regions import array_sql
+from spanhouse_runtime.units import HOUR_NS, SECOND_NS
 from spanhouse_storage.columns import Columns
 
 from spanhouse_query.store_access.query_cache import TenantCache
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import HOUR, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 _MAX_CACHED_BYTES = 16 << 20
 # ClickHouse counts the rows of whole tables without reading them.
@@ -63,7 +64,7 @@ class SpanCounts:
     async def read(cls, reader: Reader, live: TimeRange, reach: int) -> Self:
         """Count the spans from `reach` nanoseconds before the live minutes on."""
         (row,) = await reader.rows(
-            _COUNTS_SQL, since=max(HOUR, live.start - reach) // SECOND, live=live.start // SECOND
+            _COUNTS_SQL, since=max(HOUR_NS, live.start - reach) // SECOND_NS, live=live.start // SECOND_NS
         )
         return cls(**row)
 

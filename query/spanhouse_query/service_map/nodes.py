@@ -10,6 +10,7 @@ import numpy as np
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.spans import SERVICE
 from spanhouse_runtime.concurrently import every
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import NO_LATENCY, Place, build_latencies
@@ -19,10 +20,10 @@ from spanhouse_query.services.rollups import RedSource, select_red_source
 from spanhouse_query.store_access.reader import Sampling, summarize_sampling
 from spanhouse_query.store_access.span_filter import MAX_DURATION
 from spanhouse_query.store_access.tiers import MINUTE_TIER, finest_tier
-from spanhouse_query.store_access.time_range import MINUTE, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 # After this time the spans of a minute have usually arrived, so that its requests are worth caching.
-_SETTLE_TIME = 2 * MINUTE
+_SETTLE_TIME = 2 * MINUTE_NS
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,7 +68,7 @@ def list_nodes(
         callees.edges(),
         *(callees.counts[name].tolist() for name in ("stored", "calls", "errors")),
         build_latencies(callees.latencies["client_ns"]),
-        (callees.exemplars["last"].rank.astype(np.int64) * SECOND).tolist(),
+        (callees.exemplars["last"].rank.astype(np.int64) * SECOND_NS).tolist(),
         strict=True,
     )
     names = ("stored_spans", "requests", "errors", "latency_ns", "last_seen")
@@ -113,7 +114,7 @@ def span_count_sql(red: str) -> str:
 
 async def read_services(context: RequestContext, window: TimeRange) -> list[ObservedNode]:
     """Return the services with spans in a time range, and their requests. All but the last minutes are cached."""
-    settled_until = min(max((context.reader.now - _SETTLE_TIME) // MINUTE * MINUTE, window.start), window.end)
+    settled_until = min(max((context.reader.now - _SETTLE_TIME) // MINUTE_NS * MINUTE_NS, window.start), window.end)
     has_minutes = finest_tier(settled_until, context.settings.retention, context.reader.now) is MINUTE_TIER
     if settled_until < window.end and not has_minutes:
         settled_until = window.start  # hours cannot be divided

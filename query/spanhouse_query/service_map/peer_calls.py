@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.sketches import Sketches
+from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, RangeParameters, align_to_step
@@ -18,7 +19,7 @@ from spanhouse_query.service_map.edges import MapEdges, align_window
 from spanhouse_query.services.rates import Rate, compute_rate
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.tiers import finest_tier
-from spanhouse_query.store_access.time_range import SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 
 class PeerParameters(RangeParameters):
@@ -49,7 +50,7 @@ def build_totals(edges: EdgeTable, covered: TimeRange, now: int) -> list[dict[st
             "calls": round(calls),
             "errors": round(errors),
             "error_ratio": errors / calls if calls else 0.0,
-            **compute_rate(calls, stored, first * SECOND, last * SECOND, covered, now),
+            **compute_rate(calls, stored, first * SECOND_NS, last * SECOND_NS, covered, now),
         }
         for stored, calls, errors, first, last in zip(*counts, *minutes, strict=True)
     ]
@@ -89,7 +90,7 @@ class Timeline:
 
     def number_steps(self, edges: EdgeTable) -> EdgeTable:
         """Replace the start of each row by the number of its step."""
-        return replace(edges, start=(edges.start.astype(np.int64) * SECOND - self.window.start) // self.step)
+        return replace(edges, start=(edges.start.astype(np.int64) * SECOND_NS - self.window.start) // self.step)
 
     def sums(self, steps: EdgeTable, count: str) -> NDArray[np.float64]:
         """Return the sum of a count in each step. steps: a result of `number_steps`."""

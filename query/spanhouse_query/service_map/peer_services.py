@@ -14,11 +14,12 @@ from spanhouse_calls.addresses import ServiceAddress
 from spanhouse_calls.calls import CONNECTIONS
 from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_calls.spans import SERVICE
+from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage.columns import Flags, Names
 
 from spanhouse_query.service_map.host_names import HostNames, Namespaces
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import DAY, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 IS_UNANSWERED = "connection = 'external'"
 """SQL condition for stored edges whose server may become a service."""
@@ -108,7 +109,7 @@ async def find_callees(
     """
     if not peers:
         return {}
-    days = range(window.start // DAY, (window.end - 1) // DAY + 1)
+    days = range(window.start // DAY_NS, (window.end - 1) // DAY_NS + 1)
     answers = _select_nearest([*await _read_addresses(reader, {peer.address for peer in peers}, days), *recent], days)
     hosts = await to_thread.run_sync(HostNames, services)
     callees, named = await to_thread.run_sync(_find_by_answers, peers, answers, hosts)

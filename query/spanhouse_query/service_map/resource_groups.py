@@ -13,13 +13,14 @@ from numpy.typing import NDArray
 from spanhouse_calls import EdgeTable, MatchedCalls
 from spanhouse_calls.addresses import ServiceAddress
 from spanhouse_calls.spans import EXTERNAL, SERVICE
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 
 from spanhouse_query.service_map.peer_services import Peer, find_callees, list_peers, replace_peers
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import MILLISECOND, MINUTE, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 # Instances whose last data arrived within this time have stopped together.
-_STOP_MS = 5 * MINUTE // MILLISECOND
+_STOP_MS = 5 * MINUTE_MS
 
 
 class ResourceGroups:
@@ -92,6 +93,6 @@ class ResourceGroups:
 
 def _select_running(resources: list[dict[str, Any]], window: TimeRange) -> set[str]:
     """Return the groups of those resources of a service that ran in a time range, or were the last ones before it."""
-    started = [row for row in resources if row["first_ms"] < window.end // MILLISECOND] or resources
-    since = min(window.start // MILLISECOND, max(row["last_ms"] for row in started) - _STOP_MS)
+    started = [row for row in resources if row["first_ms"] < window.end // MILLISECOND_NS] or resources
+    since = min(window.start // MILLISECOND_NS, max(row["last_ms"] for row in started) - _STOP_MS)
     return {row["value"] for row in started if row["last_ms"] >= since}

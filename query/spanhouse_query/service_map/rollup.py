@@ -17,6 +17,7 @@ from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EDGE
 from spanhouse_calls.rollup_tables import DAYS, DURATION_SUMS, HOURS, MINUTES, EdgeTier
 from spanhouse_runtime.concurrently import every
+from spanhouse_runtime.units import DAY_NS, DAY_S, HOUR_S, SECOND_NS
 from spanhouse_storage import StoreUnavailable
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -32,7 +33,7 @@ from spanhouse_query.store_access.tiers import (
     conditions_by_tier,
     split_by_tier,
 )
-from spanhouse_query.store_access.time_range import DAY, HOUR, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 _TABLES = {MINUTE_TIER: MINUTES, HOUR_TIER: HOURS, DAY_TIER: DAYS}
 # Versions of the edges in minutes, hours or days, with the start of these in unix seconds. `rows` counts the
@@ -40,10 +41,9 @@ _TABLES = {MINUTE_TIER: MINUTES, HOUR_TIER: HOURS, DAY_TIER: DAYS}
 Units = NDArray[np.void]
 _VERSION = np.dtype([("start", "<u4"), ("stamp", "<u8"), ("version", "<u8"), ("rows", "<u8")])
 _NO_UNITS = np.empty(0, _VERSION)
-_HOUR_S, _DAY_S = HOUR // SECOND, DAY // SECOND
 # The versions of minutes are spread over the table of edges. In longer ranges, most of them only show whether hours are
 # up to date. Their copies are sufficient for that, and ten times faster to read.
-_LONG_RANGE = 2 * DAY
+_LONG_RANGE = 2 * DAY_NS
 # Seconds before each attempt to read edges. Versions may come from a replica that is ahead of the one with the edges.
 _DELAYS = (0, 0.1, 0.5, 1.5)
 _ALL_EDGES = "true"
@@ -122,7 +122,7 @@ def _select_current(versions: Units) -> Units:
 def _select_ranges(units: Units, ranges: Iterable[TimeRange]) -> Units:
     is_selected = np.zeros(len(units), bool)
     for time_range in ranges:
-        first, end = np.searchsorted(units["start"], (time_range.start // SECOND, time_range.end // SECOND))
+        first, end = np.searchsorted(units["start"], (time_range.start // SECOND_NS, time_range.end // SECOND_NS))
         is_selected[first:end] = True
     return units[is_selected]
 
@@ -146,7 +146,7 @@ async def _read_units(reader: Reader, window: TimeRange) -> dict[Tier, Units]:
     """Read which versions of the stored service map edges are valid in a time range."""
 
     async def fetch(tier: Tier) -> Units:
-        since, until = window.start // SECOND, window.end // SECOND
+        since, until = window.start // SECOND_NS, window.end // SECOND_NS
         sql = versions_sql(tier, from_copies=_uses_copies(tier, window))
         return await _read_versions(reader, sql, since=since, until=until)
 
@@ -156,16 +156,16 @@ async def _read_units(reader: Reader, window: TimeRange) -> dict[Tier, Units]:
 
 def _current_predicate(units: Mapping[Tier, Units]) -> TierPredicate:
     """Return a function that tells whether the edges of an hour or day include the latest version of its minutes."""
-    minutes = _sum_stamps(units.get(MINUTE_TIER, _NO_UNITS), _HOUR_S)
-    hours = _sum_stamps(units.get(HOUR_TIER, _NO_UNITS), _HOUR_S)
-    days = _sum_stamps(units.get(DAY_TIER, _NO_UNITS), _DAY_S)
+    minutes = _sum_stamps(units.get(MINUTE_TIER, _NO_UNITS), HOUR_S)
+    hours = _sum_stamps(units.get(HOUR_TIER, _NO_UNITS), HOUR_S)
+    days = _sum_stamps(units.get(DAY_TIER, _NO_UNITS), DAY_S)
 
     def is_current(tier: Tier, start: int) -> bool:
-        second = start // SECOND
+        second = start // SECOND_NS
         if tier is HOUR_TIER:
             return hours.get(second, 0) >= minutes.get(second, 0)
         # The minutes of an hour may be deleted already, and only the hour left.
-        hours_of_day = range(second, second + _DAY_S, _HOUR_S)
+        hours_of_day = range(second, second + DAY_S, HOUR_S)
         return days.get(second, 0) >= sum(max(minutes.get(hour, 0), hours.get(hour, 0)) for hour in hours_of_day)
 
     return is_current

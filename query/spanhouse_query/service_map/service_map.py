@@ -19,6 +19,7 @@ from pydantic_core import PydanticCustomError
 from spanhouse_access.roles import Action
 from spanhouse_calls import EdgeTable
 from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.units import SECOND_NS
 from starlette.responses import Response
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
@@ -31,7 +32,6 @@ from spanhouse_query.service_map.nodes import ObservedNode, list_nodes, read_ser
 from spanhouse_query.service_map.selection import parse_selection, read_map_edges, read_selected_services
 from spanhouse_query.services.rates import compute_rate
 from spanhouse_query.store_access.reader import Sampling, summarize_sampling
-from spanhouse_query.store_access.time_range import SECOND
 
 MAX_DEPTH = 20
 
@@ -139,7 +139,7 @@ def _build_edge_fields(map_edges: MapEdges, now: int) -> list[dict[str, Any]]:
         table.edges(),
         *(table.counts[name].tolist() for name in ("stored", "calls", "errors")),
         table.latencies["server_ns"].weights().tolist(),
-        *((table.exemplars[name].rank.astype(np.int64) * SECOND).tolist() for name in ("first", "last")),
+        *((table.exemplars[name].rank.astype(np.int64) * SECOND_NS).tolist() for name in ("first", "last")),
         build_numbers(table),
         build_exemplars(table),
     )

@@ -6,12 +6,13 @@ from collections.abc import Iterable, Mapping
 from typing import Literal
 
 from pydantic import BaseModel, Field
+from spanhouse_runtime.units import HOUR_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import Edge
-from spanhouse_query.store_access.time_range import HOUR, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
-MAX_SPAN_RANGE = 2 * HOUR
+MAX_SPAN_RANGE = 2 * HOUR_NS
 """Longer windows are answered from the times at which resources sent data, because reading their spans is slow."""
 _BEFORE = "(ts >= before_from AND ts < before_to)"
 _AFTER = "(ts >= after_from AND ts < after_to)"

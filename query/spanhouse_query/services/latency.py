@@ -16,6 +16,7 @@ from anyio import to_thread
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 from spanhouse_access.roles import Action
 from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.filters import parse_names
@@ -37,7 +38,6 @@ from spanhouse_query.services.percentiles import (
 from spanhouse_query.services.span_series import ROLLUP_STEP, SPAN_STEP, SpanParameters, SpanSeries, read_rollups
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.span_filter import MAX_DURATION, SPAN_WEIGHT, SpanFilter, has_sampled_spans
-from spanhouse_query.store_access.time_range import MINUTE
 
 MAX_POINTS = 1_000 * DEFAULT_POINTS
 """Limit for all series together: the maximum number of series with the default step."""
@@ -95,7 +95,7 @@ class LatencyParameters(SpanParameters):
     def use_rollups(self) -> bool:
         """Whether the rollups have all requested dimensions and the requested time step."""
         has_dimensions = self.q is None and self.exact == "false" and self.group_by.keys() <= _ROLLUP_DIMENSIONS.keys()
-        return has_dimensions and (self.step is None or self.step % MINUTE == 0)
+        return has_dimensions and (self.step is None or self.step % MINUTE_NS == 0)
 
     @property
     def is_one_short_series(self) -> bool:

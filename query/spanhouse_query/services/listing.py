@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from spanhouse_runtime.concurrently import run_both
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.marks import (
@@ -24,10 +25,10 @@ from spanhouse_query.services.ownership import Environment, Ownership, read_owne
 from spanhouse_query.services.rollups import RedSource, select_red_source
 from spanhouse_query.services.totals import Key, Steps, Subject, Totals, read_totals
 from spanhouse_query.store_access.tiers import MINUTE_TIER, finest_tier
-from spanhouse_query.store_access.time_range import DAY, HOUR, MINUTE, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 SPARKLINE_POINTS = 30
-_HISTORY = 30 * DAY
+_HISTORY = 30 * DAY_NS
 # Operations can have ids in their names. The rarest of these then count as new.
 _MAX_HISTORY_ROWS = 50_000
 
@@ -75,7 +76,7 @@ class Listing:
         self._environment: Environment | None = None
         self.red, self.steps = self._select(time_range)
         self._elapsed = self.red.effective.elapsed(context.reader.now)
-        self.previous_range = self._before(self._elapsed.align(MINUTE).end - self._elapsed.start)
+        self.previous_range = self._before(self._elapsed.align(MINUTE_NS).end - self._elapsed.start)
         self.ownership: Mapping[str, Ownership] = {}
 
     async def select_environment(self, name: str) -> None:
@@ -134,7 +135,7 @@ class Listing:
 
     async def _read_previous_and_last_minutes(self) -> tuple[dict[Key, Totals], dict[Key, Slowdown | None]]:
         """Return the totals of the previous period, and the slowdowns in the last minutes of the time range."""
-        start, end = self._elapsed.start, self._elapsed.align(MINUTE).end
+        start, end = self._elapsed.start, self._elapsed.align(MINUTE_NS).end
         tier = finest_tier(end - LAST_MINUTES, self._context.settings.retention, self._context.reader.now)
         if end - start <= LAST_MINUTES or tier is not MINUTE_TIER:
             return await self._read_period(self.previous_range), {}
@@ -152,7 +153,7 @@ class Listing:
 
     async def _read_history(self) -> dict[Key, History]:
         reader, before = self._context.reader, self._before(_HISTORY)
-        whole_days = TimeRange(before.start // DAY * DAY, before.end)
+        whole_days = TimeRange(before.start // DAY_NS * DAY_NS, before.end)
         red = select_red_source(whole_days, self._context.settings.retention, reader.now)
         rows = await reader.rows(history_sql(self._subject, red.sql), {**red.parameters, **self._subject.parameters})
         return {
@@ -167,14 +168,14 @@ class Listing:
 
     def _before(self, length: int) -> TimeRange:
         """Return the period that ends where the time range starts. It is never empty and never before 1970."""
-        end = max(MINUTE, self._elapsed.start)
+        end = max(MINUTE_NS, self._elapsed.start)
         return TimeRange(max(0, end - length), end)
 
     def _select(self, time_range: TimeRange) -> tuple[RedSource, Steps]:
         """Select the coarsest rollups that still give half of SPARKLINE_POINTS."""
         retention, now = self._context.settings.retention, self._context.reader.now
         length = time_range.end - time_range.start
-        longest = next((unit for unit in (DAY, HOUR) if length >= unit * SPARKLINE_POINTS // 2), MINUTE)
+        longest = next((unit for unit in (DAY_NS, HOUR_NS) if length >= unit * SPARKLINE_POINTS // 2), MINUTE_NS)
         unit = max(longest, finest_tier(time_range.start, retention, now).unit)
         red = select_red_source(time_range, retention, now, step=unit if self._needs_steps else None)
         return red, Steps.covering(red.effective, unit, SPARKLINE_POINTS)

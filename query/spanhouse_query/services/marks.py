@@ -8,30 +8,30 @@ from math import sqrt
 from typing import Literal, get_args
 
 from pydantic import BaseModel, Field
+from spanhouse_runtime.units import DAY_NS, MILLISECOND_NS, MINUTE_NS
 
 from spanhouse_query.service_map.changes import STRICTNESS
 from spanhouse_query.services.rates import MIN_SILENCE, is_absence_significant
 from spanhouse_query.services.totals import Totals
-from spanhouse_query.store_access.time_range import DAY, MILLISECOND, MINUTE
 
 Mark = Literal["failing", "silent", "slower", "new"]
 """The worst first."""
 
-RECENT = DAY
+RECENT = DAY_NS
 """How long a service counts as new after its first span, and stays in the list after its last one."""
 
-LAST_MINUTES = 5 * MINUTE
+LAST_MINUTES = 5 * MINUTE_NS
 """The end of a range is also compared on its own, because a slowdown that has just begun hardly changes its p95."""
 
 _FAILING_RATIO, _MIN_REQUESTS = 0.05, 10
 _MIN_RISEN_RATIO, _ERROR_FACTOR = 0.005, 2
-_SLOWER_FACTOR, _MIN_SLOWDOWN = 1.5, 5 * MILLISECOND
+_SLOWER_FACTOR, _MIN_SLOWDOWN = 1.5, 5 * MILLISECOND_NS
 # Silence must be this much longer than the usual pause between two bursts, so that periodic jobs are not marked.
 _PAUSES = 3
 # A script that ran once, before both periods, is not a service that stopped.
 _MIN_EARLIER_REQUESTS = 100
 # Services that begin to send together with the very first one were there before Spanhouse.
-_STARTUP = 5 * MINUTE
+_STARTUP = 5 * MINUTE_NS
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,4 +148,4 @@ def _is_silent(observation: Observation, periods: Periods) -> bool:
 def _is_new(observation: Observation, periods: Periods) -> bool:
     if observation.previous or observation.history or periods.end - observation.first_seen > RECENT:
         return False
-    return observation.first_seen - periods.oldest > min(_STARTUP, max(MINUTE, (periods.end - periods.oldest) // 2))
+    return observation.first_seen - periods.oldest > min(_STARTUP, max(MINUTE_NS, (periods.end - periods.oldest) // 2))

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.services.rollups import RedSource
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.span_filter import IS_ENTRY_SPAN, MAX_DURATION
-from spanhouse_query.store_access.time_range import MILLISECOND, SPANS_IN_RANGE, range_parameters
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, range_parameters
 
 # The first attribute that a resource has counts.
 _ENVIRONMENT = ("deployment.environment.name", "deployment.environment")
@@ -62,7 +63,7 @@ class Ownership:
 
 async def read_ownership(reader: Reader, since: int) -> dict[str, Ownership]:
     """Return environments and team of each service that sent data since a time in nanoseconds since 1970."""
-    rows = await reader.rows(OWNERSHIP_SQL, since=since // MILLISECOND)
+    rows = await reader.rows(OWNERSHIP_SQL, since=since // MILLISECOND_NS)
     return {row["name"]: Ownership(row["environments"], row["team"] or None) for row in rows}
 
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 from pydantic import BaseModel, Field
+from spanhouse_runtime.units import MINUTE_NS
 
-from spanhouse_query.store_access.time_range import MINUTE, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
-MIN_SILENCE = 5 * MINUTE
+MIN_SILENCE = 5 * MINUTE_NS
 """Shorter times without spans can be pauses or delays."""
 
 # With random arrivals, this many requests are missing by chance with a probability of exp(-10).
@@ -48,11 +49,11 @@ def compute_rate(
     first, last: times of the first and the last request, in nanoseconds since 1970.
     """
     elapsed = effective.elapsed(now)
-    since, until = first // MINUTE * MINUTE, (last // MINUTE + 1) * MINUTE
+    since, until = first // MINUTE_NS * MINUTE_NS, (last // MINUTE_NS + 1) * MINUTE_NS
     active, silence = until - since, elapsed.end - until
     has_stopped = min(active, silence) >= MIN_SILENCE and is_absence_significant(stored_spans, active, silence)
     end = until if has_stopped else elapsed.end
-    late_start = min(since, end - MINUTE)
+    late_start = min(since, end - MINUTE_NS)
     has_begun = is_absence_significant(stored_spans, end - late_start, late_start - elapsed.start)
     return {
         "rate": requests / TimeRange(late_start if has_begun else elapsed.start, end).seconds,

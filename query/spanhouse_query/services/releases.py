@@ -14,17 +14,18 @@ from typing import Any
 
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.store_access.reader import Meta, Reader
-from spanhouse_query.store_access.time_range import DAY, HOUR, MINUTE, SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
-MAX_SPAN_RANGE = DAY + HOUR
+MAX_SPAN_RANGE = DAY_NS + HOUR_NS
 """Longer ranges use the times at which data arrived, because reading their spans is slow."""
-_LOOKBACK = HOUR
+_LOOKBACK = HOUR_NS
 """Spans before the range tell whether a version began in it."""
-_MAX_PAUSE = 5 * MINUTE
+_MAX_PAUSE = 5 * MINUTE_NS
 """A version that pauses for longer has ended. If it returns after another version, that is a rollback."""
 
 SENDERS_SQL = """

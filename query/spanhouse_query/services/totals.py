@@ -9,6 +9,7 @@ from typing import NamedTuple
 import numpy as np
 from anyio import to_thread
 from spanhouse_calls.sketches import Sketches, bucket_midpoints
+from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage.columns import Columns, Names, columns_of
 
 from spanhouse_query.service_map.changes import percentile_intervals
@@ -16,7 +17,7 @@ from spanhouse_query.services.percentiles import SKETCH_ERROR, STANDARD_QUANTILE
 from spanhouse_query.services.rollups import RedSource
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.span_filter import MAX_DURATION
-from spanhouse_query.store_access.time_range import SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 
 class Key(NamedTuple):
@@ -125,7 +126,12 @@ async def read_totals(
     reader: Reader, subject: Subject, red: RedSource, steps: Steps, apdex_t: int = 0
 ) -> dict[Key, Totals]:
     """Return the totals, with the longest total duration first. apdex_t: Apdex threshold in nanoseconds."""
-    bound = {**red.parameters, **subject.parameters, "from_s": steps.start // SECOND, "step_s": steps.length // SECOND}
+    bound = {
+        **red.parameters,
+        **subject.parameters,
+        "from_s": steps.start // SECOND_NS,
+        "step_s": steps.length // SECOND_NS,
+    }
     names = Names()
     columns = columns_of(await reader.raw(totals_sql(subject, red.sql), output="Native", settings=None, **bound), names)
     if not columns:

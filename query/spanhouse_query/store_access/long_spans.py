@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
+
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import MINUTE, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 MAX_LATER_MINUTES = 60
 """A search reads all spans of these minutes. Connections that end at any time would make it read all later spans."""
 
 # A range that ends about now has no later spans, which saves most searches the statement.
-_ABOUT_NOW = 10 * SECOND
+_ABOUT_NOW = 10 * SECOND_NS
 _LATER_MINUTES = """
 SELECT DISTINCT toUInt32(minute) AS start FROM long_spans
 PREWHERE tenant = {tenant:String} AND minute >= {last:UInt32} AND start_minute BETWEEN {first:UInt32} AND {last:UInt32}
@@ -32,10 +34,10 @@ NO_PERIODS = LaterPeriods((), False)
 async def find_later_periods(reader: Reader, time_range: TimeRange) -> LaterPeriods:
     if time_range.end > reader.now - _ABOUT_NOW:
         return NO_PERIODS
-    first, last = (time // MINUTE * MINUTE // SECOND for time in (time_range.start, time_range.end))
-    minutes = sorted(row["start"] * SECOND for row in await reader.rows(_LATER_MINUTES, first=first, last=last))
+    first, last = (time // MINUTE_NS * MINUTE_NS // SECOND_NS for time in (time_range.start, time_range.end))
+    minutes = sorted(row["start"] * SECOND_NS for row in await reader.rows(_LATER_MINUTES, first=first, last=last))
     periods: list[TimeRange] = []
     for minute in minutes[:MAX_LATER_MINUTES]:
         start = periods.pop().start if periods and periods[-1].end == minute else minute
-        periods.append(TimeRange(start, minute + MINUTE))
+        periods.append(TimeRange(start, minute + MINUTE_NS))
     return LaterPeriods(periods, len(minutes) > MAX_LATER_MINUTES)

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
+from spanhouse_runtime.units import DAY_NS, HOUR_NS
 from spanhouse_storage.span_columns import IS_NESTED_SERVER, START_NS
 
 from spanhouse_query.filters import parse_search
@@ -13,19 +14,19 @@ from spanhouse_query.filters.ast import Node, depends_on_others
 from spanhouse_query.filters.condition import node_condition
 from spanhouse_query.store_access.long_spans import NO_PERIODS, LaterPeriods, find_later_periods
 from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
-from spanhouse_query.store_access.time_range import DAY, HOUR, SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
 SpanKind = Literal["unspecified", "internal", "server", "client", "producer", "consumer"]
 SpanStatus = Literal["unset", "ok", "error"]
 
 # Longer durations count as this long, so that a span with a wrong end does not outweigh all others.
-MAX_DURATION = 30 * DAY
+MAX_DURATION = 30 * DAY_NS
 IS_ENTRY_SPAN = f"(kind IN ('server', 'consumer') AND NOT {IS_NESTED_SERVER} OR parent_span_id = toFixedString('', 8))"
 # How many spans a sampled span represents, as the integer that weighted percentiles need (docs/adr/0009).
 SPAN_WEIGHT = "round(adjusted_count)::UInt64"
 
 # Searches read the trace index from the day before their range, and a span may be dated an hour after its arrival.
-_MAX_REACH = 2 * DAY + 2 * HOUR
+_MAX_REACH = 2 * DAY_NS + 2 * HOUR_NS
 # The first row of `shards` has the time 0. The materialized views store all spans on the first shard.
 _MAY_BE_SPLIT = """
 SELECT 1 AS found FROM shards WHERE toUnixTimestamp(since)::Int64 * 1000000000 > {since:Int64}

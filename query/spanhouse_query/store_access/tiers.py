@@ -9,9 +9,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage import Retention
 
-from spanhouse_query.store_access.time_range import DAY, HOUR, MINUTE, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 TierName = Literal["raw", "minute", "five_minutes", "hour", "day"]
 
@@ -27,7 +28,7 @@ class Tier:
     unit: int
 
 
-MINUTE_TIER, HOUR_TIER, DAY_TIER = Tier("minute", MINUTE), Tier("hour", HOUR), Tier("day", DAY)
+MINUTE_TIER, HOUR_TIER, DAY_TIER = Tier("minute", MINUTE_NS), Tier("hour", HOUR_NS), Tier("day", DAY_NS)
 TIERS = (MINUTE_TIER, HOUR_TIER, DAY_TIER)
 
 
@@ -45,17 +46,17 @@ TierPredicate = Callable[[Tier, int], bool]
 def retention_start(tier: Tier, retention: Retention, now: int) -> int:
     """Return the start of the first day for which a rollup still has all rows."""
     seconds = {"minute": retention.minutes, "hour": retention.hours, "day": retention.days}[tier.name]
-    return 0 if seconds is None else max(0, -(-(now - seconds * SECOND) // DAY) * DAY)
+    return 0 if seconds is None else max(0, -(-(now - seconds * SECOND_NS) // DAY_NS) * DAY_NS)
 
 
 def spans_retention_start(retention: Retention, now: int) -> int:
     """Return the time before which spans may already be deleted, in nanoseconds since 1970."""
-    return max(0, now - retention.spans * SECOND)
+    return max(0, now - retention.spans * SECOND_NS)
 
 
 def points_retention_start(retention: Retention, now: int) -> int:
     """Return the time before which metric points may already be deleted, in milliseconds since 1970."""
-    return max(0, now - retention.minutes * SECOND) // 1_000_000
+    return max(0, now - retention.minutes * SECOND_NS) // 1_000_000
 
 
 def finest_tier(start: int, retention: Retention, now: int) -> Tier:
@@ -101,7 +102,9 @@ def split_by_tier(
             ),
             MINUTE_TIER,
         )
-        end = start + tier.unit if tier is not MINUTE_TIER else min(time_range.end, start // HOUR * HOUR + HOUR)
+        end = (
+            start + tier.unit if tier is not MINUTE_TIER else min(time_range.end, start // HOUR_NS * HOUR_NS + HOUR_NS)
+        )
         if parts and parts[-1].tier is tier:
             start = parts.pop().range.start
         parts.append(TierRange(tier, TimeRange(start, end)))
@@ -142,5 +145,5 @@ def _time_condition(tier: Tier, ranges: Sequence[TimeRange]) -> TimeCondition:
             f"({column} >= {start} AND {column} < {end}"
             f" AND {function}({column}) >= {function}({start}) AND {function}({column}) <= {function}({end}))"
         )
-        parameters.update({since: time_range.start // SECOND, until: time_range.end // SECOND})
+        parameters.update({since: time_range.start // SECOND_NS, until: time_range.end // SECOND_NS})
     return TimeCondition(f"({' OR '.join(conditions)})", parameters)

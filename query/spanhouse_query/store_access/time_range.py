@@ -7,24 +7,20 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from decimal import Decimal
 
-MILLISECOND = 1_000_000
-SECOND = 1_000 * MILLISECOND
-MINUTE = 60 * SECOND
-HOUR = 60 * MINUTE
-DAY = 24 * HOUR
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS
 
 _UNITS = {
     "ns": 1,
     "us": 1_000,
     "µs": 1_000,  # U+00B5, the micro sign
     "μs": 1_000,  # U+03BC, the Greek letter
-    "ms": MILLISECOND,
-    "s": SECOND,
-    "m": MINUTE,
-    "min": MINUTE,
-    "h": HOUR,
-    "d": DAY,
-    "w": 7 * DAY,
+    "ms": MILLISECOND_NS,
+    "s": SECOND_NS,
+    "m": MINUTE_NS,
+    "min": MINUTE_NS,
+    "h": HOUR_NS,
+    "d": DAY_NS,
+    "w": 7 * DAY_NS,
 }
 # Longer units come first, because "ms" begins with "m".
 DURATION_UNIT = "|".join(sorted(_UNITS, key=len, reverse=True))
@@ -38,7 +34,7 @@ _RFC_3339 = re.compile(
 )
 MAX_INT64 = (1 << 63) - 1  # as nanoseconds since 1970, the year 2262
 # ClickHouse stores minutes as 32-bit seconds, which end in February 2106.
-MAX_STORED_TIME = int(datetime(2106, 1, 1, tzinfo=UTC).timestamp()) * SECOND
+MAX_STORED_TIME = int(datetime(2106, 1, 1, tzinfo=UTC).timestamp()) * SECOND_NS
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 SPANS_IN_RANGE = (
@@ -70,7 +66,7 @@ class TimeRange:
 
     @property
     def seconds(self) -> float:
-        return (self.end - self.start) / SECOND
+        return (self.end - self.start) / SECOND_NS
 
     def elapsed(self, now: int) -> TimeRange:
         """Return the part of the time range that has passed at the time `now`. A future range counts as a whole."""
@@ -99,7 +95,7 @@ def format_duration(nanoseconds: int | None) -> str:
     """Format a duration for people, with three digits and a unit, such as `1.25 ms`. None becomes `-`."""
     if nanoseconds is None:
         return "-"
-    for unit, size in (("s", SECOND), ("ms", MILLISECOND), ("µs", 1_000)):
+    for unit, size in (("s", SECOND_NS), ("ms", MILLISECOND_NS), ("µs", 1_000)):
         if nanoseconds >= 0.9995 * size:
             value = nanoseconds / size
             return f"{value:.3g} {unit}" if value < 999.5 else f"{value:.0f} {unit}"
@@ -139,4 +135,4 @@ def _parse_rfc_3339(day: str, clock: str, fraction: str | None, offset: str) -> 
     except ValueError as error:
         raise ValueError(f"{error}; expected {INSTANT_FORMATS}") from None
     since_epoch = moment - _EPOCH
-    return (since_epoch.days * 86_400 + since_epoch.seconds) * SECOND + int((fraction or "").ljust(9, "0"))
+    return (since_epoch.days * 86_400 + since_epoch.seconds) * SECOND_NS + int((fraction or "").ljust(9, "0"))

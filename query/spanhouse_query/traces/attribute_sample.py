@@ -9,16 +9,18 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from spanhouse_runtime.units import MINUTE_NS
+
 from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.nested_values import NESTED_TYPES, inner_values, nested_message
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.span_filter import SpanFilter
-from spanhouse_query.store_access.time_range import MINUTE, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 SAMPLE_SIZE = 50_000
 _MIN_SAMPLE = 5_000
-_FIRST_WINDOW = 5 * MINUTE
+_FIRST_WINDOW = 5 * MINUTE_NS
 _GROWTH = 8
 MAX_VALUE_LENGTH = 256
 _MAX_NESTED = 1000

@@ -6,9 +6,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from spanhouse_runtime.units import DAY_NS
+
 from spanhouse_query.http_api.problems import invalid_parameter, not_found
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import DAY, MAX_INT64
+from spanhouse_query.store_access.time_range import MAX_INT64
 from spanhouse_query.traces.short_ids import find_short_id
 
 CORRECTED_SPANS = (
@@ -113,7 +115,7 @@ async def read_extents(reader: Reader, trace_ids: Sequence[str]) -> dict[str, Tr
     for row in await reader.rows(EXTENTS_SQL, trace_ids=bind_trace_ids(trace_ids)) if trace_ids else []:
         trace_id, is_native = row["trace_id"].hex(), row["spans_of_views"] == 0
         # The spans of a row count on one day, although long ones may have started much earlier.
-        first = max(row["first_ns"], row["last_ns"] // DAY * DAY)
+        first = max(row["first_ns"], row["last_ns"] // DAY_NS * DAY_NS)
         part = TraceExtent(
             {trace_id: row["spans"]}, first, row["last_ns"], row["corrected"], row["truncated"], is_native
         )

@@ -13,13 +13,14 @@ from typing import NamedTuple
 
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, SECOND_NS
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.span_filter import build_span_filter
 from spanhouse_query.store_access.tiers import spans_retention_start
-from spanhouse_query.store_access.time_range import DAY, HOUR, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.errors import GROUP_ID, read_groups
 
 _MAX_GROUPS = 10_000
@@ -34,7 +35,7 @@ ORDER BY start
 """
 FIRST_ERRORS_SQL = f"""
 SELECT
-    intDiv(toUnixTimestamp64Nano(ts), {HOUR}) * {HOUR} AS hour,
+    intDiv(toUnixTimestamp64Nano(ts), {HOUR_NS}) * {HOUR_NS} AS hour,
     {GROUP_ID} AS id,
     message,
     toUnixTimestamp64Nano(min(ts)) AS first,
@@ -110,8 +111,8 @@ async def first_errors(context: RequestContext, parameters: FirstErrorsParameter
 async def _groups_by_hour(context: RequestContext, q: str | None) -> AsyncIterator[_HourGroups]:
     """Yield the groups of each hour with spans, the oldest first."""
     await build_span_filter(context.reader, TimeRange(0, 0), q=q)  # rejects an invalid filter even without spans
-    since = spans_retention_start(context.settings.retention, context.reader.now) // DAY * DAY
-    hours = [_Hour(**row) for row in await context.reader.rows(HOURS_SQL, since=since // SECOND)]
+    since = spans_retention_start(context.settings.retention, context.reader.now) // DAY_NS * DAY_NS
+    hours = [_Hour(**row) for row in await context.reader.rows(HOURS_SQL, since=since // SECOND_NS)]
 
     def key(hour: _Hour) -> tuple[str, str | None, int]:
         return "first errors", q, hour.start
@@ -136,7 +137,7 @@ async def _groups_by_hour(context: RequestContext, q: str | None) -> AsyncIterat
 
 
 async def _read_hours(context: RequestContext, hours: Sequence[_Hour], q: str | None) -> list[_HourGroups]:
-    where = await build_span_filter(context.reader, TimeRange(hours[0].start, hours[-1].start + HOUR), q=q)
+    where = await build_span_filter(context.reader, TimeRange(hours[0].start, hours[-1].start + HOUR_NS), q=q)
     groups = {hour.start: _HourGroups({}) for hour in hours}
     for row in await read_groups(context, FIRST_ERRORS_SQL, where):
         if row["hour"] in groups:

@@ -10,18 +10,20 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar
 
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
+
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.span_filter import SpanFilter
-from spanhouse_query.store_access.time_range import MINUTE, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.cursor import TracePosition
 from spanhouse_query.traces.summaries import TracePage
 
 T = TypeVar("T")
 
 # Spans are sorted by such intervals, so that a window of whole intervals can be read in one piece.
-_INTERVAL = 10 * SECOND
+_INTERVAL = 10 * SECOND_NS
 # Planning a query takes as long as reading 400,000 spans, so a shorter window that needs a second query costs more.
-_FIRST_WINDOW = 5 * MINUTE
+_FIRST_WINDOW = 5 * MINUTE_NS
 _MIN_GROWTH = 4
 _MAX_GROWTH = 16
 # Beyond so many traces, it is faster to read the whole range once.

@@ -7,10 +7,11 @@ from dataclasses import dataclass
 from typing import Any, Generic, Literal, TypeVar
 
 from pydantic import BaseModel, Field
+from spanhouse_runtime.units import DAY_NS
 
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.span_filter import SpanFilter, keep_on_shards
-from spanhouse_query.store_access.time_range import DAY, DAYS_OF_LONG_SPANS, MAX_INT64, TimeRange
+from spanhouse_query.store_access.time_range import DAYS_OF_LONG_SPANS, MAX_INT64, TimeRange
 from spanhouse_query.traces.cursor import TracePosition
 from spanhouse_query.traces.extent import CORRECTED_SPANS, TRACE_ID_IN, TRUNCATED_SPANS, bind_trace_ids
 
@@ -97,8 +98,8 @@ class TracePage(Generic[T]):
 
 def _index_parameters(time_range: TimeRange, durations: DurationRange) -> dict[str, int]:
     return {
-        "first_day": max(0, time_range.start // DAY - 1),
-        "last_day": min(_MAX_DAY, time_range.end // DAY + 1),
+        "first_day": max(0, time_range.start // DAY_NS - 1),
+        "last_day": min(_MAX_DAY, time_range.end // DAY_NS + 1),
         "to": time_range.end,
         "min_duration": durations.min,
         "max_duration": durations.max,
@@ -106,7 +107,7 @@ def _index_parameters(time_range: TimeRange, durations: DurationRange) -> dict[s
 
 
 def _in_days(reader: Reader, time_range: TimeRange) -> str:
-    return _IN_LATER_DAYS if time_range.end // DAY + 1 < reader.now // DAY else _IN_DAYS
+    return _IN_LATER_DAYS if time_range.end // DAY_NS + 1 < reader.now // DAY_NS else _IN_DAYS
 
 
 async def read_summaries(
@@ -118,7 +119,7 @@ async def read_summaries(
     sql, parameters = summaries_sql(_in_days(reader, time_range)), _index_parameters(time_range, durations)
     rows = await reader.rows(sql, parameters, trace_ids=bind_trace_ids(ids))
     # A workflow has spans on the days between its start and its end.
-    first, end = parameters["first_day"] * DAY, (parameters["last_day"] + 1) * DAY
+    first, end = parameters["first_day"] * DAY_NS, (parameters["last_day"] + 1) * DAY_NS
     partial = {row["trace_id"] for row in rows if not first <= row["start"] <= end - row["duration_ns"]}
     if partial:
         rows = [row for row in rows if row["trace_id"] not in partial]

@@ -11,6 +11,8 @@ import os
 from dataclasses import dataclass, fields
 from pathlib import Path
 
+from spanhouse_runtime.units import DAY_S
+
 from spanhouse_server.configuration import access_types
 from spanhouse_server.configuration import option_types as types
 from spanhouse_server.configuration.address import Address, UnixAddress
@@ -20,7 +22,6 @@ from spanhouse_server.configuration.tenant_rates import TENANT_RATES, TenantRate
 
 KIB, MIB, GIB, TIB = 1 << 10, 1 << 20, 1 << 30, 1 << 40
 GB = 10**9
-DAY = 86_400
 
 ADDRESSES = OptionGroup("Addresses")
 ACCESS = OptionGroup("Access")
@@ -137,8 +138,8 @@ class Settings:
         "Roles of the groups that the provider or a proxy names. The group `*` is everybody who signs in there.",
     )
     session_lifetime: float = ACCESS.option(
-        types.age(60, 400 * DAY),
-        30 * DAY,
+        types.age(60, 400 * DAY_S),
+        30 * DAY_S,
         "How long users stay signed in; with OpenID Connect at most 12 hours. A session also ends after 7 days without "
         "use.",
     )
@@ -294,32 +295,34 @@ class Settings:
     )
 
     retention_spans: int = RETENTION.option(
-        types.age(DAY, 30 * DAY),
-        7 * DAY,
+        types.age(DAY_S, 30 * DAY_S),
+        7 * DAY_S,
         "How long spans are stored. The service map includes late spans up to this age.",
     )
     retention_minutes: int = RETENTION.option(
-        types.age(DAY, 366 * DAY),
-        30 * DAY,
+        types.age(DAY_S, 366 * DAY_S),
+        30 * DAY_S,
         "How long metric points and rollups by minute are stored (request rates, errors, durations, edges of the "
         "service map). Older data has a resolution of one hour. All `retention_...` options must be equal on "
         "collectors and query services.",
     )
     retention_hours: int = RETENTION.option(
-        types.age(DAY, 3660 * DAY),
-        365 * DAY,
+        types.age(DAY_S, 3660 * DAY_S),
+        365 * DAY_S,
         "How long rollups by hour are stored. Older data has a resolution of one day.",
     )
     retention_days: int | None = RETENTION.option(
-        types.age(DAY, 36_600 * DAY, allow_forever=True), None, "How long rollups by day are stored."
+        types.age(DAY_S, 36_600 * DAY_S, allow_forever=True), None, "How long rollups by day are stored."
     )
     retention_alerts: int = RETENTION.option(
-        types.age(DAY, 3660 * DAY),
-        90 * DAY,
+        types.age(DAY_S, 3660 * DAY_S),
+        90 * DAY_S,
         "How long the history of alerts, incidents, notifications and silences is stored. What is still current, such "
         "as a firing alert, is never deleted.",
     )
-    retention_audit: int = RETENTION.option(types.age(DAY, 3660 * DAY), 365 * DAY, "How long the audit log is stored.")
+    retention_audit: int = RETENTION.option(
+        types.age(DAY_S, 3660 * DAY_S), 365 * DAY_S, "How long the audit log is stored."
+    )
 
     query_timeout: float = QUERIES.option(types.duration(0.001, 3600.0), 10.0, "Time limit of a query.")
     query_memory: int = QUERIES.option(

@@ -12,13 +12,13 @@ from spanhouse_access.roles import Action
 from spanhouse_collector import Collector
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
+from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage.tenant import TENANT_HEADER
 from starlette.datastructures import MutableHeaders
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 _SERVER, _CLIENT = 2, 3
-_MILLISECOND = 1_000_000
 
 
 def example_trace_endpoint(collector: Collector) -> Endpoint:
@@ -72,13 +72,13 @@ class _ReceiverResponse(Response):
 
 def _export_request(trace_id: str, now: int) -> dict[str, Any]:
     """Return an OTLP/JSON request with a trace that ends `now`, in which `test-page` calls `test-service`."""
-    start = now - 100 * _MILLISECOND
+    start = now - 100 * MILLISECOND_NS
     page_id, client_id, server_id = (secrets.token_hex(8) for _ in range(3))
 
     def span(name: str, kind: int, span_id: str, parent_id: str, offset: int, duration: int) -> dict[str, Any]:
         times = {
-            "startTimeUnixNano": str(start + offset * _MILLISECOND),
-            "endTimeUnixNano": str(start + (offset + duration) * _MILLISECOND),
+            "startTimeUnixNano": str(start + offset * MILLISECOND_NS),
+            "endTimeUnixNano": str(start + (offset + duration) * MILLISECOND_NS),
         }
         return {"traceId": trace_id, "spanId": span_id, "parentSpanId": parent_id, "name": name, "kind": kind, **times}
 

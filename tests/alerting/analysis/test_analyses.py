@@ -10,11 +10,12 @@ from zoneinfo import ZoneInfo
 import numpy as np
 import pytest
 from spanhouse_alerting.analysis import Baseline, Capacity, Count, Insight, Slo, forecast_capacity, read_budget
-from spanhouse_alerting.analysis.base import DAY, HOUR, MINUTE, STEP
+from spanhouse_alerting.analysis.base import STEP
 from spanhouse_alerting.analysis.baseline import BaselineModel
 from spanhouse_alerting.analysis.custom import installed_analyses
 from spanhouse_query import QueryConfig
 from spanhouse_query.metrics.series import Matrix, Steps
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 from spanhouse_storage import Retention
 
 from tests.alerting.analysis.tenant import END, NOW
@@ -28,7 +29,7 @@ DISK = Capacity(name="disk", expr="disk_ratio", limit=1, horizon="2h")
 
 
 def requests(count, *, duration=1, **arguments):
-    start = (END - 2 * MINUTE) * MILLISECOND
+    start = (END - 2 * MINUTE_MS) * MILLISECOND
     return [span(kind=SERVER, start=start, duration=duration * MILLISECOND, **arguments) for _ in range(count)]
 
 
@@ -41,7 +42,7 @@ def payment(provider, end, *, duration=1, declined=True):
 async def test_failed_and_slow_requests_burn_budget(tenant):
     slo = Slo(name="checkout", service=SERVICE, objective=99.9, faster_than="500ms")
     spans = [*requests(90, duration=480), *requests(6, duration=520), *requests(4, error=True)]
-    call = span(kind=CLIENT, start=(END - MINUTE) * MILLISECOND, error=True)
+    call = span(kind=CLIENT, start=(END - MINUTE_MS) * MILLISECOND, error=True)
     tenant.add_spans({SERVICE: [*spans, call], "other": requests(5, error=True)})
 
     alerts = await tenant.firing_alerts(slo, END)
@@ -84,17 +85,17 @@ async def test_burn_rate_alerts_only_if_it_is_significant(tenant, objective, fai
 @pytest.mark.slow
 async def test_baseline_learns_for_four_weeks_and_then_reports_drop(tenant):
     baseline = Baseline(name="orders", expr="orders")
-    values = np.random.default_rng(1).normal(100, 2, 28 * DAY // STEP + 20)
+    values = np.random.default_rng(1).normal(100, 2, 28 * DAY_MS // STEP + 20)
     values[-3:] = 50
     await tenant.add_series({"__name__": "orders", "shop": "old"}, values)
     await tenant.add_series({"__name__": "orders", "shop": "new"}, values[-100:])
 
     await tenant.analyse(baselines=[baseline])
-    (alert,) = await tenant.firing_alerts(baseline, END + MINUTE)
+    (alert,) = await tenant.firing_alerts(baseline, END + MINUTE_MS)
 
     assert (alert.labels["shop"], alert.annotations["summary"]) == ("old", "orders is lower than usual")
     assert tenant.summaries("learning") == ["orders is learning: 1 of 2 series are under four weeks old"]
-    series = await tenant.values('{__name__=~"orders:.*"}', NOW + STEP + MINUTE)
+    series = await tenant.values('{__name__=~"orders:.*"}', NOW + STEP + MINUTE_MS)
     assert 80 < series["orders:low"] < series["orders:expected"] < series["orders:high"] < 120
 
     for shop in ("old", "new"):
@@ -102,7 +103,7 @@ async def test_baseline_learns_for_four_weeks_and_then_reports_drop(tenant):
     records = await tenant.analyse(NOW + STEP, baselines=[baseline])
 
     assert BaselineModel not in map(type, records)
-    assert await tenant.firing_alerts(baseline, END + STEP + MINUTE) == tenant.summaries("anomaly") == []
+    assert await tenant.firing_alerts(baseline, END + STEP + MINUTE_MS) == tenant.summaries("anomaly") == []
 
 
 async def test_baseline_reports_retention_that_is_too_short(tenant):
@@ -117,7 +118,7 @@ async def test_baseline_reports_retention_that_is_too_short(tenant):
 def test_baseline_follows_local_time_across_daylight_saving_time():
     zone, start = ZoneInfo("Europe/Berlin"), datetime(2026, 3, 30, 5, tzinfo=UTC)
     end = int(start.timestamp()) * 1000
-    history = Steps(end - 29 * DAY, end - STEP, STEP)
+    history = Steps(end - 29 * DAY_MS, end - STEP, STEP)
     hours = np.array([[datetime.fromtimestamp(at // 1000, zone).hour for at in history.instants.tolist()]], float)
 
     model = Baseline(name="a", expr="a", location=zone)._fit(Matrix([{}], hours, hours >= 0), history)
@@ -132,34 +133,34 @@ async def test_capacity_alerts_for_series_that_will_reach_limit(tenant):
         await tenant.add_series({"__name__": "disk_ratio", "mount": mount}, values)
 
     await tenant.analyse(capacities=[DISK])
-    (alert,) = await tenant.firing_alerts(DISK, END + MINUTE)
+    (alert,) = await tenant.firing_alerts(DISK, END + MINUTE_MS)
 
     assert (alert.labels["mount"], alert.annotations["summary"]) == ("/filling", "disk will probably reach 1 in 50m")
-    seconds = await tenant.values("disk:seconds_to_limit", NOW + STEP + MINUTE, "mount")
+    seconds = await tenant.values("disk:seconds_to_limit", NOW + STEP + MINUTE_MS, "mount")
     assert seconds == {"/filling": 3000, "/stable": math.inf}
     assert tenant.summaries("limit likely") == ["disk may reach 1 in 50m at the earliest, most likely in 50m"]
     free = Capacity(name="free", expr="1 - disk_ratio", limit=0, horizon="2h")
     overview, insight = await forecast_capacity(tenant.queries, free, NOW)
     assert overview.values == {"series": 3, "learning": 1, "at_risk": 1}
     assert overview.summary.endswith("1 have too little history for a forecast, which needs 30m")
-    assert (insight.labels, insight.end) == ({"mount": "/filling"}, END + 50 * MINUTE)
+    assert (insight.labels, insight.end) == ({"mount": "/filling"}, END + 50 * MINUTE_MS)
 
 
 async def test_span_counts_once_in_minute_of_its_end(tenant):
     resent, sampled = payment("visa", END - 1), payment("amex", END + 1)
     sampled.trace_state = "ot=th:c"
-    others = [payment("visa", END + MINUTE, duration=10 * MINUTE), payment("visa", END - 1, declined=False)]
+    others = [payment("visa", END + MINUTE_MS, duration=10 * MINUTE_MS), payment("visa", END - 1, declined=False)]
     tenant.add_spans({"payment": [resent, sampled, *others]})
     tenant.add_spans({"payment": [resent]})
 
     await tenant.analyse(counts=[DECLINED])
     tenant.add_spans({"payment": [payment("late", END - 1)]})
-    await tenant.analyse(NOW + MINUTE, counts=[DECLINED], commits=False)
+    await tenant.analyse(NOW + MINUTE_MS, counts=[DECLINED], commits=False)
     # The next leader catches up in several runs.
-    while await tenant.analyse(NOW + 12 * MINUTE, counts=[DECLINED]):
+    while await tenant.analyse(NOW + 12 * MINUTE_MS, counts=[DECLINED]):
         pass
 
-    totals = [await tenant.values("declined_total", END + n * MINUTE, "payment_provider") for n in (-1, 0, 1, 12)]
+    totals = [await tenant.values("declined_total", END + n * MINUTE_MS, "payment_provider") for n in (-1, 0, 1, 12)]
     assert totals == [{"visa": 0}, {"visa": 1, "amex": 0}, {"visa": 1, "amex": 4}, {"visa": 2, "amex": 4}]
 
 
@@ -167,10 +168,10 @@ async def test_groups_beyond_limit_are_counted_together(tenant):
     providers = {END - 1: "a", END + 1: "abccddd"}
     tenant.add_spans({"payment": [payment(name, end) for end, names in providers.items() for name in names]})
 
-    for now in (NOW, NOW + MINUTE):
+    for now in (NOW, NOW + MINUTE_MS):
         await tenant.analyse(now, counts=[DECLINED])
 
-    assert await tenant.values("declined_total", NOW + MINUTE, "payment_provider") == {"a": 2, "d": 3, None: 3}
+    assert await tenant.values("declined_total", NOW + MINUTE_MS, "payment_provider") == {"a": 2, "d": 3, None: 3}
     assert tenant.summaries("overflow") == ["declined has more than 2 groups; the others are counted together"]
 
 
@@ -192,8 +193,8 @@ async def test_count_without_spans_is_zero_and_runs_once_a_minute(tenant):
     await tenant.analyse(counts=[count])
 
     assert await tenant.values("failures_total", NOW) == {"failures_total": 0}
-    assert await tenant.analyse(NOW + MINUTE - 1, counts=[count]) == []
-    assert await tenant.analyse(NOW + MINUTE, counts=[count]) != []
+    assert await tenant.analyse(NOW + MINUTE_MS - 1, counts=[count]) == []
+    assert await tenant.analyse(NOW + MINUTE_MS, counts=[count]) != []
 
 
 async def test_failure_is_insight_until_analysis_is_repaired_or_removed(tenant, caplog):
@@ -273,7 +274,7 @@ def install(tmp_path, monkeypatch):
 
 async def test_custom_analyses_wait_for_requirements_and_fail_separately(tenant, install):
     install("Double", "Report", "Exit", "Invalid", "Disabled", "Missing")
-    while await tenant.analyse(NOW - HOUR):
+    while await tenant.analyse(NOW - HOUR_MS):
         pass
     assert tenant.summaries("waiting") == ["double waits for custom.metric.*", "report waits for double"]
 

@@ -8,7 +8,8 @@ from typing import ClassVar
 from spanhouse_alerting.commits import Journal
 from spanhouse_alerting.notification import Notification, NotificationPart
 from spanhouse_alerting.record import Record
-from spanhouse_storage.leases import TAKEOVER_SECONDS, unix_milliseconds
+from spanhouse_runtime.units import unix_milliseconds
+from spanhouse_storage.leases import TAKEOVER_SECONDS
 
 from tests.support.replicas import Replica
 

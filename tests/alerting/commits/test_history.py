@@ -1,6 +1,6 @@
 import pytest
 from spanhouse_alerting.record import PastVersion
-from spanhouse_storage.leases import unix_milliseconds
+from spanhouse_runtime.units import unix_milliseconds
 
 from tests.alerting.commits.processes import TENANT, Item
 

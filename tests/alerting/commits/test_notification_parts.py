@@ -4,7 +4,7 @@ import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.http_api.notifications import notification_answer
 from spanhouse_alerting.notification import MAX_ALERTS, Attempt, Change, Notification, NotificationPart
-from spanhouse_storage.leases import unix_milliseconds
+from spanhouse_runtime.units import unix_milliseconds
 
 from tests.alerting.commits.processes import TENANT
 

@@ -12,7 +12,7 @@ from spanhouse_alerting.http_api.summary import AlertingSource
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_query import create_app
-from spanhouse_storage.leases import unix_milliseconds
+from spanhouse_runtime.units import unix_milliseconds
 from starlette.testclient import TestClient
 
 from tests.alerting.clock import NOON

@@ -6,7 +6,7 @@ import pytest
 from spanhouse_alerting.queries import TenantQueries
 from spanhouse_monitors.upstream.ledger import Ledger, Overtaken, Revision
 from spanhouse_monitors.upstream.points import PointSource
-from spanhouse_storage.leases import unix_milliseconds
+from spanhouse_runtime.units import unix_milliseconds
 
 from tests.monitors.upstream.tiers import CPU, HOUR, MINUTE, START, Tier, cpu, point, report, storing_in
 from tests.support.metrics import DELTA, counter, number

@@ -5,7 +5,7 @@ import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_query import QueryConfig, create_app
 from spanhouse_query.store_access.tiers import MINUTE_TIER, retention_start
-from spanhouse_query.store_access.time_range import MINUTE
+from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage import Retention
 from starlette.testclient import TestClient
 
@@ -153,11 +153,11 @@ def test_short_range_without_minutes_has_services(service, tenant, age, unit):
 
 def test_first_step_at_the_end_of_retention_is_complete(service, tenant):
     border = retention_start(MINUTE_TIER, RETENTION, time.time_ns())
-    minutes = next(minutes for minutes in range(7, 60) if border % (minutes * MINUTE))
-    first = border - border % (minutes * MINUTE)
-    spans = [span(kind=SERVER, start=first + minute * MINUTE) for minute in range(-60, 2 * minutes)]
+    minutes = next(minutes for minutes in range(7, 60) if border % (minutes * MINUTE_NS))
+    first = border - border % (minutes * MINUTE_NS)
+    spans = [span(kind=SERVER, start=first + minute * MINUTE_NS) for minute in range(-60, 2 * minutes)]
     service.feed([request({"web": spans})], tenant=tenant)
-    parameters = {"from": border, "to": first + 2 * minutes * MINUTE, "step": f"{minutes}m"}
+    parameters = {"from": border, "to": first + 2 * minutes * MINUTE_NS, "step": f"{minutes}m"}
 
     (series,) = service.get("/api/v1/latency", parameters, tenant=tenant)["series"]
     heatmap = service.get("/api/v1/latency/heatmap", parameters, tenant=tenant)

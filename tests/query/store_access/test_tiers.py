@@ -15,22 +15,28 @@ from spanhouse_query.store_access.tiers import (
     split_by_tier,
     tier_names,
 )
-from spanhouse_query.store_access.time_range import DAY, HOUR, MINUTE, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage import Retention
 
-NOW = 20_000 * DAY + 13 * HOUR + 7 * MINUTE + 5 * SECOND
-KEEP = Retention(spans=DAY // SECOND, minutes=3 * DAY // SECOND, hours=10 * DAY // SECOND, days=20 * DAY // SECOND)
+NOW = 20_000 * DAY_NS + 13 * HOUR_NS + 7 * MINUTE_NS + 5 * SECOND_NS
+KEEP = Retention(
+    spans=DAY_NS // SECOND_NS,
+    minutes=3 * DAY_NS // SECOND_NS,
+    hours=10 * DAY_NS // SECOND_NS,
+    days=20 * DAY_NS // SECOND_NS,
+)
 
 
 @given(
-    st.integers(NOW - 30 * DAY, NOW),
-    st.integers(MINUTE, 31 * DAY),
-    st.sampled_from([None, MINUTE, 7 * MINUTE, HOUR, 3 * HOUR, DAY]),
+    st.integers(NOW - 30 * DAY_NS, NOW),
+    st.integers(MINUTE_NS, 31 * DAY_NS),
+    st.sampled_from([None, MINUTE_NS, 7 * MINUTE_NS, HOUR_NS, 3 * HOUR_NS, DAY_NS]),
     st.sets(st.integers(0, 31 * 24)),
 )
 def test_parts_are_consecutive_whole_units_of_retained_tiers(start, length, step, outdated):
     def usable(tier, at):
-        hours = range((NOW - at) // HOUR - tier.unit // HOUR, (NOW - at) // HOUR + 1)
+        hours = range((NOW - at) // HOUR_NS - tier.unit // HOUR_NS, (NOW - at) // HOUR_NS + 1)
         return not any(hour in outdated for hour in hours)
 
     aligned = align_to_tiers(TimeRange(start, min(start + length, NOW)), KEEP, NOW)
@@ -51,7 +57,7 @@ def test_parts_are_consecutive_whole_units_of_retained_tiers(start, length, step
 
 
 def test_coarsest_tier_that_fits_is_read():
-    parts = split_by_tier(TimeRange(2 * DAY - 90 * MINUTE, 4 * DAY + HOUR + MINUTE), KEEP, 5 * DAY)
+    parts = split_by_tier(TimeRange(2 * DAY_NS - 90 * MINUTE_NS, 4 * DAY_NS + HOUR_NS + MINUTE_NS), KEEP, 5 * DAY_NS)
 
     assert [(part.tier.name, part.range.seconds // 60) for part in parts] == [
         ("minute", 30),
@@ -64,11 +70,11 @@ def test_coarsest_tier_that_fits_is_read():
 
 
 def test_finest_tier_still_has_data():
-    today = NOW // DAY * DAY
+    today = NOW // DAY_NS * DAY_NS
 
     assert finest_tier(NOW, KEEP, NOW) is MINUTE_TIER
-    assert finest_tier(today - 2 * DAY, KEEP, NOW) is MINUTE_TIER
-    assert finest_tier(today - 2 * DAY - MINUTE, KEEP, NOW) is HOUR_TIER
-    assert finest_tier(today - 9 * DAY - HOUR, KEEP, NOW) is DAY_TIER
+    assert finest_tier(today - 2 * DAY_NS, KEEP, NOW) is MINUTE_TIER
+    assert finest_tier(today - 2 * DAY_NS - MINUTE_NS, KEEP, NOW) is HOUR_TIER
+    assert finest_tier(today - 9 * DAY_NS - HOUR_NS, KEEP, NOW) is DAY_TIER
     assert finest_tier(0, KEEP, NOW) is DAY_TIER
     assert retention_start(DAY_TIER, Retention(), NOW) == 0

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any, TypeVar
 
 import promql_parser as nodes
+from spanhouse_runtime.units import DAY_MS, HOUR_MS
 
 from spanhouse_query.compat.prometheus.parameters import (
     ExemplarsParameters,
@@ -30,8 +31,6 @@ from spanhouse_query.metrics.series.selector import POINT_LABELS
 
 T = TypeVar("T")
 
-_HOUR = 3_600_000
-_DAY = 24 * _HOUR
 _TYPES = {
     "gauge": "gauge",
     "histogram": "histogram",
@@ -63,7 +62,7 @@ async def label_values(context: RequestContext, parameters: LabelValuesParameter
 
 async def exemplars(context: RequestContext, parameters: ExemplarsParameters) -> list[dict[str, Any]]:
     end = parse_timestamp("end", parameters.end, context.reader.now // 1_000_000)
-    start = parse_timestamp("start", parameters.start, end - _HOUR)
+    start = parse_timestamp("start", parameters.start, end - HOUR_MS)
     source = metrics_of(context)
     result = []
     for selector in dict.fromkeys(selectors_in(parse(parameters.query))):
@@ -109,7 +108,7 @@ async def _label_sets(
     """
     now = context.reader.now // 1_000_000
     end = parse_timestamp("end", parameters.end, now)
-    start = parse_timestamp("start", parameters.start, min(end, now) - _DAY)
+    start = parse_timestamp("start", parameters.start, min(end, now) - DAY_MS)
     if end < start:
         raise BadExpression("end timestamp must not be before start time")
     # Buckets are read from the last day of the range, and the range may end in the future ("this week").
@@ -136,7 +135,7 @@ async def _add_point_labels(
         return without
     if not with_values:
         return [*without, *({**s.labels, "le" if s.part == "bucket" else "quantile": ""} for s in incomplete)]
-    window = max(1, min(end - start, _DAY))
+    window = max(1, min(end - start, DAY_MS))
     query = WindowQuery("present_over_time", Steps.at(end), window)
     return [*without, *(await source.evaluate(replace(selection, series=incomplete), query)).labels]
 

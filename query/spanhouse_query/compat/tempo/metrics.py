@@ -9,6 +9,7 @@ from typing import Any
 
 import numpy as np
 import orjson
+from spanhouse_runtime.units import MILLISECOND_NS
 from starlette.responses import Response
 
 from spanhouse_query.compat.tempo.answers import TempoInstantAnswer, TempoSeriesAnswer, any_value
@@ -22,7 +23,7 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import align_to_step
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.span_filter import build_span_filter
-from spanhouse_query.store_access.time_range import MILLISECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 _MAX_SERIES = 1000
 # Of all series together.
@@ -113,7 +114,7 @@ def _range_series(series: Series, start: int, step: int) -> dict[str, Any]:
     return {
         "labels": _labels(series.labels),
         "samples": [
-            {"timestampMs": str((start - 1 + (number + 1) * step) // MILLISECOND), "value": series.values[number]}
+            {"timestampMs": str((start - 1 + (number + 1) * step) // MILLISECOND_NS), "value": series.values[number]}
             for number in points
         ],
         "exemplars": [
@@ -128,7 +129,7 @@ def _exemplar(exemplar: Exemplar, point: float) -> dict[str, Any]:
     return {
         "labels": _labels({"trace:id": f"s{exemplar.trace_id}"}),
         "value": point if exemplar.value is None else exemplar.value,
-        "timestampMs": str(exemplar.start // MILLISECOND),
+        "timestampMs": str(exemplar.start // MILLISECOND_NS),
     }
 
 

@@ -7,9 +7,10 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, WithJsonSchema, model_validator
 from pydantic_core import PydanticCustomError
+from spanhouse_runtime.units import HOUR_NS
 
 from spanhouse_query.http_api.parameters import Duration, Instant, Parameters, UnpaddedTraceId
-from spanhouse_query.store_access.time_range import HOUR, MAX_STORED_TIME, TimeRange, parse_duration
+from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange, parse_duration
 
 MAX_SPANS = 100
 """Spans of a spanset. An answer with the maximum of 1,000 traces then has 100,000 spans."""
@@ -59,7 +60,7 @@ class WithinParameters(Parameters):
 
     @property
     def _length(self) -> int:
-        return HOUR
+        return HOUR_NS
 
 
 class TraceParameters(Parameters):

@@ -12,6 +12,7 @@ from typing import TypeVar
 
 from anyio import to_thread
 from spanhouse_runtime.concurrently import every
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_query.metrics.clickhouse.minutes.evaluation import (
     can_use_minutes,
@@ -19,7 +20,6 @@ from spanhouse_query.metrics.clickhouse.minutes.evaluation import (
     evaluate_minutes,
     has_minutes,
 )
-from spanhouse_query.metrics.clickhouse.minutes.reading import MINUTE
 from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
 from spanhouse_query.metrics.clickhouse.points.tier_points import can_use_histogram_points
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice, points_per_series, split_by_tier
@@ -132,7 +132,7 @@ class Evaluation:
     def _minute_strategies(self, query: WindowQuery, slices: Sequence[TierSlice]) -> list[_Strategy]:
         points = PointEvaluation(self.reader, self.budget, self.point_matchers)
         # Twice the minutes, because a minute takes as much memory as two samples.
-        rows = 2 * _duration(query) // MINUTE
+        rows = 2 * _duration(query) // MINUTE_MS
         minutes = _Strategy(has_minutes, rows, partial(evaluate_minutes, self.reader, points, query))
         return [minutes, *self._strategies(query, slices)]
 

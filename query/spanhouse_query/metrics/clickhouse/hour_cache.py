@@ -10,7 +10,8 @@ from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, M
 from dataclasses import dataclass
 from itertools import groupby
 
-from spanhouse_query.metrics.clickhouse.tier_coverage import HOUR
+from spanhouse_runtime.units import HOUR_MS
+
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.source import Series, WindowQuery
 from spanhouse_query.metrics.series.steps import Steps
@@ -49,7 +50,7 @@ def is_cacheable(steps: Steps, series: Iterable[Series]) -> bool:
     The evaluation steps have to fill several hours, and the results have to be numbers that depend on data points only.
     The metric `target_info` does not qualify, because it changes when its resource is seen again.
     """
-    has_hours = steps.last - steps.start >= 2 * HOUR and steps.step * 4 <= HOUR
+    has_hours = steps.last - steps.start >= 2 * HOUR_MS and steps.step * 4 <= HOUR_MS
     return has_hours and not any(s.part in ("histogram", "info") for s in series)
 
 
@@ -90,13 +91,13 @@ class HourCache:
 
     async def _read_arrivals(self, hours: Sequence[Steps], window: int) -> Mapping[int, int]:
         """Return the latest time at which a data point of each hour arrived, in unix milliseconds."""
-        after, until = (hours[0].start - window) // HOUR * 3600, -(-hours[-1].end // HOUR) * 3600
+        after, until = (hours[0].start - window) // HOUR_MS * 3600, -(-hours[-1].end // HOUR_MS) * 3600
         rows = await self._reader.rows(_ARRIVALS, after=max(after, 0), until=max(until, 0))
         return {row["until_seconds"] // 3600: row["newest"] for row in rows}
 
     def _hour_key(self, query: WindowQuery, hour: Steps, arrivals: Mapping[int, int]) -> Hashable | None:
         """Return the cache key for the results of an hour, or None if some data points may not be visible yet."""
-        hours_read = range((hour.start - query.window) // HOUR + 1, -(-hour.end // HOUR) + 1)
+        hours_read = range((hour.start - query.window) // HOUR_MS + 1, -(-hour.end // HOUR_MS) + 1)
         newest = max((arrivals.get(number, 0) for number in hours_read), default=0)
         if newest > self._reader.now // 1_000_000 - _INSERT_DELAY:
             return None
@@ -108,9 +109,9 @@ def _split_by_hour(steps: Steps) -> Iterator[Steps]:
 
     The first hour is extended to its beginning, so that a later query can reuse the cached result.
     """
-    first = steps.start - (steps.start - 1) % HOUR // steps.step * steps.step
+    first = steps.start - (steps.start - 1) % HOUR_MS // steps.step * steps.step
     while first <= steps.last:
-        end = -(-first // HOUR) * HOUR
+        end = -(-first // HOUR_MS) * HOUR_MS
         hour = Steps(first, min(end, steps.last), steps.step)
         yield Steps(hour.start, hour.last, steps.step)
         first = hour.last + steps.step

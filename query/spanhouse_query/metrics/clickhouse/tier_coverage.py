@@ -11,17 +11,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.units import DAY_MS, HOUR_MS
 
 from spanhouse_query.metrics.series.steps import Steps
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import TierName
 
-HOUR = 3_600_000
-DAY = 24 * HOUR
 # Data points of shorter ranges are read as fast as tiers.
-_MIN_RANGE = 12 * HOUR
+_MIN_RANGE = 12 * HOUR_MS
 # The rollup does not repeat an hour that ends so soon after the oldest data points that are still stored.
-_NOT_REPEATED = 2 * HOUR
+_NOT_REPEATED = 2 * HOUR_MS
 _USUAL_INTERVAL = 10_000
 
 
@@ -38,8 +37,8 @@ class Tier:
 
 
 TIERS = (
-    Tier("day", "_1d", DAY),
-    Tier("hour", "_1h", HOUR),
+    Tier("day", "_1d", DAY_MS),
+    Tier("hour", "_1h", HOUR_MS),
     Tier("five_minutes", "_5m", 300_000),
 )
 
@@ -101,7 +100,7 @@ async def split_by_tier(reader: Reader, steps: Steps, window: int) -> list[TierS
     if until - after < _MIN_RANGE or not tiers:
         return []
     hours_until, days_until = await both(
-        rolled_up_until(reader, HOUR, after, until), rolled_up_until(reader, DAY, after, until)
+        rolled_up_until(reader, HOUR_MS, after, until), rolled_up_until(reader, DAY_MS, after, until)
     )
     slices = _split(after, until, tiers, hours_until=hours_until, days_until=min(hours_until, days_until))
     in_tiers = sum(part.until - part.after for part in slices if part.tier)
@@ -137,7 +136,7 @@ def _split(after: int, until: int, tiers: Sequence[Tier], *, hours_until: int, d
         return [TierSlice(None, after, until)] if after < until else []
     tier, *finer = tiers
     first = -(-after // tier.window) * tier.window
-    last = min(until, days_until if tier.window == DAY else hours_until) // tier.window * tier.window
+    last = min(until, days_until if tier.window == DAY_MS else hours_until) // tier.window * tier.window
     if last <= first:
         return _split(after, until, finer, hours_until=hours_until, days_until=days_until)
     before, behind = (

@@ -16,6 +16,7 @@ from spanhouse_calls.calls import CONNECTIONS
 from spanhouse_calls.groups import group_rows
 from spanhouse_calls.sketches import Sketches
 from spanhouse_calls.spans import DATABASE, SERVICE, USER
+from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage.columns import Columns, Names, columns_of
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -30,7 +31,6 @@ from spanhouse_query.service_map.peer_services import IS_UNANSWERED, assign_peer
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.services.rollups import select_red_source
 from spanhouse_query.store_access.reader import NodeNames, Reader
-from spanhouse_query.store_access.time_range import SECOND
 
 Floats = NDArray[np.float64]
 Integers = NDArray[np.int64]
@@ -214,7 +214,7 @@ def _count_calls(edges: EdgeTable, node_names: NodeNames, metric: SpanMetric, ti
     else:
         edges = _choose_latency(edges, node_names, metric)
         edges = edges[edges.counts["count"] > 0]
-        value = edges.counts["sum"] / SECOND if metric.part in ("sum", "histogram") else edges.counts["count"]
+        value = edges.counts["sum"] / SECOND_NS if metric.part in ("sum", "histogram") else edges.counts["count"]
     series, labels = label_calls(edges)
     return Counts(labels, series, timeline.find_cells(edges.start), value, edges.latencies.get("durations"))
 
@@ -313,7 +313,7 @@ def _count_spans(columns: Columns, names: Sequence[str], metric: SpanMetric, tim
         columns = {name: column[value > 0] for name, column in columns.items()}
         status, value = status[value > 0], value[value > 0]
     else:
-        value = columns["duration_sum"] / SECOND if "duration_sum" in columns else columns["requests"]
+        value = columns["duration_sum"] / SECOND_NS if "duration_sum" in columns else columns["requests"]
     if "buckets.keys" in columns:
         unknown = np.zeros(len(value), np.uint64)
         row = np.repeat(np.arange(len(value)), columns["buckets.lengths"])

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 from spanhouse_calls.edges import EDGE
 from spanhouse_calls.rollup_tables import EdgeTier
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage.span_columns import HAS_FAILED, IS_NESTED_SERVER
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -25,14 +26,7 @@ from spanhouse_query.service_map.node_names import show_databases
 from spanhouse_query.service_map.peer_services import assign_peers
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.store_access.span_filter import MAX_DURATION
-from spanhouse_query.store_access.time_range import (
-    MILLISECOND,
-    MINUTE,
-    SECOND,
-    SPANS_IN_RANGE,
-    TimeRange,
-    range_parameters,
-)
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
 _MAX_INTERVALS = 60
 _MAX_ROWS = 10_000
@@ -85,10 +79,10 @@ async def read_exemplars(
 
     after, until: time range in unix milliseconds, without `after` itself.
     """
-    window = TimeRange((after + 1) * MILLISECOND, (until + 1) * MILLISECOND)
+    window = TimeRange((after + 1) * MILLISECOND_NS, (until + 1) * MILLISECOND_NS)
     if window.end <= window.start:
         return []
-    interval = max(60, -(-(window.end - window.start) // MINUTE // _MAX_INTERVALS) * 60)
+    interval = max(60, -(-(window.end - window.start) // MINUTE_NS // _MAX_INTERVALS) * 60)
     read = _read_calls if metric.is_of_calls else _read_spans
     exemplars: dict[Identity, dict[tuple[int, str], Exemplar]] = defaultdict(dict)
     for labels, exemplar in await read(context, metric, alternatives, window, interval):
@@ -126,7 +120,7 @@ async def _read_calls(
         rows = zip(*(column[order].tolist() for column in columns), strict=True)
         for number, minute, duration, trace_id in rows:
             if any(trace_id):
-                value = 1.0 if metric.part == "value" else duration / SECOND
+                value = 1.0 if metric.part == "value" else duration / SECOND_NS
                 exemplars.append((labels[number], Exemplar({"trace_id": trace_id.hex()}, minute * 1000, value)))
     return exemplars
 
@@ -142,7 +136,7 @@ async def _read_spans(
     exemplars: list[tuple[Labels, Exemplar]] = []
     for row in rows:
         ts, trace_id, span_id = row["slowest"]
-        value = 1.0 if metric.part == "value" else row["largest"] / SECOND
+        value = 1.0 if metric.part == "value" else row["largest"] / SECOND_NS
         own = {name: row[name] for name in labels if row[name]}
         exemplars.append((own, Exemplar({"trace_id": trace_id, "span_id": span_id}, ts, value)))
     return exemplars

@@ -12,18 +12,18 @@ from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, MILLISECOND_NS, MINUTE_MS, SECOND_NS
 from spanhouse_storage import Retention
 
 from spanhouse_query.metrics.series.limits import TooManySamples
 from spanhouse_query.metrics.series.steps import Steps
 from spanhouse_query.store_access.tiers import HOUR_TIER, MINUTE_TIER, Tier, retention_start
-from spanhouse_query.store_access.time_range import DAY, HOUR, MILLISECOND, MINUTE, SECOND, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 Integers = NDArray[np.int64]
 
-_MINUTE_MS, _HOUR_MS, _DAY_MS = MINUTE // MILLISECOND, HOUR // MILLISECOND, DAY // MILLISECOND
 # Spans are never dated more than an hour after their arrival.
-_MAX_AHEAD = 2 * _HOUR_MS
+_MAX_AHEAD = 2 * HOUR_MS
 _MAX_NODES = 200_000
 _MAX_NODES_TO_SEARCH = 500
 
@@ -45,7 +45,7 @@ class Timeline:
 
     @property
     def range(self) -> TimeRange:
-        return TimeRange(int(self.nodes[0]) * SECOND, int(self.nodes[-1]) * SECOND)
+        return TimeRange(int(self.nodes[0]) * SECOND_NS, int(self.nodes[-1]) * SECOND_NS)
 
     def find_cells(self, seconds: NDArray[np.integer]) -> Integers:
         """Return the number of the time interval that contains each timestamp."""
@@ -58,8 +58,8 @@ class Timeline:
         """
         nodes: list[int] = self.nodes.tolist()
         if len(nodes) > _MAX_NODES_TO_SEARCH:
-            return not (self.nodes % (tier.unit // SECOND)).any()
-        return bisect_right(nodes, start // SECOND) == bisect_left(nodes, (start + tier.unit) // SECOND)
+            return not (self.nodes % (tier.unit // SECOND_NS)).any()
+        return bisect_right(nodes, start // SECOND_NS) == bisect_left(nodes, (start + tier.unit) // SECOND_NS)
 
     @property
     def days(self) -> Integers:
@@ -84,8 +84,8 @@ class TimelineBuilder:
     @classmethod
     def at(cls, now: int, retention: Retention) -> TimelineBuilder:
         """Return a timeline builder for the current time `now`, in unix nanoseconds."""
-        minutes, hours = (retention_start(tier, retention, now) // MILLISECOND for tier in (MINUTE_TIER, HOUR_TIER))
-        return cls(now // MILLISECOND, minutes, hours)
+        minutes, hours = (retention_start(tier, retention, now) // MILLISECOND_NS for tier in (MINUTE_TIER, HOUR_TIER))
+        return cls(now // MILLISECOND_NS, minutes, hours)
 
     def for_windows(self, steps: Steps, windows: Sequence[int]) -> Timeline | None:
         """Return a timeline with boundaries at both ends of each time window of a query.
@@ -101,16 +101,16 @@ class TimelineBuilder:
         It also has a boundary at the start of each day since the first window.
         """
         ends = steps.instants
-        if (steps.last - steps.start + window) // _MINUTE_MS > 20 * _MAX_NODES:
+        if (steps.last - steps.start + window) // MINUTE_MS > 20 * _MAX_NODES:
             raise _too_many_nodes()
         if steps.step <= window or steps.count == 1:
-            minutes = np.arange((steps.start - window) // _MINUTE_MS, -(-steps.last // _MINUTE_MS) + 1) * _MINUTE_MS
+            minutes = np.arange((steps.start - window) // MINUTE_MS, -(-steps.last // MINUTE_MS) + 1) * MINUTE_MS
         else:
-            offsets = np.arange(-(-window // _MINUTE_MS) + 1) * _MINUTE_MS
+            offsets = np.arange(-(-window // MINUTE_MS) + 1) * MINUTE_MS
             if offsets.size * ends.size > _MAX_NODES:
                 raise _too_many_nodes()
-            minutes = ((ends - window) // _MINUTE_MS * _MINUTE_MS)[:, np.newaxis] + offsets
-        days = np.arange((steps.start - window) // _DAY_MS, steps.last // _DAY_MS + 1) * _DAY_MS
+            minutes = ((ends - window) // MINUTE_MS * MINUTE_MS)[:, np.newaxis] + offsets
+        days = np.arange((steps.start - window) // DAY_MS, steps.last // DAY_MS + 1) * DAY_MS
         return self._build(np.concatenate([np.ravel(minutes), days, ends]), steps.last)
 
     def _build(self, instants: Integers, last: int) -> Timeline | None:
@@ -120,10 +120,10 @@ class TimelineBuilder:
         if nodes.size > _MAX_NODES:
             raise _too_many_nodes()
         refers_to = nodes.copy()
-        current_minute = self.now // _MINUTE_MS * _MINUTE_MS
+        current_minute = self.now // MINUTE_MS * MINUTE_MS
         end = min(self.now, last) if last > current_minute else self.now
         if end > current_minute:
-            refers_to[nodes == current_minute + _MINUTE_MS] = end
+            refers_to[nodes == current_minute + MINUTE_MS] = end
         return Timeline(nodes // 1000, refers_to)
 
     def _ends_of_units(self, instants: Integers) -> Integers:
@@ -131,10 +131,10 @@ class TimelineBuilder:
 
         The interval is a minute, or an hour or a day where finer rollups are deleted.
         """
-        latest = (self.now + _MAX_AHEAD) // _MINUTE_MS * _MINUTE_MS
-        instants = np.clip(instants, _DAY_MS, latest)
-        coarse = np.where(instants >= self.hours_since, _HOUR_MS, _DAY_MS)
-        unit = np.where(instants >= self.minutes_since, _MINUTE_MS, coarse)
+        latest = (self.now + _MAX_AHEAD) // MINUTE_MS * MINUTE_MS
+        instants = np.clip(instants, DAY_MS, latest)
+        coarse = np.where(instants >= self.hours_since, HOUR_MS, DAY_MS)
+        unit = np.where(instants >= self.minutes_since, MINUTE_MS, coarse)
         return np.concatenate([instants // unit * unit, -(-instants // unit) * unit])
 
 

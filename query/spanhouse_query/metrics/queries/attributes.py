@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.filters import FilterError
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
@@ -14,7 +15,6 @@ from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.metrics.queries.grouping import format_attribute, parse_attribute
 from spanhouse_query.metrics.queries.series_selection import series_condition
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.time_range import MILLISECOND
 
 _MAX_EXAMPLES = 10
 
@@ -167,8 +167,8 @@ async def _series_condition(context: RequestContext, parameters: AttributesParam
     condition, sql_parameters = await series_condition(context.reader, parameters.q)
     return condition, {
         **sql_parameters,
-        "from": parameters.range.start // MILLISECOND,
-        "to": parameters.range.end // MILLISECOND,
+        "from": parameters.range.start // MILLISECOND_NS,
+        "to": parameters.range.end // MILLISECOND_NS,
         "metric": parameters.metric or "",
         "service": parameters.service or "",
     }

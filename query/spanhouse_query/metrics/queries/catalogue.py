@@ -10,13 +10,14 @@ from typing import Any, Literal
 import orjson
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.metrics.series import MetricType
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.time_range import MAX_STORED_TIME, MILLISECOND, TimeRange
+from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 from spanhouse_query.traces.cursor import hash_parameters
 
 _MAX_OFFSET = 1 << 31
@@ -120,8 +121,8 @@ async def metrics_catalogue(context: RequestContext, parameters: CatalogueParame
     rows = await context.reader.rows(
         CATALOGUE_SQL,
         {
-            "from": max(0, time_range.start // MILLISECOND),
-            "to": time_range.end // MILLISECOND,
+            "from": max(0, time_range.start // MILLISECOND_NS),
+            "to": time_range.end // MILLISECOND_NS,
             "name": parameters.name or "",
             "type": parameters.type or "",
             "service": parameters.service or "",
@@ -151,8 +152,8 @@ def _metric_entry(row: dict[str, Any]) -> MetricEntry:
         services=row["services"],
         services_total=row["services_total"],
         series=row["series_total"],
-        first_seen=str(row["first"] * MILLISECOND),
-        last_seen=str(row["last"] * MILLISECOND),
+        first_seen=str(row["first"] * MILLISECOND_NS),
+        last_seen=str(row["last"] * MILLISECOND_NS),
         full=bool(row["is_full"]),
         refused=row["refused"],
         conflicts=[name for name, column in conflict_columns.items() if row[column]],  # type: ignore[misc]

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.metrics.clickhouse import StoredMetrics
@@ -21,7 +22,6 @@ from spanhouse_query.metrics.series.aggregation import aggregate, aggregate_rows
 from spanhouse_query.metrics.series.arrays import Floats, Integers
 from spanhouse_query.metrics.trends import moving_average
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import MILLISECOND
 
 MAX_POINTS = 500_000
 
@@ -176,7 +176,7 @@ class MetricQuery:
         This data point may be older than the window, but not stale. The current window ends now. Future windows have no
         value.
         """
-        now = self.reader.now // MILLISECOND
+        now = self.reader.now // MILLISECOND_NS
         past, others = steps.split(int(np.count_nonzero(steps.instants <= now)))
         parts = [] if past is None else [await self._apply(function, past, self.staleness)]
         if others is not None and others.start - steps.step < now:
@@ -203,7 +203,7 @@ class MetricQuery:
         """
         amount = increments.values["amount"]
         if "rate" in (self.plan.aggregation, self.plan.over_time):
-            lengths = steps.step + np.minimum(self.reader.now // MILLISECOND - steps.instants, 0)
+            lengths = steps.step + np.minimum(self.reader.now // MILLISECOND_NS - steps.instants, 0)
             amount = amount / (np.where(lengths > 0, lengths, steps.step) / 1000)
         return Matrix(labels, amount, increments.present)
 

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, WithJsonSchema, model_validator
 from pydantic_core import PydanticCustomError
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS
 
 from spanhouse_query.filters import FilterError
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -26,7 +27,7 @@ from spanhouse_query.metrics.queries.plan import AGGREGATIONS, OVER_TIME, is_agg
 from spanhouse_query.metrics.queries.series_selection import select_series
 from spanhouse_query.metrics.series import MetricType, Steps
 from spanhouse_query.store_access.reader import RangeAnswer, format_range
-from spanhouse_query.store_access.time_range import MILLISECOND, MINUTE, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 
 def _aggregation(value: Any) -> str:
@@ -121,7 +122,7 @@ class SeriesParameters(RangeParameters):
             monotonic=None if self.monotonic is None else self.monotonic == "true",
         )
         plan = make_plan(metric, self.aggregation, self.over_time)
-        staleness = max(1, self.staleness // MILLISECOND)
+        staleness = max(1, self.staleness // MILLISECOND_NS)
         since = steps.start - averaged_steps * steps.step - staleness
         selection = await select_series(context.reader, metric, self.q, self.group_by, since=since)
         names = self.group_by.names
@@ -152,10 +153,10 @@ class PointsParameters(SeriesParameters):
 
         Raises Problem for an invalid step.
         """
-        if self.step is not None and self.step % MILLISECOND:
+        if self.step is not None and self.step % MILLISECOND_NS:
             raise invalid_parameter("step", "step must be a multiple of 1ms")
         effective, step = align_to_step(
-            self.range, self.step, min_step=MINUTE, require_multiple=False, default_points=self.max_points
+            self.range, self.step, min_step=MINUTE_NS, require_multiple=False, default_points=self.max_points
         )
         count = (effective.end - effective.start) // step
         if count > self.max_points and "max_points" in self.model_fields_set:
@@ -184,7 +185,7 @@ class ComparedParameters(SeriesParameters):
 
     @model_validator(mode="after")
     def _check_compare(self) -> ComparedParameters:
-        if self.compare is not None and self.compare < MILLISECOND:
+        if self.compare is not None and self.compare < MILLISECOND_NS:
             raise PydanticCustomError("compare", "compare must be at least 1ms", {"parameter": "compare"})
         return self
 
@@ -192,7 +193,7 @@ class ComparedParameters(SeriesParameters):
         self, context: RequestContext, steps: Steps, averaged_steps: int = 1
     ) -> tuple[MetricQuery, QueryResult]:
         """Evaluate the metric query, and compare the result with that of an earlier time if the request asks for it."""
-        earlier_steps = steps.offset((self.compare or 0) // MILLISECOND)
+        earlier_steps = steps.offset((self.compare or 0) // MILLISECOND_NS)
         query = await self.query(context, earlier_steps, averaged_steps)
         result = await query.evaluate(steps)
         return query, result.compare(await query.evaluate(earlier_steps)) if self.compare else result
@@ -209,6 +210,6 @@ def window_ends(time_range: TimeRange, step: int | None = None) -> Steps:
 
     step: length of a step in nanoseconds, or None for a single window.
     """
-    start, end = time_range.start // MILLISECOND, time_range.end // MILLISECOND
-    length = max(1, end - start) if step is None else step // MILLISECOND
+    start, end = time_range.start // MILLISECOND_NS, time_range.end // MILLISECOND_NS
+    length = max(1, end - start) if step is None else step // MILLISECOND_NS
     return Steps(start + length, max(end, start + length), length)

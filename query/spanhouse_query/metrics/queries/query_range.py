@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.metrics.queries.evaluation import QueryResult
@@ -13,7 +14,6 @@ from spanhouse_query.metrics.queries.parameters import ComparedParameters, Point
 from spanhouse_query.metrics.queries.responses import MetricInfo, Number, metric_info, number_at
 from spanhouse_query.metrics.series import Steps
 from spanhouse_query.store_access.reader import Meta, RangeAnswer
-from spanhouse_query.store_access.time_range import MILLISECOND
 
 
 class QueryRangeParameters(PointsParameters, ComparedParameters):
@@ -69,7 +69,7 @@ def _series(result: QueryResult, row: int, names: Sequence[str], steps: Steps) -
         group={name: result.values.labels[row].get(name) for name in names},
         points=[
             MetricPoint(
-                t=str((end - steps.step) * MILLISECOND),
+                t=str((end - steps.step) * MILLISECOND_NS),
                 value=number_at(result.values, row, place),
                 low=number_at(result.low, row, place),
                 high=number_at(result.high, row, place),

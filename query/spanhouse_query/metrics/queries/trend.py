@@ -8,6 +8,7 @@ import numpy as np
 from anyio import to_thread
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Duration
@@ -17,7 +18,6 @@ from spanhouse_query.metrics.queries.responses import MetricInfo, metric_info
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.trends import Fit, Verdict, fit_trend, relative_change, verdict_of_fit
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.time_range import MILLISECOND
 
 MAX_FORECAST = 1_000
 
@@ -93,7 +93,7 @@ async def metrics_trend(context: RequestContext, parameters: TrendParameters) ->
     query = await parameters.query(context, steps, parameters.count_averaged_steps(step))
     result = await query.evaluate(steps)
     # The current step is incomplete and would bend the line.
-    complete = max(1, int(np.count_nonzero(steps.instants <= context.reader.now // MILLISECOND)))
+    complete = max(1, int(np.count_nonzero(steps.instants <= context.reader.now // MILLISECOND_NS)))
     values = result.values.select_steps(slice(complete))
     return TrendAnswer(
         metric=metric_info(query.metric, query.plan),
@@ -145,7 +145,7 @@ def _line(fit: Fit, step_seconds: float) -> Line:
 def _season(fit: Fit, step: int) -> Season | None:
     if fit.period is None:
         return None
-    period = round(fit.period * step * MILLISECOND)
+    period = round(fit.period * step * MILLISECOND_NS)
     return Season(period_ns=period, amplitude=fit.amplitude, strength=fit.strength)
 
 
@@ -157,7 +157,7 @@ def _forecast(fit: Fit, start: int, step: int, count: int) -> list[ForecastPoint
     forecast = fit.forecast(count)
     return [
         ForecastPoint(
-            t=str((start + number * step) * MILLISECOND), value=float(value), low=float(low), high=float(high)
+            t=str((start + number * step) * MILLISECOND_NS), value=float(value), low=float(low), high=float(high)
         )
         for number, (value, low, high) in enumerate(zip(forecast.value, forecast.low, forecast.high, strict=True))
     ]

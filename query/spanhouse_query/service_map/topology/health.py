@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS
+
 from spanhouse_query.service_map.answer import Place
 from spanhouse_query.service_map.nodes import ObservedNode
 from spanhouse_query.service_map.topology.answer import Network, Region, RegionStatus, Status, TopologyNode
 from spanhouse_query.service_map.topology.links import Link, measure_connectivity
-from spanhouse_query.store_access.time_range import MILLISECOND, MINUTE, TimeRange, format_duration
+from spanhouse_query.store_access.time_range import TimeRange, format_duration
 
 _DEGRADED_ERRORS, _UNHEALTHY_ERRORS = 0.05, 0.25
-_MIN_SILENCE = 5 * MINUTE
+_MIN_SILENCE = 5 * MINUTE_NS
 _DEGRADED_SILENCE = 0.25
-_SLOW_FACTOR, _MIN_SLOWDOWN = 2, 50 * MILLISECOND
+_SLOW_FACTOR, _MIN_SLOWDOWN = 2, 50 * MILLISECOND_NS
 
 
 def find_problems(
@@ -36,7 +38,7 @@ def find_problems(
         silence, length = window.end - node.last_seen, window.end - window.start
         if silence > max(_MIN_SILENCE, _DEGRADED_SILENCE * length):
             is_gone = silence > max(_MIN_SILENCE, length)
-            yield "unhealthy" if is_gone else "degraded", f"no span for {silence // MINUTE} min"
+            yield "unhealthy" if is_gone else "degraded", f"no span for {silence // MINUTE_NS} min"
     if node.stored_spans >= min_calls:
         requests = round(node.requests)
         ratio = round(node.errors) / requests if requests else 0.0

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 
+from spanhouse_runtime.units import SECOND_NS
+
 from spanhouse_query.service_map.answer import Place
 from spanhouse_query.service_map.topology.answer import LostCalls, Partition
 from spanhouse_query.service_map.topology.graph import number_components
 from spanhouse_query.service_map.topology.links import EdgeCalls
-from spanhouse_query.store_access.time_range import SECOND
 
 _MAX_LOST = 20
 
@@ -53,7 +54,7 @@ def _describe(parts: Sequence[list[str]], lost_calls: Sequence[EdgeCalls]) -> Pa
     return Partition(
         parts=sorted((sorted(part) for part in parts), key=lambda part: (-len(part), part)),
         calls=sum(edge.calls for edge in lost_calls),
-        last_minute=str(max(edge.last_minute for edge in lost_calls) * SECOND),
+        last_minute=str(max(edge.last_minute for edge in lost_calls) * SECOND_NS),
         lost=[
             LostCalls(
                 client=edge.client.name,
@@ -62,7 +63,7 @@ def _describe(parts: Sequence[list[str]], lost_calls: Sequence[EdgeCalls]) -> Pa
                 server_type=edge.server.type,
                 connection=edge.connection,
                 calls=edge.calls,
-                minute=str(edge.last_minute * SECOND),
+                minute=str(edge.last_minute * SECOND_NS),
                 trace=edge.trace,
             )
             for edge in sorted(lost_calls, key=lambda edge: (-edge.calls, edge.ends, edge.connection))[:_MAX_LOST]

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from anyio import to_thread
+from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -25,7 +26,7 @@ from spanhouse_query.store_access.span_filter import (
     SpanFilter,
     has_sampled_spans,
 )
-from spanhouse_query.store_access.time_range import MILLISECOND, SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
 INSTANCE = "service.instance.id"
 _NOWHERE = Location(region=None, zone=None, host=None)
@@ -159,7 +160,7 @@ def _parse_peer(row: dict[str, Any]) -> TopologyPeer:
         is_named_by_service=bool(row["is_named_by_service"]),
         is_present=bool(row["is_present"]),
         location=Location(region=region, zone=zone, host=host),
-        first_seen=row["first_seen"] * MILLISECOND,
+        first_seen=row["first_seen"] * MILLISECOND_NS,
         last_seen=row["last_seen"],
         stored_spans=row["stored"],
         requests=row["requests"],

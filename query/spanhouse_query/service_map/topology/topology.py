@@ -13,6 +13,7 @@ import numpy as np
 from anyio import to_thread
 from pydantic import Field
 from spanhouse_access.roles import Action
+from spanhouse_runtime.units import MINUTE_NS
 from starlette.responses import Response
 
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
@@ -32,7 +33,7 @@ from spanhouse_query.service_map.topology.peers import INSTANCE, TopologyPeer, c
 from spanhouse_query.service_map.topology.usual_latency import read_usual_p95
 from spanhouse_query.store_access import compute_budget
 from spanhouse_query.store_access.reader import Meta, format_range
-from spanhouse_query.store_access.time_range import MINUTE, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 REGION = "cloud.region"
 MAX_NODES = 5_000
@@ -84,7 +85,7 @@ async def _topology(context: RequestContext, parameters: TopologyParameters) -> 
     now = context.reader.now
     window = align_window(parameters.range, now)
     # The previous window is as long as the elapsed part of this one, in whole minutes.
-    minutes = window.elapsed(now).align(MINUTE)
+    minutes = window.elapsed(now).align(MINUTE_NS)
     previous_window = align_window(TimeRange(2 * minutes.start - minutes.end, minutes.start), now)
     peers, current, previous = await read_observations(
         context, window, previous_window, group_by=parameters.group_by, region_by=parameters.region_by

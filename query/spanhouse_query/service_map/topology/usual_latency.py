@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from anyio import to_thread
 from spanhouse_calls import EdgeTable
 from spanhouse_runtime.concurrently import run_both
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import Place
@@ -15,7 +16,7 @@ from spanhouse_query.service_map.node_names import resolve_nodes
 from spanhouse_query.service_map.nodes import ObservedNode, list_nodes, read_services
 from spanhouse_query.service_map.peer_services import assign_peers
 from spanhouse_query.service_map.rollup import EdgeQuery, read_rollup
-from spanhouse_query.store_access.time_range import DAY, HOUR, MINUTE, TimeRange
+from spanhouse_query.store_access.time_range import TimeRange
 
 _CALLS = EdgeQuery(("stored", "calls", "errors", "client_ns", "last"))
 
@@ -31,9 +32,9 @@ class _UsualP95:
 
 async def read_usual_p95(context: RequestContext, window: TimeRange, min_calls: int) -> dict[Place, int]:
     """Return the p95 of each node that had at least `min_calls` requests. It is cached for up to a minute."""
-    start = (window.start - DAY) // HOUR * HOUR
+    start = (window.start - DAY_NS) // HOUR_NS * HOUR_NS
     day = align_window(TimeRange(start, window.start), context.reader.now, context.settings.retention)
-    key = ("usual p95", day, min_calls, context.reader.now // MINUTE)
+    key = ("usual p95", day, min_calls, context.reader.now // MINUTE_NS)
     return (await context.cache.get_or_load(key, _UsualP95, lambda: _read(context, day, min_calls))).by_node
 
 

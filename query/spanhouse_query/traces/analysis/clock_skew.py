@@ -15,13 +15,13 @@ from statistics import median_high
 from typing import NamedTuple
 
 from pydantic import BaseModel, Field
+from spanhouse_runtime.units import DAY_NS
 
-from spanhouse_query.store_access.time_range import DAY
 from spanhouse_query.traces.analysis.clock_evidence import OffsetLimits, offset_limits
 from spanhouse_query.traces.analysis.tree import Span, SpanTree, build_tree
 
 # A device that is further off has no clock, and clients place its spans without regard to their times.
-_MAX_CLOCK_ERROR = 30 * DAY
+_MAX_CLOCK_ERROR = 30 * DAY_NS
 _Process = tuple[int, tuple[str, ...]]
 """Resource id and hosts of a span."""
 

@@ -1,12 +1,12 @@
 from spanhouse_query.metrics.from_spans.timeline import TimelineBuilder
 from spanhouse_query.metrics.series import Steps
 from spanhouse_query.store_access.tiers import DAY_TIER, HOUR_TIER
-from spanhouse_query.store_access.time_range import DAY, HOUR, MINUTE, SECOND
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage import Retention
 
-NOW = 20_000 * DAY + 10 * HOUR + 90 * SECOND
+NOW = 20_000 * DAY_NS + 10 * HOUR_NS + 90 * SECOND_NS
 MS = 1_000_000
-CURRENT_MINUTE = NOW // MINUTE * MINUTE // MS
+CURRENT_MINUTE = NOW // MINUTE_NS * MINUTE_NS // MS
 BUILDER = TimelineBuilder.at(NOW, Retention())
 
 
@@ -41,26 +41,26 @@ def test_current_minute_ends_with_the_query():
 
 
 def test_hours_and_days_between_nodes_fit():
-    midnight = 20_000 * DAY
-    timeline = BUILDER.for_windows(Steps.at((midnight + 9 * HOUR + MINUTE) // MS), [86_400_000])
+    midnight = 20_000 * DAY_NS
+    timeline = BUILDER.for_windows(Steps.at((midnight + 9 * HOUR_NS + MINUTE_NS) // MS), [86_400_000])
 
-    assert timeline.fits(HOUR_TIER, midnight + 8 * HOUR)
-    assert not timeline.fits(HOUR_TIER, midnight + 9 * HOUR)
-    assert not timeline.fits(HOUR_TIER, midnight - 15 * HOUR)
-    assert timeline.fits(HOUR_TIER, midnight - 14 * HOUR)
+    assert timeline.fits(HOUR_TIER, midnight + 8 * HOUR_NS)
+    assert not timeline.fits(HOUR_TIER, midnight + 9 * HOUR_NS)
+    assert not timeline.fits(HOUR_TIER, midnight - 15 * HOUR_NS)
+    assert timeline.fits(HOUR_TIER, midnight - 14 * HOUR_NS)
     assert not timeline.fits(DAY_TIER, midnight)
 
 
 def test_hours_fit_between_many_nodes_only_if_all_nodes_are_at_hours():
-    end = 20_000 * DAY // MS
+    end = 20_000 * DAY_NS // MS
     steps = Steps(end - 700 * 3_600_000, end, 3_600_000)
 
-    assert BUILDER.for_windows(steps, [3_600_000]).fits(HOUR_TIER, 19_990 * DAY)
-    assert not BUILDER.for_windows(steps, [1_800_000]).fits(HOUR_TIER, 19_990 * DAY)
+    assert BUILDER.for_windows(steps, [3_600_000]).fits(HOUR_TIER, 19_990 * DAY_NS)
+    assert not BUILDER.for_windows(steps, [1_800_000]).fits(HOUR_TIER, 19_990 * DAY_NS)
 
 
 def test_nodes_are_at_hours_where_minutes_are_deleted():
-    end = (20_000 - 40) * DAY // MS + 90 * 60_000
+    end = (20_000 - 40) * DAY_NS // MS + 90 * 60_000
     timeline = BUILDER.for_windows(Steps.at(end), [60_000])
 
     assert [node % 86_400 // 3600 for node in timeline.nodes.tolist()] == [1, 2]

@@ -6,18 +6,19 @@ from collections.abc import Sequence
 
 import numpy as np
 from anyio import to_thread
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 
 from spanhouse_query.metrics.clickhouse.minutes.increase import MinuteWindows, increases
-from spanhouse_query.metrics.clickhouse.minutes.reading import MINUTE, MinuteRollup, read_minutes
+from spanhouse_query.metrics.clickhouse.minutes.reading import MinuteRollup, read_minutes
 from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
-from spanhouse_query.metrics.clickhouse.tier_coverage import DAY, HOUR, rolled_up_until
+from spanhouse_query.metrics.clickhouse.tier_coverage import rolled_up_until
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS
 from spanhouse_query.metrics.series.source import Series, WindowQuery
 from spanhouse_query.store_access.reader import Reader
 
 # Data points of shorter ranges are read as fast. For longer ranges, coarser tiers are faster, where they fit.
-_MIN_RANGE, _MAX_RANGE = 2 * HOUR, 8 * DAY
+_MIN_RANGE, _MAX_RANGE = 2 * HOUR_MS, 8 * DAY_MS
 
 
 def has_minutes(series: Series) -> bool:
@@ -33,11 +34,11 @@ def can_use_minutes(query: WindowQuery, series: Sequence[Series]) -> bool:
     from rollups and from data points are merged as numbers.
     """
     steps = query.steps
-    boundaries = (steps.start, query.window, steps.step if steps.count > 1 else MINUTE)
+    boundaries = (steps.start, query.window, steps.step if steps.count > 1 else MINUTE_MS)
     return (
         query.function in ("rate", "increase")
         and _MIN_RANGE <= steps.last - steps.start + query.window <= _MAX_RANGE
-        and not any(boundary % MINUTE for boundary in boundaries)
+        and not any(boundary % MINUTE_MS for boundary in boundaries)
         and any(map(has_minutes, series))
         and not any(s.part == "histogram" for s in series)
     )
@@ -49,7 +50,7 @@ async def count_rolled_up_steps(reader: Reader, query: WindowQuery) -> int:
     Return 0 if rollups do not cover more than half of the steps.
     """
     steps = query.steps
-    until = await rolled_up_until(reader, HOUR, _hour_before(steps.start - query.window), _hour_after(steps.last))
+    until = await rolled_up_until(reader, HOUR_MS, _hour_before(steps.start - query.window), _hour_after(steps.last))
     count = min(steps.count, (until - steps.start) // steps.step + 1)
     return count if count * 2 > steps.count else 0
 
@@ -86,8 +87,8 @@ def _evaluate(
 
 
 def _hour_before(timestamp: int) -> int:
-    return timestamp // HOUR * HOUR
+    return timestamp // HOUR_MS * HOUR_MS
 
 
 def _hour_after(timestamp: int) -> int:
-    return -(-timestamp // HOUR) * HOUR
+    return -(-timestamp // HOUR_MS) * HOUR_MS

@@ -9,8 +9,9 @@ from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
+from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_query.metrics.clickhouse.minutes.reading import MINUTE, MinuteRollup, Resets
+from spanhouse_query.metrics.clickhouse.minutes.reading import MinuteRollup, Resets
 from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers
 from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS, extrapolation_factor
 from spanhouse_query.metrics.series.steps import Steps
@@ -40,8 +41,8 @@ class MinuteWindows:
 
         window: length of a window in milliseconds. after: timestamp at which minute 0 begins.
         """
-        step = steps.step // MINUTE if steps.count > 1 else 1
-        return cls((steps.start - window - after) // MINUTE, window // MINUTE, step, steps.count)
+        step = steps.step // MINUTE_MS if steps.count > 1 else 1
+        return cls((steps.start - window - after) // MINUTE_MS, window // MINUTE_MS, step, steps.count)
 
     @property
     def first_minutes(self) -> slice:
@@ -100,12 +101,12 @@ def increases(rollup: MinuteRollup, windows: MinuteWindows) -> tuple[Floats, Boo
 def _find_nearest_samples(rollup: MinuteRollup, block: slice) -> _NearestSamples:
     counts = rollup.counts[block]
     cumulative_counts = np.cumsum(counts, axis=1, dtype=np.int32)
-    before, after = rollup.first_at[block].astype(np.int32), MINUTE - rollup.last_at[block].astype(np.int32)
+    before, after = rollup.first_at[block].astype(np.int32), MINUTE_MS - rollup.last_at[block].astype(np.int32)
     first_value, last_value = rollup.first_value[block], rollup.last_value[block]
     if not counts.all():
         empty, earlier, later = _find_gaps(counts)
-        before.put(empty, before.take(later) + (later - empty) * MINUTE)
-        after.put(empty, after.take(earlier) + (empty - earlier) * MINUTE)
+        before.put(empty, before.take(later) + (later - empty) * MINUTE_MS)
+        after.put(empty, after.take(earlier) + (empty - earlier) * MINUTE_MS)
         first_value.put(empty, first_value.take(later))
         last_value.put(empty, last_value.take(earlier))
     return _NearestSamples(before, after, first_value, last_value, counts, cumulative_counts)
@@ -137,7 +138,7 @@ def _write_increases(
     np.add.at(increase, (resets.row[reset] - first_row, window), resets.lost_value[reset])
 
     before, after = samples.before[:, first_minutes], samples.after[:, last_minutes]
-    length = windows.length * MINUTE
+    length = windows.length * MINUTE_MS
     sampled = length - before
     sampled -= after
     count = samples.cumulative_counts[:, last_minutes] - samples.cumulative_counts[:, first_minutes]

@@ -10,15 +10,13 @@ from typing import Any
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
+from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 from spanhouse_storage.columns import Columns, Names, Table, blocks_of
 from spanhouse_storage.counter_resets import CounterPoint, is_reset
 
 from spanhouse_query.metrics.clickhouse.points.columns import RowIndex
-from spanhouse_query.metrics.clickhouse.tier_coverage import HOUR
 from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers
 from spanhouse_query.store_access.reader import Reader
-
-MINUTE = 60_000
 
 # Resets are a map, because only maps may differ in length. A key contains the minutes before and after the reset.
 _HOURS = """
@@ -95,7 +93,7 @@ class _RollupBuilder:
     def __init__(self, ids: Sequence[int], after: int, until: int) -> None:
         self._index = RowIndex([[series] for series in ids])
         self._after = after
-        shape = len(ids), (until - after) // HOUR
+        shape = len(ids), (until - after) // HOUR_MS
         self._versions = np.full(shape, -1, np.int64)
         self._sources = np.full(shape, -1, np.int64)  # number of the database row that each hour is copied from
         self._hours = {name: np.zeros(shape, np.int64) for name in ("first_ts", "last_ts", "first_start_ts")}
@@ -120,7 +118,7 @@ class _RollupBuilder:
 
     def _places(self, block: Columns, rows: Integers | slice = slice(None)) -> tuple[Integers, Integers]:
         """Return two arrays with the matrix row and the hour to which database rows belong."""
-        hour = (block["until_seconds"][rows] * 1000 - self._after) // HOUR - 1
+        hour = (block["until_seconds"][rows] * 1000 - self._after) // HOUR_MS - 1
         return self._index.rows_of(block["series"][rows]), hour
 
     def _copy(self, block: Columns, sources: Integers) -> None:
@@ -154,7 +152,7 @@ class _RollupBuilder:
         first_ts, last_ts, start_ts = (
             self._hours[name][row, hour] for name in ("first_ts", "last_ts", "first_start_ts")
         )
-        first_minute, last_minute = ((ts - self._after - 1) // MINUTE for ts in (first_ts, last_ts))
+        first_minute, last_minute = ((ts - self._after - 1) // MINUTE_MS for ts in (first_ts, last_ts))
         first_value = matrices["first_value"][row, first_minute]
         last_value = matrices["last_value"][row, last_minute]
         # The start time of the last sample is not stored, so only a start after this sample is known to be new.

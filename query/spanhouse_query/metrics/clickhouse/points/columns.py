@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
+from spanhouse_runtime.units import HOUR_MS
 
 from spanhouse_query.metrics.clickhouse.points.tier_points import tier_points_sql
 from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice
@@ -25,7 +26,6 @@ TABLES: Mapping[MetricType, str] = {
     "summary": "metric_summaries",
 }
 _STALE = f"reinterpretAsFloat64({STALE_NAN}::UInt64)"
-_HOUR = 3_600_000
 # The year 2100 in unix milliseconds: the largest time that the table's DateTime columns compare with.
 _LATEST = 4_102_444_800_000
 
@@ -51,7 +51,7 @@ class PointRange:
 
     @property
     def parameters(self) -> dict[str, object]:
-        first, last = (min(max(at, 0), _LATEST) // _HOUR * 3600 for at in (self.after, self.until))
+        first, last = (min(max(at, 0), _LATEST) // HOUR_MS * 3600 for at in (self.after, self.until))
         return {
             "metrics": list(self.metrics),
             "ids": list(self.ids),
