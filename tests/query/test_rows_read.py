@@ -1,6 +1,7 @@
 """The cost of a request depends on its tenant and time range, not on other stored spans."""
 
 import time
+from functools import partial
 
 import pytest
 
@@ -9,6 +10,7 @@ from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
 OTHER_SPANS = 20_000
 NOW = time.time_ns()
+TRACE_ID = bytes(range(16))
 RANGE = {"from": NOW // SECOND - 300, "to": NOW // SECOND}
 FILTERS = ["status = error", *(f"{{kind = server}} {sign} {{status = error}}" for sign in (">", ">>", "<", "<<", "~"))]
 TRACEQL = ["{span:childCount > 0}", "{kind = client} >> {status = error}", "{} | count() > 1"]
@@ -20,18 +22,23 @@ REQUESTS = [
 ]
 
 
+@pytest.fixture(scope="module", params=[False, True], ids=["blocks", "views"])
+def feed(request, service):
+    return partial(service.feed, use_views=request.param)
+
+
 @pytest.fixture(scope="module")
-def tenant(service):
+def tenant(service, feed):
     """Store a call, and many spans of an earlier time and of another tenant, each in a part of its own."""
     tenant = fresh_tenant()
     service.store.command("SYSTEM STOP MERGES")
-    client = span("call", kind=CLIENT, start=NOW - 60 * SECOND)
+    client = span("call", trace_id=TRACE_ID, kind=CLIENT, start=NOW - 60 * SECOND)
     server = span("GET", parent=client, kind=SERVER, start=NOW - 60 * SECOND, error=True)
     server.events.add(name="exception")
-    service.feed([request({"web": [client], "cart": [server]})], tenant=tenant)
+    feed([request({"web": [client], "cart": [server]})], tenant=tenant)
     for owner, start in ((tenant, NOW - 7200 * SECOND), (fresh_tenant(), NOW - 60 * SECOND)):
         root = span("other", start=start)
-        service.feed([request({"web": [span(parent=root, start=start) for _ in range(OTHER_SPANS)]})], tenant=owner)
+        feed([request({"web": [span(parent=root, start=start) for _ in range(OTHER_SPANS)]})], tenant=owner)
     return tenant
 
 
@@ -51,6 +58,10 @@ def test_spans_in_the_time_range_are_read(service, tenant):
 @pytest.mark.parametrize(("path", "parameters"), REQUESTS, ids=str)
 def test_other_spans_are_not_read(service, tenant, path, parameters):
     assert count_rows_read(service, path, RANGE | parameters, tenant) < OTHER_SPANS
+
+
+def test_trace_is_read_without_other_spans(service, tenant):
+    assert count_rows_read(service, f"/api/v1/traces/{TRACE_ID.hex()}", {}, tenant) < OTHER_SPANS
 
 
 @pytest.mark.parametrize("query", TRACEQL)
