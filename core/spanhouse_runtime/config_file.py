@@ -21,11 +21,11 @@ from pydantic import (
 )
 from pydantic_core import ErrorDetails, InitErrorDetails
 
+from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.invisible_characters import InvisibleCharacters
 
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _UNITS = {"y": 31_536_000_000, "w": 604_800_000, "d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
-_DURATION = re.compile("".join(rf"(?:([0-9]+){unit})?" for unit in _UNITS))
 _QUOTED = re.compile(r"""'[^']*'|"[^"]*\"""")
 # A label without a value is a condition there. Leaving it out would match more alerts.
 _MATCH_KEY = re.compile("(source_|target_)?match(_re)?")
@@ -79,16 +79,6 @@ Problem: TypeAlias = tuple[Location, str]
 """The keys and indexes that lead to a value, and what is wrong with it."""
 
 
-def parse_duration(text: object) -> int:
-    """Convert a duration in the format of Prometheus, such as `1h30m`, to milliseconds."""
-    if text in ("0", 0):
-        return 0
-    match = _DURATION.fullmatch(text) if isinstance(text, str) and text else None
-    if match is None:
-        raise ValueError(f"{text!r} is not a duration such as 30s or 1h30m")
-    return sum(int(number) * unit for number, unit in zip(match.groups("0"), _UNITS.values(), strict=True))
-
-
 def format_duration(milliseconds: int) -> str:
     """Return a duration in the format of Prometheus."""
     text = ""
@@ -100,7 +90,7 @@ def format_duration(milliseconds: int) -> str:
 
 Duration = Annotated[
     int,
-    BeforeValidator(parse_duration),
+    BeforeValidator(parse_duration_ms),
     PlainSerializer(format_duration, when_used="json"),
     WithJsonSchema({"type": "string", "examples": ["1h30m"]}),
 ]

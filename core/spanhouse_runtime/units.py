@@ -1,4 +1,4 @@
-"""Conversion of sizes and durations from and to text such as `10MiB`, `1GB`, `500ms` or `1m30s`."""
+"""Units of time and size. The suffix of a constant is its unit: MINUTE_MS is a minute in milliseconds."""
 
 from __future__ import annotations
 
@@ -33,10 +33,9 @@ _SIZE_UNITS = {
     "kB": 10**3,
     "B": 1,
 }
-_DURATION_UNITS = {"d": 86_400.0, "h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}
+_DURATION_UNITS = {"d": 86_400.0, "h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 
 _SIZE = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([kmgt]?i?b)?", re.IGNORECASE)
-_DURATION_PART = re.compile(r"([0-9]+(?:\.[0-9]+)?)(ns|us|µs|ms|s|m|h|d)")
 _SIZE_UNITS_LOWERCASE = {name.lower(): size for name, size in _SIZE_UNITS.items()}
 
 
@@ -62,14 +61,6 @@ def format_size(size: int) -> str:
         if size and size % unit == 0:
             return f"{size // unit}{name}"
     return "0B"
-
-
-def parse_duration(text: str) -> float:
-    """Convert a duration such as `500ms` or `1m30s` to seconds. Raises ValueError, also without a unit."""
-    parts = _DURATION_PART.findall(text.strip())
-    if not parts or "".join(number + unit for number, unit in parts) != text.strip():
-        raise ValueError("not a duration")
-    return sum(float(number) * _DURATION_UNITS[unit] for number, unit in parts)
 
 
 def format_duration(seconds: float) -> str:

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field, fields
 from functools import partial
 from typing import Any, NamedTuple
 
+from spanhouse_instrumentation.durations import parse_duration_s
 from spanhouse_instrumentation.errors import warn_once
 from spanhouse_instrumentation.otel_variables import read_variable
 
@@ -23,7 +24,6 @@ _INTERNAL_VARIABLES = frozenset({f"{PREFIX}BEGINNING", f"{PREFIX}CONTAIN", f"{PR
 _BOOLEANS = {"true": True, "1": True, "on": True, "false": False, "0": False, "off": False}
 _SIZE_UNITS = {"": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
 _TRUST = {name: name for name in ("trust", "link", "ignore")}
-_TIME_UNITS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86_400.0}
 
 
 def split_list(value: str) -> tuple[str, ...]:
@@ -41,11 +41,11 @@ def _parse_choice(choices: Mapping[str, Any], value: str) -> Any:
     return choices[value.strip().lower()]
 
 
-def _parse_quantity(units: Mapping[str, float], value: str) -> float:
+def _parse_size(value: str) -> float:
     match = re.fullmatch(r"(\d+(?:\.\d+)?)\s*([a-z]*)", value.strip().lower())
     if match is None:
         raise ValueError(value)
-    return float(match[1]) * units[match[2]]
+    return float(match[1]) * _SIZE_UNITS[match[2]]
 
 
 class OptionType(NamedTuple):
@@ -58,8 +58,8 @@ class OptionType(NamedTuple):
 TEXT = OptionType(str, "any text")
 LIST = OptionType(split_list, "values separated by commas")
 BOOLEAN = OptionType(partial(_parse_choice, _BOOLEANS), "`true` or `false`")
-SIZE = OptionType(partial(_parse_quantity, _SIZE_UNITS), "a size, such as `64MiB`")
-DURATION = OptionType(partial(_parse_quantity, _TIME_UNITS), "a duration, such as `2s` or `1d`")
+SIZE = OptionType(_parse_size, "a size, such as `64MiB`")
+DURATION = OptionType(parse_duration_s, "a duration, such as `2s` or `1d`")
 POSITIVE = OptionType(_parse_positive, "a number above 0")
 TRUST = OptionType(partial(_parse_choice, _TRUST), "`trust`, `link` or `ignore`")
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
 from pathlib import Path
 from urllib.parse import urlsplit
 
-_SECONDS = {"": 1, "ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600}
+from spanhouse_instrumentation.durations import parse_duration_s
+
 _BYTES = {"": 1, "b": 1, "kb": 10**3, "mb": 10**6, "gb": 10**9, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
 _MAX_TEXT_LENGTH = 253
 
@@ -56,22 +56,19 @@ def url_lists(value: object) -> tuple[tuple[str, ...], ...]:
 
 
 def interval(value: object) -> float:
-    if not 1 <= (seconds := _quantity(value, _SECONDS, "a duration, such as 30s")) <= 3600:
+    """Parse a duration, or a number of seconds."""
+    if not 1 <= (seconds := parse_duration_s(re.sub(r"^\s*([0-9.]+)\s*$", r"\1s", str(value)))) <= 3600:
         raise ValueError("expected a duration from 1s to 1h")
     return seconds
 
 
 def size(value: object) -> float:
-    if (count := _quantity(value, _BYTES, "a size, such as 64MiB")) < 10**6:
+    match = re.fullmatch(r"(\d+(?:\.\d+)?)\s*([a-z]*)", text(value).lower())
+    if not match or match[2] not in _BYTES:
+        raise ValueError(f"expected a size, such as 64MiB, not {value!r}")
+    if (count := float(match[1]) * _BYTES[match[2]]) < 10**6:
         raise ValueError("expected at least 1MB")
     return count
-
-
-def _quantity(value: object, units: Mapping[str, float], expected: str) -> float:
-    match = re.fullmatch(r"(\d+(?:\.\d+)?)\s*([a-z]*)", text(value).lower())
-    if not match or match[2] not in units:
-        raise ValueError(f"expected {expected}, not {value!r}")
-    return float(match[1]) * units[match[2]]
 
 
 def _url(url: str) -> str:

@@ -15,7 +15,7 @@ from anyio import to_thread
 from pydantic import field_validator
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.arrays import Integers
-from spanhouse_runtime.config_file import parse_duration
+from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
 
 from spanhouse_alerting.alert import fingerprint
@@ -83,10 +83,10 @@ class Baseline(SeriesAnalysis):
     @field_validator("false_alarms", mode="before")
     @classmethod
     def _parse_rate(cls, value: object) -> int:
-        match = re.fullmatch(r"([1-9][0-9]*)\s+(?:in|per)\s+(\w+)", str(value))
+        match = re.fullmatch(r"([1-9][0-9]*)\s+(?:in|per)\s+(.+)", str(value))
         if match is None:
             raise ValueError(f"{value!r} is not a rate such as 1 in 30d")
-        interval = parse_duration(match[2]) // int(match[1])
+        interval = parse_duration_ms(match[2]) // int(match[1])
         if not DAY_MS <= interval <= 365 * DAY_MS:
             raise ValueError("four weeks of history support rates from 1 in 1d to 1 in 1y")
         return interval

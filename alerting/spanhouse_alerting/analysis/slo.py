@@ -13,8 +13,8 @@ import promql_parser as nodes
 from pydantic import field_validator, model_validator
 from spanhouse_query.metrics.promql.parser import strip_parentheses
 from spanhouse_query.metrics.series import Steps
-from spanhouse_query.store_access.time_range import parse_duration
 from spanhouse_runtime.config_file import Duration, format_duration
+from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.units import DAY_MS
 
 from spanhouse_alerting.analysis.base import AlertingAnalysis, Result, latest_step, parse_expression, step_samples
@@ -84,7 +84,7 @@ class Slo(AlertingAnalysis):
     @field_validator("faster_than", mode="before")
     @classmethod
     def _parse_latency(cls, value: object) -> float:
-        if not (nanoseconds := parse_duration(str(value))):
+        if not (nanoseconds := parse_duration_ns(value)):
             raise ValueError("no request is faster than 0 seconds")
         return nanoseconds / 1e9
 

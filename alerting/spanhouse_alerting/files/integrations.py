@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any, ClassVar, Self
 from urllib.parse import urlsplit
 
-from pydantic import Field, SecretStr, field_validator, model_validator
-from spanhouse_runtime.config_file import Duration, Problem, parse_duration
+from pydantic import Field, SecretStr, model_validator
+from spanhouse_runtime.config_file import Duration, Problem
 
 from spanhouse_alerting.files.connections import (
     Address,
@@ -142,14 +142,6 @@ class TimedIntegration(Integration):
     """timeout: the limit for one attempt; 0 selects the default."""
 
     timeout: Duration = 0
-
-    @field_validator("timeout", mode="before")
-    @classmethod
-    def _accept_fractions(cls, text: object) -> object:
-        """Alertmanager reads this key as a duration of Go, such as `1.5s`."""
-        if isinstance(text, str) and (match := re.fullmatch(r"([0-9]*\.[0-9]+)([smh])", text)):
-            return f"{round(float(match[1]) * parse_duration(f'1{match[2]}'))}ms"
-        return text
 
 
 class HttpIntegration(TimedIntegration):

@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeAlias
 from urllib.parse import urlsplit
 
 from spanhouse_query.metrics.promql import QueryError
-from spanhouse_runtime.config_file import parse_duration
+from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_alerting.alert import Labels
@@ -160,7 +160,7 @@ def _strip_domain(address: str) -> str:
 
 
 def _parse_duration(text: str) -> float:
-    return (-parse_duration(text[1:]) if text.startswith("-") else parse_duration(text)) / 1000
+    return (-parse_duration_ms(text[1:]) if text.startswith("-") else parse_duration_ms(text)) / 1000
 
 
 def _now() -> float:

@@ -7,7 +7,8 @@ from pathlib import PurePosixPath, PureWindowsPath
 from typing import Annotated, Literal, TypeAlias
 
 from pydantic import AfterValidator, BeforeValidator, Field, PlainValidator, WithJsonSchema
-from spanhouse_runtime.config_file import Duration, parse_duration
+from spanhouse_runtime.config_file import Duration
+from spanhouse_runtime.durations import parse_duration_ms
 
 from spanhouse_monitors.checks.json_condition import parse_json_condition
 from spanhouse_monitors.checks.targets import parse_address
@@ -56,7 +57,7 @@ def _check_status(text: str) -> str:
 
 
 def _between(shortest: str, longest: str) -> AfterValidator:
-    allowed = range(parse_duration(shortest), parse_duration(longest) + 1)
+    allowed = range(parse_duration_ms(shortest), parse_duration_ms(longest) + 1)
 
     def check(milliseconds: int) -> int:
         if milliseconds not in allowed:

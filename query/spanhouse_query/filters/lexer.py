@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, cast
 
-from spanhouse_query.store_access.time_range import DURATION_UNIT
+from spanhouse_runtime.durations import DURATION_PATTERN
 
 MAX_LENGTH = 8192
 
@@ -58,7 +58,6 @@ class Dialect:
 
 
 STRING = r'"(?:[^"\\]|\\.)*"'
-_DURATION = rf"(?:\d+(?:\.\d+)?\s?(?:{DURATION_UNIT})\s?)*\d+(?:\.\d+)?\s?(?:{DURATION_UNIT})"
 SINGLE_QUOTES = "'\u2018\u2019\u201a\u201b"
 _SINGLE_QUOTED = re.compile(rf"[{SINGLE_QUOTES}](?:[^{SINGLE_QUOTES}]*[{SINGLE_QUOTES}]|\S*)")
 _UNFINISHED_COMPARISON = re.compile(r'[=~]\s*[^\s"=~]*\Z')
@@ -70,7 +69,7 @@ def _pattern(*, string: str = STRING, number_sign: str = "", attribute: str, nam
         rf"""
         (?P<space>\s+)
       | (?P<string>{string})
-      | (?P<duration>{_DURATION}(?![\w.]))
+      | (?P<duration>(?i:{DURATION_PATTERN})(?![\w.]))
       | (?P<number>{number_sign}(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?(?![\w.]))
       | (?P<attribute>{attribute})
       | (?P<name>{name})

@@ -8,11 +8,12 @@ from dataclasses import dataclass
 from typing import Literal as OneOf
 
 import orjson
+from spanhouse_runtime.durations import parse_duration_ns
 
 from spanhouse_query.filters.ast import Attribute, Field, FieldName, Operator, Value
 from spanhouse_query.filters.lexer import Token
 from spanhouse_query.filters.trace_ids import parse_trace_id
-from spanhouse_query.store_access.time_range import MAX_INT64, parse_duration
+from spanhouse_query.store_access.time_range import MAX_INT64
 
 KINDS = ("unspecified", "internal", "server", "client", "producer", "consumer")
 STATUSES = ("unset", "ok", "error")
@@ -75,7 +76,7 @@ def _number(token: Token) -> float:
 
 def _duration(token: Token) -> int:
     try:
-        return parse_duration(token.text)
+        return parse_duration_ns(token.text)
     except ValueError:
         raise token.error("a duration of at most 292 years") from None
 

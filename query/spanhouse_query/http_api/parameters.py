@@ -7,6 +7,7 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationInfo, WithJsonSchema, model_validator
 from pydantic_core import PydanticCustomError
+from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.filters.trace_ids import parse_trace_id, shorten_trace_id, strip_quotes
@@ -16,7 +17,6 @@ from spanhouse_query.store_access.time_range import (
     INSTANT_FORMATS,
     MAX_STORED_TIME,
     TimeRange,
-    parse_duration,
     parse_instant,
 )
 
@@ -57,7 +57,7 @@ Instant = Annotated[
 ]
 Duration = Annotated[
     int,
-    BeforeValidator(lambda value: parse_duration(str(value))),
+    BeforeValidator(parse_duration_ns),
     WithJsonSchema({"type": "string", "examples": ["250ms", "1.5s"], "description": DURATION_FORMATS}),
 ]
 TraceIdPrefix = Annotated[

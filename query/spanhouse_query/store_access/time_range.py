@@ -7,25 +7,9 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from decimal import Decimal
 
-from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS
+from spanhouse_runtime.durations import parse_duration_ns
+from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 
-_UNITS = {
-    "ns": 1,
-    "us": 1_000,
-    "µs": 1_000,  # U+00B5, the micro sign
-    "μs": 1_000,  # U+03BC, the Greek letter
-    "ms": MILLISECOND_NS,
-    "s": SECOND_NS,
-    "m": MINUTE_NS,
-    "min": MINUTE_NS,
-    "h": HOUR_NS,
-    "d": DAY_NS,
-    "w": 7 * DAY_NS,
-}
-# Longer units come first, because "ms" begins with "m".
-DURATION_UNIT = "|".join(sorted(_UNITS, key=len, reverse=True))
-_COMPONENT = re.compile(rf"([0-9]+(?:\.[0-9]+)?)\s?({DURATION_UNIT})")
-_DURATION = re.compile(rf"{_COMPONENT.pattern}(?:\s?{_COMPONENT.pattern})*")
 _NUMBER = re.compile(r"[0-9]{1,19}(?:\.[0-9]{1,9})?")
 _RELATIVE = re.compile(r"now(?:([+-])(.+))?")
 _RFC_3339 = re.compile(
@@ -81,16 +65,6 @@ def range_parameters(time_range: TimeRange) -> dict[str, int]:
     return {"from": time_range.start, "to": time_range.end}
 
 
-def parse_duration(text: str) -> int:
-    """Parse a duration such as `1.5 s` or `1h30m` into nanoseconds. Raises ValueError with the allowed formats."""
-    if not _DURATION.fullmatch(text):
-        raise ValueError(f"expected {DURATION_FORMATS}")
-    duration = sum(int(Decimal(number) * _UNITS[unit]) for number, unit in _COMPONENT.findall(text))
-    if duration > MAX_INT64:
-        raise ValueError("a duration can be at most 292 years")
-    return duration
-
-
 def format_duration(nanoseconds: int | None) -> str:
     """Format a duration for people, with three digits and a unit, such as `1.25 ms`. None becomes `-`."""
     if nanoseconds is None:
@@ -106,7 +80,7 @@ def parse_instant(text: str, now: int) -> int:
     """Parse a time such as `now-15m` into nanoseconds since 1970. Raises ValueError with the allowed formats."""
     if relative := _RELATIVE.fullmatch(text):
         sign, offset = relative.groups()
-        shift = parse_duration(offset) if offset else 0
+        shift = parse_duration_ns(offset) if offset else 0
         instant = now - shift if sign == "-" else now + shift
     elif _NUMBER.fullmatch(text):
         instant = _parse_unix_time(text)

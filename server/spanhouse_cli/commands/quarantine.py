@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 import click
+from spanhouse_runtime.durations import parse_duration_s
 from spanhouse_server import runtime_file
 from spanhouse_server.configuration.loading import Configuration
 from spanhouse_server.configuration.settings import Settings
@@ -39,6 +40,13 @@ DROP_EXAMPLES = """
 spanhouse quarantine drop 01763643000000000000-ab12cd34
 spanhouse quarantine drop --all --yes
 """
+
+
+def _parse_wait(text: str) -> float:
+    try:
+        return max(0.0, float(text))
+    except ValueError:
+        return parse_duration_s(text)
 
 
 @click.group(cls=CommandGroup)
@@ -92,7 +100,7 @@ def show(configuration: Configuration, identity: str) -> None:
 @with_configuration(only=("data_dir",))
 @click.argument("identities", metavar="[ID]...", nargs=-1)
 @click.option("--all", "retry_all", is_flag=True, help="Retry all entries that can be stored again.")
-@click.option("--wait", type=click.FloatRange(0), default=10.0, metavar="SECONDS", show_default=True,
+@click.option("--wait", type=_parse_wait, default="10s", metavar="DURATION", show_default=True,
               help="How long to wait for the result of a running Spanhouse.")  # fmt: skip
 def retry(configuration: Configuration, identities: Sequence[str], retry_all: bool, wait: float) -> None:
     """Try once more to store entries.

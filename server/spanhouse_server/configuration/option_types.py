@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any, TypeVar
 from urllib.parse import SplitResult, urlsplit
 
-from spanhouse_runtime.units import format_duration, format_size, parse_duration, parse_size
+from spanhouse_runtime.durations import parse_duration_s
+from spanhouse_runtime.units import format_duration, format_size, parse_size
 
 from spanhouse_server.configuration.address import Address, parse_address
 
@@ -157,8 +158,8 @@ def duration(
     *,
     allow_forever: bool = False,
     metavar: str = "DURATION",
-    units: str = "(ms, s, m, h), such as 500ms, 1.5s or 1m30s",
-    parse_seconds: Callable[[str], float] = parse_duration,
+    examples: str = "500ms, 1.5s or 1m30s",
+    parse_seconds: Callable[[str], float] = parse_duration_s,
 ) -> OptionType:
     """Return the type of options for a duration such as `500ms`. The value is in seconds, or None for `forever`."""
 
@@ -168,7 +169,7 @@ def duration(
         return _require_range(parse_seconds(text), minimum, maximum)
 
     limits = f"{format_duration(minimum)} to {format_duration(maximum)}"
-    syntax = f"a time from {limits} with its unit {units}{f', or {_FOREVER}' if allow_forever else ''}"
+    syntax = f"a time from {limits} with its unit, such as {examples}{f', or {_FOREVER}' if allow_forever else ''}"
     return OptionType(metavar, syntax, parse, lambda value: _FOREVER if value is None else format_duration(value))
 
 
@@ -176,8 +177,8 @@ def duration(
 age = partial(
     duration,
     metavar="AGE",
-    units="(h, d), such as 36h or 30d",
-    parse_seconds=lambda text: round(parse_duration(text)),
+    examples="36h, 30d or 2w",
+    parse_seconds=lambda text: round(parse_duration_s(text)),
 )
 
 

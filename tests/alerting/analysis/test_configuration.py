@@ -30,7 +30,7 @@ def read(model, **keys):
         (Slo, {"errors": "a", "total": "b", "faster_than": "1s"}, "cannot be used with errors and total"),
         (Slo, {"errors": "sum by (job) (rate(a[5m]))", "total": "b"}, "errors: expected a counter such as"),
         (Slo, {"errors": "a", "total": "b{"}, "total: invalid PromQL"),
-        (Slo, {"faster_than": "500"}, "faster_than: expected a number with a unit"),
+        (Slo, {"faster_than": "500"}, "faster_than: '500' is not a duration"),
         (Slo, {"window": "1h"}, "window must be at least 1d"),
         (Slo, {"labels": {"a-b": "c"}}, "labels: 'a-b' is not a valid name"),
         (Baseline, {"name": "new orders"}, "name: 'new orders' cannot name a series"),

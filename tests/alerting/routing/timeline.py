@@ -14,7 +14,8 @@ from spanhouse_alerting.routing.policies import Escalation, Maintenance
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.state import TenantState
-from spanhouse_runtime.config_file import format_duration, parse_document, parse_duration
+from spanhouse_runtime.config_file import format_duration, parse_document
+from spanhouse_runtime.durations import parse_duration_ms
 
 ADAPTERS = {record_type: TypeAdapter(record_type) for record_type in (Alert, *RECORD_TYPES)}
 
@@ -84,17 +85,17 @@ class Timeline:
             self.change(alert, state="resolved", resolved_at=self.now, resolution="recovered", **fields)
 
     def silence(self, matchers, duration, delay="0s"):
-        start = self.now + parse_duration(delay)
-        end = start + parse_duration(duration)
+        start = self.now + parse_duration_ms(delay)
+        end = start + parse_duration_ms(duration)
         self.state.apply([Silence(id=matchers, matchers=parse_matchers(matchers), starts_at=start, ends_at=end)])
 
     def skip(self, duration):
         """Let time pass without a leader."""
-        self.now += parse_duration(duration)
+        self.now += parse_duration_ms(duration)
 
     def run(self, duration):
         """Let time pass. Return the new notifications as texts: time since the call, receiver, reason, alerts."""
-        start, end, count = self.now, self.now + parse_duration(duration), len(self.sent)
+        start, end, count = self.now, self.now + parse_duration_ms(duration), len(self.sent)
         while (due_at := next_dispatch(self.router, self.state, self.now)) is not None and due_at <= end:
             self.now = due_at
             self._dispatch()

@@ -61,7 +61,7 @@ def test_map_of_1970_is_empty(service, tenant):
         ({"at": "now", "from": "now-1h", "to": "now"}, "at", "combined with from and to"),
         ({"window": "5m"}, "window", "the parameter at, which is missing"),
         ({"at": "now", "window": "0s"}, "window", "longer than 0"),
-        ({"at": "now", "window": "five"}, "window", "a number with a unit"),
+        ({"at": "now", "window": "five"}, "window", "not a duration"),
         ({"at": "noon"}, "at", "RFC 3339"),
     ],
 )

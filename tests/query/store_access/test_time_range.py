@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from spanhouse_query.store_access.time_range import TimeRange, parse_duration, parse_instant
+from spanhouse_query.store_access.time_range import TimeRange, parse_instant
 
 NOW = 1_700_000_000_123_456_789
 
@@ -55,38 +55,8 @@ def test_instant_is_parsed(text, expected):
     ],
 )
 def test_invalid_instant_is_rejected_with_allowed_formats(text):
-    with pytest.raises(ValueError, match=r"RFC 3339|unit of ns"):
+    with pytest.raises(ValueError, match=r"RFC 3339|not a duration"):
         parse_instant(text, NOW)
-
-
-@pytest.mark.parametrize(
-    ("text", "expected"),
-    [
-        ("500us", 500000),
-        ("500µs", 500000),
-        ("12ms", 12000000),
-        ("1.5s", 1500000000),
-        ("2m", 120 * 10**9),
-        ("1h30m", 5400 * 10**9),
-        ("7ns", 7),
-        ("1d", 86400 * 10**9),
-        ("0s", 0),
-        ("5 s", 5 * 10**9),
-        ("1.5\u00a0min", 90 * 10**9),
-        ("1 h 30 m", 5400 * 10**9),
-        ("7\u03bcs", 7000),
-    ],
-)
-def test_duration_is_parsed(text, expected):
-    assert parse_duration(text) == expected
-
-
-@pytest.mark.parametrize(
-    "text", ["", "5", "s", "5 ", " 5s", "5  s", "-5s", "5sec", "1e3s", "5s5", "999999999w", "\u0663s"]
-)
-def test_invalid_duration_is_rejected_with_allowed_formats(text):
-    with pytest.raises(ValueError, match=r"unit of ns|292 years"):
-        parse_duration(text)
 
 
 @given(st.integers(0, 2**62), st.integers(1, 2**61), st.integers(1, 2**60))

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 
+import vectors from "../../../docs/reference/duration-vectors.json";
 import { parseDuration, parseInstant } from "./instant";
 
 const NOW = Date.parse("2026-01-31T12:00:00Z");
@@ -36,11 +37,10 @@ test("invalid instants are undefined", () => {
   expect(written.map((text) => parseInstant(text, NOW))).toEqual(written.map(() => undefined));
 });
 
-test("a duration is the sum of its parts", () => {
-  expect([parseDuration("1h"), parseDuration("1h30m"), parseDuration("1.5s"), parseDuration("h")]).toEqual([
-    3600,
-    5400,
-    1.5,
-    NaN,
-  ]);
+test.each(Object.entries(vectors.seconds))("the duration %j has %d seconds", (text, seconds) => {
+  expect(parseDuration(text)).toBeCloseTo(seconds, 9);
+});
+
+test.each([...vectors.invalid, "6M"])("%j is not a duration", (text) => {
+  expect(parseDuration(text)).toBeNaN();
 });

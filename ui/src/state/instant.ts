@@ -1,17 +1,18 @@
 /** Parsers for the instants and durations in URLs, with the same syntax as the API. */
 
-const PART = /(\d+(?:\.\d+)?)(ns|us|µs|ms|[smhdw])/g;
-const DURATION = new RegExp(`^(?:${PART.source})+$`);
+const PART = /(\d+(?:\.\d+)?|\.\d+)\s*(ns|us|ms|min|[smhdwy])\s*/g;
+const DURATION = new RegExp(`^(?:0|(?:${PART.source})+)$`);
 const UNITS: Readonly<Record<string, number>> = {
   ns: 1e-9,
   us: 1e-6,
-  µs: 1e-6,
   ms: 0.001,
   s: 1,
   m: 60,
+  min: 60,
   h: 3600,
   d: 86_400,
   w: 604_800,
+  y: 31_536_000,
 };
 /**
  * Nanoseconds per unit of Unix time, by an upper limit: the size of a number shows whether it counts s, ms, µs or ns.
@@ -25,8 +26,10 @@ const SCALES = [
 
 /** Return the seconds of a duration such as `90s` or `1h30m`, or NaN if it is invalid. */
 export function parseDuration(duration: string): number {
-  if (!DURATION.test(duration)) return NaN;
-  return [...duration.matchAll(PART)].reduce((sum, [, size, unit = ""]) => sum + Number(size) * (UNITS[unit] ?? 0), 0);
+  const text = duration.trim().toLowerCase().replace(/[\u00b5\u03bc]/g, "u");
+  const canMeanMonths = duration.includes("M") && !/h|s|min/.test(text);
+  if (canMeanMonths || !DURATION.test(text)) return NaN;
+  return [...text.matchAll(PART)].reduce((sum, [, size, unit = ""]) => sum + Number(size) * (UNITS[unit] ?? 0), 0);
 }
 
 /**

@@ -7,10 +7,11 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, WithJsonSchema, model_validator
 from pydantic_core import PydanticCustomError
+from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.units import HOUR_NS
 
 from spanhouse_query.http_api.parameters import Duration, Instant, Parameters, UnpaddedTraceId
-from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange, parse_duration
+from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
 MAX_SPANS = 100
 """Spans of a spanset. An answer with the maximum of 1,000 traces then has 100,000 spans."""
@@ -32,7 +33,7 @@ def _logfmt(value: Any) -> dict[str, str]:
 
 def _step(value: Any) -> int:
     text = str(value)
-    return parse_duration(f"{text}s" if re.fullmatch(r"[0-9.]+", text) else text)
+    return parse_duration_ns(f"{text}s" if re.fullmatch(r"[0-9.]+", text) else text)
 
 
 Tags = Annotated[

@@ -1,7 +1,8 @@
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from spanhouse_runtime.units import format_duration, format_size, parse_duration, parse_size
+from spanhouse_runtime.durations import parse_duration_s
+from spanhouse_runtime.units import format_duration, format_size, parse_size
 
 
 @pytest.mark.parametrize(
@@ -30,20 +31,6 @@ def test_invalid_sizes_are_rejected(text):
 
 
 @pytest.mark.parametrize(
-    ("text", "seconds"),
-    [("500ms", 0.5), ("1.5s", 1.5), ("1m30s", 90.0), ("2h", 7200.0), ("250us", 0.00025), ("1d", 86400.0), ("0s", 0.0)],
-)
-def test_duration_accepts_several_units(text, seconds):
-    assert parse_duration(text) == pytest.approx(seconds)
-
-
-@pytest.mark.parametrize("text", ["", "10", "s", "-1s", "1 s", "1s 2", "1 minute", "inf", "s1", "1.s"])
-def test_invalid_durations_are_rejected(text):
-    with pytest.raises(ValueError, match="not a duration"):
-        parse_duration(text)
-
-
-@pytest.mark.parametrize(
     ("size", "text"), [(10 << 20, "10MiB"), (10**9, "1GB"), (1536, "1536B"), (0, "0B"), (1 << 40, "1TiB")]
 )
 def test_size_is_formatted_in_the_largest_exact_unit(size, text):
@@ -62,4 +49,4 @@ def test_formatted_size_can_be_parsed(size):
 
 @given(st.integers(0, 10**15))
 def test_formatted_duration_can_be_parsed(nanoseconds):
-    assert parse_duration(format_duration(nanoseconds / 1e9)) == pytest.approx(nanoseconds / 1e9)
+    assert parse_duration_s(format_duration(nanoseconds / 1e9)) == pytest.approx(nanoseconds / 1e9)
