@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, ClassVar, Protocol, TypeVar
 
 import anyio
 from prometheus_client import Counter, Gauge
-from spanhouse_storage import QueryLimits, QueryTooLarge, Store, StoreError
+from spanhouse_runtime.periodic import Job
+from spanhouse_storage import QueryLimits, QueryTooLarge, Store
 
 T = TypeVar("T")
-
-logger = logging.getLogger(__name__)
 
 _MAX_SLICES = 1024
 _STANDBY_SECONDS = 0.25
@@ -74,8 +72,9 @@ class DatabaseTask:
 class BackgroundJob(DatabaseTask):
     """Base class for work that is repeated until `stop`, each time `interval` seconds after the last step.
 
-    After an error of any kind the next step tries again. Only the first of several failures in a row is logged. task:
-    what a step does, for the log. failures: counts failed steps. lag: seconds since the last successful step.
+    task: what a step does, for the log.
+    failures: counts failed steps.
+    lag: seconds since the last successful step.
     step_lock: held by `run` during each step.
     """
 
@@ -93,7 +92,7 @@ class BackgroundJob(DatabaseTask):
         self.task = task
         self._interval = interval
         self._failures = failures
-        self._is_failing = False
+        self._job = Job(task, self._measured_step)
         self._last_success = time.monotonic()
         self.step_lock = anyio.Lock()
         self._scope = anyio.CancelScope()
@@ -118,7 +117,7 @@ class BackgroundJob(DatabaseTask):
                 async with self.step_lock:
                     await self.attempt()
                 await anyio.sleep(self._interval)
-                if wait_for_work is not None and not self._is_failing:
+                if wait_for_work is not None and not self._job.is_failing:
                     await wait_for_work()
 
     def forget_progress(self) -> None:
@@ -131,19 +130,10 @@ class BackgroundJob(DatabaseTask):
     async def attempt(self) -> None:
         """Do one step. Its errors are logged and counted."""
         start = time.monotonic()
-        try:
-            await self._measured_step()
-        except Exception as error:
-            if self._failures is not None:
-                self._failures.inc()
-            if not self._is_failing:
-                is_expected = isinstance(error, StoreError)
-                level = logging.WARNING if is_expected else logging.ERROR
-                logger.log(level, "cannot %s, retrying: %s", self.task, error, exc_info=not is_expected)
-            self._is_failing = True
-        else:
-            self._is_failing = False
+        if await self._job.attempt():
             self._last_success = start
+        elif self._failures is not None:
+            self._failures.inc()
 
     async def _measured_step(self) -> None:
         await self.step()

@@ -8,9 +8,10 @@ from __future__ import annotations
 import re
 
 from clickhouse_connect.driver.exceptions import ClickHouseError
+from spanhouse_runtime.periodic import OperationalError
 
 
-class StoreError(Exception):
+class StoreError(OperationalError):
     """Base class of all database errors. Their messages are written for operators."""
 
 

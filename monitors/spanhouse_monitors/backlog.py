@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from spanhouse_runtime.periodic import Job
 from spanhouse_storage import QueryLimits, Store
 from spanhouse_storage.leases import Lease
-
-from spanhouse_monitors.repetition import repeat
 
 MAX_BACKLOG_SECONDS = 20.0
 BACKLOG_LEASE = "backlog"
@@ -24,7 +23,7 @@ class BacklogAnnouncer:
         self._backlog = backlog
 
     async def run(self) -> None:
-        await repeat("announce the backlog of metrics", _INTERVAL_SECONDS, self.announce)
+        await Job("announce the backlog of metrics", self.announce).repeat(_INTERVAL_SECONDS)
 
     async def announce(self) -> None:
         if self._backlog() <= MAX_BACKLOG_SECONDS:

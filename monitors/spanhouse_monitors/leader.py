@@ -11,6 +11,7 @@ from functools import partial
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.service import Alerting
+from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, StoreError
 from spanhouse_storage.leases import Lease
@@ -20,7 +21,6 @@ from spanhouse_monitors.backlog import BACKLOG_LEASE, MAX_BACKLOG_SECONDS
 from spanhouse_monitors.condition import Condition
 from spanhouse_monitors.condition_alerts import changed_alerts
 from spanhouse_monitors.monitors import Monitors
-from spanhouse_monitors.repetition import repeat
 from spanhouse_monitors.upstream.upstream import Upstream
 
 _LEASE_SECONDS = 4.0
@@ -69,12 +69,14 @@ class Leader:
     async def run(self, upstream: Upstream | None = None) -> None:
         """Work until the task is cancelled. upstream: the sender of histograms, if there is a next tier."""
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(repeat("renew the lease of monitors", _LEASE_SECONDS, self.take_lease))
-            tasks.create_task(repeat("delete old leases of monitors", _CLEAN_UP_SECONDS, self._delete_old_epochs))
-            tasks.create_task(repeat("decide on the states of checks", _CHECKS_SECONDS, self.report_checks))
-            tasks.create_task(repeat("decide on the states of nodes", _NODES_SECONDS, self.report_nodes))
+            tasks.create_task(Job("renew the lease of monitors", self.take_lease).repeat(_LEASE_SECONDS))
+            tasks.create_task(Job("delete old leases of monitors", self._delete_old_epochs).repeat(_CLEAN_UP_SECONDS))
+            tasks.create_task(Job("decide on the states of checks", self.report_checks).repeat(_CHECKS_SECONDS))
+            tasks.create_task(Job("decide on the states of nodes", self.report_nodes).repeat(_NODES_SECONDS))
             if upstream:
-                tasks.create_task(repeat("send histograms upstream", _UPSTREAM_SECONDS, lambda: self._send(upstream)))
+                tasks.create_task(
+                    Job("send histograms upstream", lambda: self._send(upstream)).repeat(_UPSTREAM_SECONDS)
+                )
 
     async def step_down(self) -> None:
         """Let another process lead at once. Call this after `run` has ended."""

@@ -9,6 +9,7 @@ from spanhouse_alerting.queries import TenantQueries
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import Store
 
@@ -21,7 +22,6 @@ from spanhouse_monitors.fleet.http_api import fleet_endpoints
 from spanhouse_monitors.nodes.http_api import node_endpoints
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
-from spanhouse_monitors.repetition import repeat
 from spanhouse_monitors.service_health.http_api import health_endpoints
 
 _REFRESH_SECONDS = 2.0
@@ -67,4 +67,4 @@ class Monitors:
 
     async def follow_checks(self) -> None:
         """Apply changes of the checks in the file and in the store, until the task is cancelled."""
-        await repeat("read the checks", _REFRESH_SECONDS, self.catalogue.refresh)
+        await Job("read the checks", self.catalogue.refresh).repeat(_REFRESH_SECONDS)

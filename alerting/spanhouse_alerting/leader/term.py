@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-import logging
-from collections.abc import Awaitable, Callable
 
-from spanhouse_storage import StoreError
+from spanhouse_runtime.periodic import Job
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.external_alerts import ExternalAlert
@@ -17,11 +15,9 @@ from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.routing.records import Announcement
 from spanhouse_alerting.runtime import Runtime
 
-logger = logging.getLogger("spanhouse")
-
 _DISCOVERY_SECONDS = 15.0
 _CLEAN_UP_SECONDS = 3600.0
-_MAX_FIRST_DELAY_SECONDS = 300.0
+_FIRST_CLEAN_UP_SECONDS = 300.0
 # Longer than the windows of the built-in rules, which also notice a service that has stopped sending.
 _ACTIVE_TENANTS = "SELECT DISTINCT tenant FROM resources WHERE last_seen >= fromUnixTimestamp64Milli({since:Int64})"
 _ACTIVE_TIME = 2 * 3_600_000
@@ -54,9 +50,11 @@ class Term:
 
     def start_tasks(self) -> None:
         if not self._chores:
+            discovery = Job("find tenants for rules", self._discover_tenants)
+            clean_up = Job("clean up alerts", self._runtime.journal.clean_up)
             self._chores = [
-                asyncio.create_task(_repeat("find tenants for rules", self._discover_tenants, _DISCOVERY_SECONDS)),
-                asyncio.create_task(_repeat("clean up alerts", self._runtime.journal.clean_up, _CLEAN_UP_SECONDS)),
+                asyncio.create_task(discovery.repeat(_DISCOVERY_SECONDS, delay=_DISCOVERY_SECONDS)),
+                asyncio.create_task(clean_up.repeat(_CLEAN_UP_SECONDS, delay=_FIRST_CLEAN_UP_SECONDS)),
             ]
         for tenant, worker in self.workers.items():
             if tenant not in self._tasks or self._tasks[tenant].done():
@@ -85,17 +83,3 @@ class Term:
         since = self._runtime.options.clock() - _ACTIVE_TIME
         result = await self._runtime.store.queries.rows(_ACTIVE_TENANTS, {"since": since})
         self._tenants_with_data = {row["tenant"] for row in result.rows}
-
-
-async def _repeat(name: str, work: Callable[[], Awaitable[None]], seconds: float) -> None:
-    await asyncio.sleep(min(seconds, _MAX_FIRST_DELAY_SECONDS))
-    has_failed = False
-    while True:
-        try:
-            await work()
-            has_failed = False
-        except Exception as error:  # of any kind: alerting must go on
-            if not has_failed:
-                logger.warning("cannot %s, trying again: %s", name, error, exc_info=not isinstance(error, StoreError))
-            has_failed = True
-        await asyncio.sleep(seconds)

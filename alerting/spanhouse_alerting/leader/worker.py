@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 
-from spanhouse_storage import ShardUnavailable, StoreError
+from spanhouse_runtime.periodic import Job
+from spanhouse_storage import ShardUnavailable
 
 from spanhouse_alerting.analysis.runner import run_analyses
 from spanhouse_alerting.commits.journal import LeaseLost
 from spanhouse_alerting.configuration import TenantConfig
 from spanhouse_alerting.evaluation.evaluator import RuleEvaluator
-from spanhouse_alerting.evaluation.promql import describe_error
 from spanhouse_alerting.external_alerts import merge_external_alerts
 from spanhouse_alerting.incidents.correlation import correlate, next_correlation
 from spanhouse_alerting.incidents.incident import Incident
@@ -42,7 +43,6 @@ class TenantWorker:
         self._new_exceptions = NewExceptionCounter(self._queries)
         self._awake = asyncio.Event()
         self._has_advanced = False  # whether a round has succeeded since the last chance for a heartbeat
-        self._failing_tasks: set[str] = set()
         self.evaluator = RuleEvaluator(self._queries)
         self.outbox = Outbox(runtime, tenant)
         self.periodic_requests = PeriodicRequests(runtime.metrics)
@@ -61,13 +61,15 @@ class TenantWorker:
 
     async def run(self) -> None:
         """Work until the task is cancelled."""
+        job = partial(Job, log_fields={"tenant": self._tenant}, silent_errors=(LeaseLost,))
+        evaluation, seconds = job("evaluate rules", self._advance), _MAX_PAUSE / 1000
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self.outbox.run())
-            tasks.create_task(self._repeat("analyse", self._analyse))
-            tasks.create_task(self._repeat("send requests", self._send_requests))
+            tasks.create_task(job("analyse", self._analyse).repeat(seconds, delay=seconds))
+            tasks.create_task(job("send requests", self._send_requests).repeat(seconds, delay=seconds))
             while True:
                 self._awake.clear()
-                is_done = await self._attempt("evaluate rules", self._advance)
+                is_done = await evaluation.attempt()
                 with suppress(TimeoutError):
                     async with asyncio.timeout((self._pause() if is_done else _MAX_PAUSE) / 1000):
                         await self._awake.wait()
@@ -162,27 +164,6 @@ class TenantWorker:
             None if config.settings.alertmanagers else next_dispatch(config.router, state, now),
         )
         return max(_MIN_PAUSE, min([_MAX_PAUSE, *(at - now for at in times if at is not None)]))
-
-    async def _repeat(self, name: str, work: Callable[[], Awaitable[None]]) -> None:
-        while True:
-            await asyncio.sleep(_MAX_PAUSE / 1000)
-            await self._attempt(name, work)
-
-    async def _attempt(self, name: str, work: Callable[[], Awaitable[None]]) -> bool:
-        """Run some work, and return whether it succeeded. Of consecutive failures, only the first is logged."""
-        try:
-            await work()
-        except LeaseLost:
-            return False
-        except Exception as error:  # of any kind: alerting must go on
-            if name not in self._failing_tasks:
-                is_unexpected = not isinstance(error, StoreError | TimeoutError)
-                reason, fields = describe_error(error), {"tenant": self._tenant}
-                logger.error("cannot %s, trying again: %s", name, reason, exc_info=is_unexpected, extra=fields)
-            self._failing_tasks.add(name)
-            return False
-        self._failing_tasks.discard(name)
-        return True
 
 
 def _log_incident(tenant: str, incident: Incident, previous: Incident | None) -> None:

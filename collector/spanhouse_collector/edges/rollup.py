@@ -171,7 +171,7 @@ class EdgeRollup(BackgroundJob):
     async def _measured_step(self) -> None:
         start = time.monotonic()
         attributes = {"spanhouse.minutes.waiting": len(self._pending)}
-        with trace_if_slow("roll up edges", attributes, is_failing=self._is_failing):
+        with trace_if_slow("roll up edges", attributes, is_failing=self._job.is_failing):
             await self.step()
         self._metrics.edge_step_seconds.observe(time.monotonic() - start)
 
@@ -183,7 +183,7 @@ class EdgeRollup(BackgroundJob):
         """Return whether the new spans are left to a later step, because many arrive and no minute is due."""
         total = sum(new_spans.values())
         is_due = settled_until != self._settled_until or any(start < settled_until for _, start in new_spans)
-        can_wait = total - self._postponed_spans > _MANY_SPANS and not is_due and not self._is_failing
+        can_wait = total - self._postponed_spans > _MANY_SPANS and not is_due and not self._job.is_failing
         self._postponed_spans = total if can_wait else 0
         return can_wait
 

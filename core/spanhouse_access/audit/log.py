@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import asdict
 
 import anyio
+from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import HOUR_MS
 from spanhouse_storage import QueryPool, StoreError
 
@@ -71,19 +72,16 @@ class AuditLog:
 
     async def run(self) -> None:
         """Store events and checkpoints until the task is cancelled. Call `close` afterwards."""
-        hour, has_failed = None, False
-        while True:
-            try:
-                await self._flush(self._events)
-                if hour != (current_hour := self._clock() // HOUR_MS):
-                    await self.checkpoint()
-                    hour = current_hour
-                has_failed = False
-            except StoreError as error:
-                if not has_failed:
-                    logger.warning("cannot write the audit log: %s; trying again", error)
-                has_failed = True
-            await anyio.sleep(_FLUSH_SECONDS)
+        hour = None
+
+        async def write() -> None:
+            nonlocal hour
+            await self._flush(self._events)
+            if hour != (current_hour := self._clock() // HOUR_MS):
+                await self.checkpoint()
+                hour = current_hour
+
+        await Job("write the audit log", write).repeat(_FLUSH_SECONDS)
 
     async def checkpoint(self) -> None:
         """Store all counted events and the heads of the other chains, and log this head. Raises StoreError."""

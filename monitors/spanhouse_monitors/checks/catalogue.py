@@ -9,8 +9,9 @@ from pathlib import Path
 import anyio
 from anyio import to_thread
 from spanhouse_runtime.config_file import InvalidFile, read_document
+from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import unix_milliseconds
-from spanhouse_storage import Store, StoreError
+from spanhouse_storage import Store
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_monitors.checks.check import Check
@@ -52,7 +53,7 @@ class Catalogue:
         self._stored = StoredChecks(store.queries, clock)
         self._lock = anyio.Lock()
         self._is_stale = True
-        self._is_store_failing = False
+        self._store_reading = Job("read the stored checks", self._read_store)
         self._checks: dict[str, Mapping[str, Check]] = {}
         self._file_version = self._read_file_version()
         self._file_checks, self._peers = self._read_file()
@@ -83,14 +84,7 @@ class Catalogue:
             if (version := self._read_file_version()) != self._file_version:
                 await self._reload_file()
                 self._file_version = version
-            try:
-                await self._read_store()
-            except StoreError as error:
-                if not self._is_store_failing:
-                    logger.warning("cannot read the stored checks, trying again: %s", error)
-                self._is_store_failing = True
-            else:
-                self._is_store_failing = False
+            await self._store_reading.attempt()
 
     async def change(
         self, tenant: str, name: str, edit: Callable[[Check | None], StoredDefinition | None]
