@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import glob
-import logging
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 import xxhash
 from spanhouse_runtime.config_file import InvalidFile, describe_problems, read_document
+from spanhouse_runtime.reloadable_file import ReloadableFile, expand_pattern
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_alerting.alert import SEVERITY_ALIASES
@@ -25,8 +25,6 @@ from spanhouse_alerting.files.rule_file import RuleFile, RuleGroup
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.rules import builtin_groups
 from spanhouse_alerting.templates import NotificationTemplates, TemplateError
-
-logger = logging.getLogger("spanhouse")
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,19 +44,17 @@ class TenantConfig:
     key_warnings: tuple[str, ...] = ()
 
 
-class Configuration:
+class Configuration(ReloadableFile):
     """The configuration of all tenants. The constructor raises InvalidFile.
 
-    url: address of the web UI, unless the file has another. error: why the last reload failed, or empty.
+    url: address of the web UI, unless the file has another.
     digest: equal in processes whose files have equal contents.
     """
 
     def __init__(self, path: Path | None, url: str = "") -> None:
         self._path = path
         self._url = url
-        self._versions: dict[Path, list[tuple[Path, int, int, int]]] = {}
-        self.error = ""
-        self._load()
+        super().__init__("alerting_file", [path] if path else [])
 
     @property
     def tenants(self) -> Mapping[str, TenantConfig]:
@@ -76,29 +72,12 @@ class Configuration:
         # Their only receiver is the log, but their alerts have links.
         return replace(self._other_tenants, evaluation=replace(self._other_tenants.evaluation, tenant=tenant))
 
-    def has_changed(self) -> bool:
-        """Return whether a file has changed since it was read."""
-        return any(_read_versions(pattern) != versions for pattern, versions in self._versions.items())
-
-    def reload(self) -> bool:
-        """Read all files, and return whether they are valid. If not, the previous configuration stays. Blocks."""
-        try:
-            self._load()
-        except InvalidFile as error:
-            self.error = str(error)
-            logger.error("cannot reload alerting_file, the previous values stay in use: %s", error)
-            return False
-        self.error = ""
-        logger.info("reloaded alerting_file")
-        return True
-
     def _load(self) -> None:
-        self._versions = {}
-        file = read_document(self._watch(self._path), AlertingFile) if self._path else AlertingFile()
+        file = read_document(self._path, AlertingFile) if self._path else AlertingFile()
         url = file.external_url or self._url
         tenants = {tenant: self._load_tenant(section, url, tenant) for tenant, section in file.sections.items()}
         others = TenantSection(builtin_rules=file.builtin_rules, disabled_rules=file.disabled_rules)
-        paths = [path for versions in self._versions.values() for path, *_ in versions]
+        paths = [path for versions in self._versions.values() for path in versions]
         self.digest = _digest(paths)
         for tenant, config in tenants.items():
             tenants[tenant] = replace(config, warnings=tuple(self._find_empty_patterns(config.settings, paths)))
@@ -107,10 +86,10 @@ class Configuration:
 
     def _find_empty_patterns(self, section: TenantSection, used_paths: Collection[Path]) -> Iterator[str]:
         """Yield a warning for each pattern of rule files without a match, with the unused YAML files next to it."""
-        matches = {pattern: _expand(pattern) for pattern in section.rule_files}
+        matches = {pattern: expand_pattern(pattern) for pattern in section.rule_files}
         rule_paths = {path for paths in matches.values() for path in paths}
         for pattern in (pattern for pattern, paths in matches.items() if not paths):
-            neighbours = _expand(self._watch(pattern.parent / "*.[yY]*[mM][lL]"))
+            neighbours = expand_pattern(self._watch(pattern.parent / "*.[yY]*[mM][lL]"))
             if unused := [path.name for path in neighbours if path not in used_paths]:
                 names = ", ".join(unused[:3]) + (f" and {len(unused) - 3} more" if len(unused) > 3 else "")
                 yield f"rule_files: {pattern} matches no file, but its directory has {names}"
@@ -148,18 +127,13 @@ class Configuration:
             groups = {key: group for key, group in groups.items() if group.name.startswith("spanhouse")}
         for pattern in section.rule_files:
             # A pattern may match nothing, as in Prometheus. A plain name without a file is a mistake.
-            paths = _expand(self._watch(pattern))
+            paths = expand_pattern(self._watch(pattern))
             for path in paths if glob.has_magic(str(pattern)) else [pattern]:
                 groups |= {f"{path};{group.name}": group for group in read_document(path, RuleFile).groups}
         for analysis in section.analyses if section.analysis else ():
             if group := analysis.rule_group():
                 groups[f"analysis;{group.name}"] = group
         return groups
-
-    def _watch(self, pattern: Path) -> Path:
-        """Remember the versions of the files before they are read, so that no later change is missed."""
-        self._versions.setdefault(pattern, _read_versions(pattern))
-        return pattern
 
 
 def create_destinations(
@@ -188,19 +162,6 @@ def _enabled_builtin_groups(section: TenantSection) -> dict[str, RuleGroup]:
         if rules := tuple(rule for rule in group.rules if rule.name not in section.disabled_rules):
             enabled[f"builtin;{group.name}"] = group.model_copy(update={"rules": rules})
     return enabled
-
-
-def _expand(pattern: Path) -> list[Path]:
-    # Path.glob does not accept absolute patterns.
-    return [pattern] if pattern.exists() else sorted(map(Path, glob.glob(str(pattern))))  # noqa: PTH207
-
-
-def _read_versions(pattern: Path) -> list[tuple[Path, int, int, int]]:
-    """Return the files that match a pattern, each with its inode, modification time and size."""
-    try:
-        return [(path, (stat := path.stat()).st_ino, stat.st_mtime_ns, stat.st_size) for path in _expand(pattern)]
-    except OSError:
-        return []
 
 
 def _digest(paths: Iterable[Path]) -> str:

@@ -11,31 +11,22 @@ from collections import Counter
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
-import yaml
-from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
-
-from spanhouse_collector.reloadable_file import ReloadableFile
+from pydantic import Field, field_validator, model_validator
+from spanhouse_runtime.config_file import Section, read_document
+from spanhouse_runtime.reloadable_file import ReloadableFile
 
 _Probability = Annotated[float, Field(ge=0, le=1)]
 _PerSecond = Annotated[float, Field(ge=0, allow_inf_nan=False)]
 _MAX_PER_SECOND = 2**31 - 1  # an int32 in the response
 
 
-class SamplingFileError(Exception):
-    """Error for an invalid file of sampling strategies. The message says where and why it is invalid."""
-
-
-class _Model(BaseModel):
-    model_config = ConfigDict(frozen=True, extra="forbid")
-
-
-class _Operation(_Model):
+class _Operation(Section):
     operation: str
     type: Literal["probabilistic"] = "probabilistic"
     param: _Probability
 
 
-class _Strategy(_Model):
+class _Strategy(Section):
     """Tells a service how many of its traces to keep. lower_bound, upper_bound: per second of each operation."""
 
     type: Literal["probabilistic", "ratelimiting"]
@@ -80,7 +71,7 @@ class _ServiceStrategy(_Strategy):
     service: str
 
 
-class _Strategies(_Model):
+class _Strategies(Section):
     default_strategy: _Strategy
     service_strategies: tuple[_ServiceStrategy, ...] = ()
 
@@ -94,7 +85,7 @@ class _Strategies(_Model):
 
 
 class SamplingFile(ReloadableFile):
-    """The sampling strategies of a file. The constructor raises SamplingFileError."""
+    """The sampling strategies of a file. The constructor raises InvalidFile."""
 
     def __init__(self, path: Path) -> None:
         super().__init__("sampling_file", [path])
@@ -104,15 +95,7 @@ class SamplingFile(ReloadableFile):
         return self._responses.get(service, self._default_response)
 
     def _load(self) -> dict[str, object]:
-        (path,) = self._paths
-        try:
-            strategies = _Strategies.model_validate(yaml.safe_load(path.read_text("utf-8")))
-        except ValidationError as error:
-            first = error.errors()[0]
-            location = ".".join(str(part) for part in first["loc"]) or "the file"
-            raise SamplingFileError(f"{path}: {location}: {first['msg']}") from error
-        except (OSError, ValueError, RecursionError, yaml.YAMLError) as error:
-            raise SamplingFileError(f"cannot read {path}: {' '.join(str(error).split())}") from error
+        strategies = read_document(self._paths[0], _Strategies)
         self._default_response = _encode(strategies.default_strategy)
         self._responses = {strategy.service: _encode(strategy) for strategy in strategies.service_strategies}
         return {"services": len(self._responses)}

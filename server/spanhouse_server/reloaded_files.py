@@ -52,11 +52,12 @@ class ReloadedFiles:
 
 
 def _load_sampling(path: Path) -> SamplingFile:
-    from spanhouse_collector.sampling_file import SamplingFile, SamplingFileError  # slow to import, and rarely used
+    from spanhouse_collector.sampling_file import SamplingFile  # slow to import, and rarely used
+    from spanhouse_runtime.config_file import InvalidFile
 
     try:
         return SamplingFile(path)
-    except SamplingFileError as error:
+    except InvalidFile as error:
         raise ConfigurationError(f"sampling_file: {error}") from error
 
 

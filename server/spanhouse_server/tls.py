@@ -6,7 +6,7 @@ import ssl
 from pathlib import Path
 
 import grpc
-from spanhouse_collector.reloadable_file import ReloadableFile
+from spanhouse_runtime.reloadable_file import ReloadableFile
 
 
 class TlsError(Exception):

@@ -6,7 +6,8 @@ from google.protobuf import json_format
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 from google.protobuf.descriptor_pool import DescriptorPool
 from google.protobuf.message_factory import GetMessageClass
-from spanhouse_collector.sampling_file import SamplingFile, SamplingFileError
+from spanhouse_collector.sampling_file import SamplingFile
+from spanhouse_runtime.config_file import InvalidFile
 
 FILE = """
 default_strategy: {type: probabilistic, param: 0.1}
@@ -102,10 +103,10 @@ def test_changed_file_is_reloaded_unless_it_is_invalid(path, caplog):
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        (None, "cannot read .*No such file"),
-        ("a: [", "cannot read .*line 1, column 5"),
-        ("", "yaml: the file: "),
-        ("service_strategies: []", "yaml: default_strategy: Field required"),
+        (None, "yaml: No such file"),
+        ("a: [", "yaml:[12]: .*expected"),
+        ("", "yaml:1: default_strategy: this key is missing"),
+        ("service_strategies: []", "yaml:1: default_strategy: this key is missing"),
         ("default_strategy: {type: constant, param: 1}", "default_strategy.type: .*'probabilistic' or 'ratelimiting'"),
         ("default_strategy: {type: probabilistic, param: 2}", "default_strategy: .*from 0 to 1"),
         (
@@ -113,7 +114,10 @@ def test_changed_file_is_reloaded_unless_it_is_invalid(path, caplog):
             "default_strategy: .*a whole number of traces per second",
         ),
         ("default_strategy: {type: ratelimiting, param: 5, upper_bound: 1}", "cannot have bounds"),
-        (FILE.replace("param: 0}", "param: -1}"), "service_strategies.1.operation_strategies.0.param: .*or equal to 0"),
+        (
+            FILE.replace("param: 0}", "param: -1}"),
+            r"yaml:\d+: service_strategies\[1].operation_strategies\[0].param: .*or equal to 0",
+        ),
         (FILE.replace("service: shop", "service: search"), "service_strategies: .*duplicate service 'search'"),
     ],
 )
@@ -122,7 +126,7 @@ def test_error_for_invalid_file_names_the_location(path, content, message):
         path.unlink()
     else:
         path.write_text(content)
-    with pytest.raises(SamplingFileError, match=message):
+    with pytest.raises(InvalidFile, match=message):
         SamplingFile(path)
 
 

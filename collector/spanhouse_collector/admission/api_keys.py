@@ -18,9 +18,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from spanhouse_runtime.reloadable_file import ReloadableFile
 from spanhouse_storage import tenant
-
-from spanhouse_collector.reloadable_file import ReloadableFile
 
 _PREFIX = "spanhouse_"
 _RANDOM_BYTES = 32

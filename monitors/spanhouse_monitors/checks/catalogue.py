@@ -8,8 +8,9 @@ from pathlib import Path
 
 import anyio
 from anyio import to_thread
-from spanhouse_runtime.config_file import InvalidFile, read_document
+from spanhouse_runtime.config_file import read_document
 from spanhouse_runtime.periodic import Job
+from spanhouse_runtime.reloadable_file import ReloadableFile
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import Store
 from spanhouse_storage.tenant import DEFAULT_TENANT
@@ -30,12 +31,19 @@ class EditRejected(Exception):
     """Raised if the API cannot change a check. The message says what to do instead."""
 
 
+class _FileChecks(ReloadableFile):
+    def _load(self) -> None:
+        sections = read_document(self._paths[0], ChecksFile).sections.items() if self._paths else ()
+        self.checks = {tenant: section.define_checks() for tenant, section in sections}
+        self.peers = {tenant: section.peers for tenant, section in sections}
+
+
 class Catalogue:
     """The current checks. The constructor reads the file and raises InvalidFile; `refresh` reads the store.
 
-    is_only_process: whether no other process uses the store, which is then read only once. is_editable: whether there
-    are checks besides those of the file. error: why the last reload of the file failed, or empty. is_complete: whether
-    the store has been read.
+    is_only_process: whether no other process uses the store, which is then read only once.
+    is_editable: whether there are checks besides those of the file.
+    is_complete: whether the store has been read.
     """
 
     def __init__(
@@ -55,10 +63,9 @@ class Catalogue:
         self._is_stale = True
         self._store_reading = Job("read the stored checks", self._read_store)
         self._checks: dict[str, Mapping[str, Check]] = {}
-        self._file_version = self._read_file_version()
-        self._file_checks, self._peers = self._read_file()
+        self._file = _FileChecks("checks_file", [file] if file else [])
+        self._file_checks = self._file.checks
         self._combine(self._file_checks)
-        self.error = ""
         self.is_complete = False
 
     def of(self, tenant: str) -> Mapping[str, Check]:
@@ -70,20 +77,22 @@ class Catalogue:
         return list(self._checks)
 
     def peers(self, tenant: str) -> Peers | None:
-        return self._peers.get(tenant)
+        return self._file.peers.get(tenant)
 
     def error_for(self, tenant: str) -> str | None:
-        """Return what a tenant may know of `error`, which can name the checks of any tenant."""
-        if not self.error or tenant == DEFAULT_TENANT:
-            return self.error or None
+        """Return what a tenant may know of the error in the file, which can name the checks of any tenant."""
+        if not self._file.error or tenant == DEFAULT_TENANT:
+            return self._file.error or None
         return "the log of the server names the error" if tenant in self._file_checks else None
 
     async def refresh(self) -> None:
         """Read what has changed. If the file is invalid or the store fails, log it and keep the previous checks."""
         async with self._lock:
-            if (version := self._read_file_version()) != self._file_version:
-                await self._reload_file()
-                self._file_version = version
+            if self._file.has_changed():
+                await to_thread.run_sync(self._file.reload)
+            if self._file.checks is not self._file_checks:
+                previous, self._file_checks = self._file_checks, self._file.checks
+                self._combine(previous | self._file_checks)
             await self._store_reading.attempt()
 
     async def change(
@@ -114,30 +123,6 @@ class Catalogue:
         if self._is_shared or self._is_stale:
             self._combine(await self._stored.read())
             self._is_stale, self.is_complete = False, True
-
-    async def _reload_file(self) -> None:
-        previous = self._file_checks
-        try:
-            self._file_checks, self._peers = await to_thread.run_sync(self._read_file)
-        except InvalidFile as error:
-            self.error = str(error)
-            logger.error("cannot reload checks_file, the previous checks stay in use: %s", error)
-            return
-        self.error = ""
-        self._combine(previous | self._file_checks)
-        logger.info("reloaded checks_file")
-
-    def _read_file(self) -> tuple[dict[str, dict[str, Check]], dict[str, Peers | None]]:
-        sections = read_document(self._path, ChecksFile).sections.items() if self._path else ()
-        checks = {tenant: section.define_checks() for tenant, section in sections}
-        return checks, {tenant: section.peers for tenant, section in sections}
-
-    def _read_file_version(self) -> tuple[int, ...]:
-        try:
-            stat = self._path.stat() if self._path else None
-        except OSError:
-            return ()
-        return (stat.st_ino, stat.st_mtime_ns, stat.st_ctime_ns, stat.st_size) if stat else ()
 
     def _combine(self, tenants: Iterable[str]) -> None:
         for tenant in tenants:

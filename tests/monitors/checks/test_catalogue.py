@@ -33,18 +33,18 @@ async def test_file_is_reloaded_unless_it_is_invalid(shared_store, tmp_path, cap
     path.write_text("checks:\n  a: {ping: changed}\n  b: {http: shop}")
     await catalogue.refresh()
     await catalogue.refresh()
-    assert catalogue.error.startswith(f"{path}:3: checks.b.http")
+    assert catalogue.error_for("default").startswith(f"{path}:3: checks.b.http")
     errors = [catalogue.error_for(tenant) for tenant in ("default", "blog", "other")]
-    assert errors == [catalogue.error, "the log of the server names the error", None]
+    assert errors == [catalogue.error_for("default"), "the log of the server names the error", None]
     assert caplog.text.count("cannot reload checks_file") == 1
     path.unlink()
     await catalogue.refresh()
-    assert "No such file" in catalogue.error
+    assert "No such file" in catalogue.error_for("default")
     assert catalogue.of("default") is before
 
     path.write_text("checks: {a: {ping: changed}}")
     await catalogue.refresh()
-    assert (targets(catalogue, "default"), catalogue.error) == ({"a": "changed"}, "")
+    assert (targets(catalogue, "default"), catalogue.error_for("default")) == ({"a": "changed"}, None)
     assert "blog" not in catalogue.tenants()
 
 
