@@ -56,6 +56,7 @@ RECORD_TYPES: tuple[type[Record], ...] = (Insight, Progress, BaselineModel, Coun
 
 async def run_analyses(
     queries: TenantQueries,
+    analyses: Sequence[Analysis] = (),
     *,
     slos: Sequence[Slo] = (),
     baselines: Sequence[Baseline] = (),
@@ -72,8 +73,9 @@ async def run_analyses(
     `max_seconds`, it gets an insight with the category `failure` until it succeeds.
 
     catch_up: waits until received data is stored. It is called only if something is due.
+    slos, baselines, capacities, counts: deprecated; add them to `analyses`.
     """
-    analyses: list[Analysis] = [*counts, *slos, *baselines, *capacities, *installed_analyses()]
+    analyses = [*analyses, *counts, *slos, *baselines, *capacities, *installed_analyses()]
     due_times = {analysis.id: (_due_at(analysis, state), analysis) for analysis in analyses}
     due = sorted((pair for pair in due_times.values() if pair[0] <= now), key=lambda pair: pair[0])
     records: list[Record] = []

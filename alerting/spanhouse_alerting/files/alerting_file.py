@@ -128,7 +128,7 @@ class TenantSection(Section):
 
     @property
     def analyses(self) -> tuple[Slo | Baseline | Capacity | Count, ...]:
-        return (*self.slos, *self.baselines, *self.capacities, *self.counts)
+        return (*self.counts, *self.slos, *self.baselines, *self.capacities)
 
     @property
     def has_own_work(self) -> bool:

@@ -12,6 +12,10 @@ from spanhouse_query.service_map.changes import EdgeSample, find_changes
 from spanhouse_query.service_map.diff import read_window
 from spanhouse_query.service_map.edges import align_window
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.thresholds import (
+    FAILING_RATIO,
+    INCIDENT_SLOWDOWN,
+)
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
 
 Call: TypeAlias = tuple[str, str]
@@ -19,11 +23,9 @@ Call: TypeAlias = tuple[str, str]
 Symptom: TypeAlias = Literal["failing", "slower", "quieter"]
 
 # With many calls, a difference of a few percent is significant, but explains no alert.
-_MIN_FACTOR = 1.5
+_MIN_ERROR_FACTOR = 1.5
 _MIN_CALLS = 20
 _MIN_ERRORS = 3
-# Without a comparison, an edge fails if it has the error ratio at which the map calls a node degraded.
-_FAILING_RATIO = 0.05
 # An edge that fails so often counts even if it did so before, because a fault can be older than its alerts.
 _BROKEN_RATIO = 0.5
 
@@ -97,15 +99,14 @@ def _find_symptoms(before: EdgeSample | None, after: EdgeSample | None, seconds:
             yield "quieter"
         return
     is_comparable = before is not None and before.stored_calls >= _MIN_CALLS
-    if after.errors >= _MIN_ERRORS and after.edge.error_ratio >= (_BROKEN_RATIO if is_comparable else _FAILING_RATIO):
+    if after.errors >= _MIN_ERRORS and after.edge.error_ratio >= (_BROKEN_RATIO if is_comparable else FAILING_RATIO):
         yield "failing"
     for change in find_changes(before, after) if before and is_comparable else ():
         if change.measure == "rate":
             if change.after < change.before:
                 yield "quieter"
-        elif change.after < _MIN_FACTOR * change.before:
-            continue
-        elif change.measure != "error_ratio":
+        elif change.measure == "error_ratio":
+            if after.errors >= _MIN_ERRORS and change.after >= _MIN_ERROR_FACTOR * change.before:
+                yield "failing"
+        elif INCIDENT_SLOWDOWN.is_slower(change.before, change.after):
             yield "slower"
-        elif after.errors >= _MIN_ERRORS:
-            yield "failing"

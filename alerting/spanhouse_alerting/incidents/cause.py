@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
 from anyio import to_thread
+from spanhouse_query.services.releases import read_releases
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
@@ -14,9 +15,8 @@ from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, Period, Reachability, Symptom
 from spanhouse_alerting.incidents.grouping import nodes_of_alerts
-from spanhouse_alerting.incidents.incident import Basis, Candidate, Cause, NewEdge
+from spanhouse_alerting.incidents.incident import Basis, Candidate, Cause, NewEdge, NewVersion
 from spanhouse_alerting.incidents.trace_sample import Trace, read_traces
-from spanhouse_alerting.releases import read_releases
 
 _LIKELY_SHARE = 0.6
 _LIKELY_LEAD = 3
@@ -64,7 +64,8 @@ async def find_cause(reader: Reader, alerts: Sequence[Alert], graph: CallGraph, 
         return None
     nodes.update(candidate.node for candidate in cause.candidates)
     since = min(alert.active_at for alert in alerts) - _NEW_FOR
-    releases = [release for release in await read_releases(reader, since) if release.service in nodes]
+    runs = await read_releases(reader, since * MILLISECOND_NS, nodes)
+    releases = [NewVersion(service=run.service, version=run.version, since=run.start // MILLISECOND_NS) for run in runs]
     releases.sort(key=lambda release: release.service != cause.node)
     return replace(cause, changes=tuple(releases[:_MAX_ITEMS]), new_edges=_find_new_edges(graph, nodes, since))
 

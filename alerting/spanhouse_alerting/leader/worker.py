@@ -116,10 +116,7 @@ class TenantWorker:
         if settings.analysis:
             changes = await run_analyses(
                 self._runtime.queries(self._tenant),  # they can take a minute, for which rules must not wait
-                slos=settings.slos,
-                baselines=settings.baselines,
-                capacities=settings.capacities,
-                counts=settings.counts,
+                settings.analyses,
                 state=self._state,
                 now=self._clock(),
                 catch_up=self._runtime.options.catch_up,

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from spanhouse_query.metrics.series import METRIC_NAME
+from spanhouse_query.services.releases import read_releases
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
-from spanhouse_runtime.units import MILLISECOND_NS
+from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
 
 from spanhouse_alerting.evaluation.recording import Sample, store_series
 from spanhouse_alerting.queries import TenantQueries
-from spanhouse_alerting.releases import read_releases
 
 _INTERVAL = 60_000
-_WATCH_TIME = 30 * 60_000
-_COMPARED_TIME = 3 * 3_600_000
+_WATCH_NS = 30 * MINUTE_NS
+_COMPARED_NS = 3 * HOUR_NS
 _MAX_RELEASES = 10
 # Without spans of an earlier version, nothing is known about its exceptions.
 _MIN_EARLIER_SPANS = 100
@@ -30,6 +30,7 @@ FROM
             resource_id IN (
                 SELECT id FROM resources
                 WHERE tenant = {{tenant:String}} AND attributes['service.version'] = {{version:String}}
+                GROUP BY id HAVING toUnixTimestamp64Nano(min(first_seen)) >= {{start:Int64}}
             ) AS is_released,
             arrayJoin(arrayDistinct(arrayPushBack(
                 arrayMap((name, pairs) -> if(name = 'exception', pairs['exception.type'], ''),
@@ -64,10 +65,13 @@ class NewExceptionCounter:
         self._minute = now // _INTERVAL
         samples: list[Sample] = []
         with self._queries.context(now) as context:
-            for release in (await read_releases(context.reader, now - _WATCH_TIME))[:_MAX_RELEASES]:
+            releases = await read_releases(context.reader, now * MILLISECOND_NS - _WATCH_NS)
+            # A version can be released twice, but has one series.
+            for release in {(run.service, run.version): run for run in releases[:_MAX_RELEASES]}.values():
                 names = {"service": release.service, "version": release.version}
-                time_range = TimeRange((release.since - _COMPARED_TIME) * MILLISECOND_NS, now * MILLISECOND_NS)
-                for row in await context.reader.rows(_NEW_TYPES_SQL, range_parameters(time_range), **names):
+                time_range = TimeRange(release.start - _COMPARED_NS, now * MILLISECOND_NS)
+                parameters = range_parameters(time_range) | {"start": release.start}
+                for row in await context.reader.rows(_NEW_TYPES_SQL, parameters, **names):
                     labels = {METRIC_NAME: "traces_new_exceptions", **names, "exception_type": row["type"]}
                     samples.append((labels, now, row["exceptions"]))
         if samples:

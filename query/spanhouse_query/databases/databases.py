@@ -9,7 +9,6 @@ from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
 from spanhouse_calls import EdgeTable
 from spanhouse_runtime.concurrently import both
-from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.databases.calls import no_calls, read_calls
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
@@ -27,13 +26,14 @@ from spanhouse_query.service_map.peer_calls import (
 from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.thresholds import (
+    DATABASE_SLOWDOWN,
+    MIN_REQUESTS,
+    is_failing,
+)
 
 State = Literal["failing", "slower", "ok"]
 _WORST_FIRST: tuple[State, ...] = ("failing", "slower", "ok")
-_MIN_CALLS = 10
-_FAILING_RATIO = 0.05
-_SLOWER_FACTOR = 2
-_MIN_SLOWDOWN = 5 * MILLISECOND_NS
 
 
 class DatabaseCalls(CallTotals):
@@ -149,13 +149,11 @@ def _build_databases(edges: MapEdges, previous: EdgeTable, now: int) -> list[Dat
 
 
 def _state(calls: DatabaseCalls, previous: Latency) -> State:
-    if calls.latency_ns.n < _MIN_CALLS:
-        return "ok"
-    if calls.error_ratio >= _FAILING_RATIO:
+    latency = calls.latency_ns
+    if is_failing(calls.error_ratio, latency.n):
         return "failing"
-    p95, before = calls.latency_ns.p95 or 0, previous.p95 or 0
-    is_slower = previous.n >= _MIN_CALLS and p95 >= max(_SLOWER_FACTOR * before, before + _MIN_SLOWDOWN)
-    return "slower" if is_slower else "ok"
+    is_comparable = min(previous.n, latency.n) >= MIN_REQUESTS
+    return "slower" if is_comparable and DATABASE_SLOWDOWN.is_slower(previous.p95 or 0, latency.p95 or 0) else "ok"
 
 
 def _build_points(edges: EdgeTable, timeline: Timeline) -> list[DatabasePoint]:

@@ -20,9 +20,12 @@ from spanhouse_calls.sketches import Sketches
 
 from spanhouse_query.service_map.answer import Edge
 from spanhouse_query.services.percentiles import SKETCH_ERROR
+from spanhouse_query.thresholds import (
+    FAILING_RATIO,
+    STRICTNESS,
+)
 
-STRICTNESS = 3.0
-_FAILING_RATIO, _FAILING_STRICTNESS = 0.05, 2.0
+_FAILING_STRICTNESS = 2.0
 _PERCENTILES = {"p50": 0.5, "p95": 0.95}
 _MIN_FACTOR = 2
 
@@ -78,7 +81,7 @@ def find_changes(before: EdgeSample, after: EdgeSample) -> Iterator[Change]:
     ratios = before.edge.error_ratio, after.edge.error_ratio
     pooled_ratio = (before.errors + after.errors) / (before.calls + after.calls)
     deviation = sqrt(pooled_ratio * (1 - pooled_ratio) * (1 / before.stored_calls + 1 / after.stored_calls))
-    begins_to_fail = ratios[1] >= max(_FAILING_RATIO, _MIN_FACTOR * ratios[0]) and ratios[0] < _FAILING_RATIO
+    begins_to_fail = ratios[1] >= max(FAILING_RATIO, _MIN_FACTOR * ratios[0]) and ratios[0] < FAILING_RATIO
     if abs(ratios[1] - ratios[0]) > (_FAILING_STRICTNESS if begins_to_fail else STRICTNESS) * deviation:
         yield Change(measure="error_ratio", before=ratios[0], after=ratios[1])
     for measure, (low, high) in before.intervals.items():

@@ -8,11 +8,15 @@ from math import sqrt
 from typing import Literal, get_args
 
 from pydantic import BaseModel, Field
-from spanhouse_runtime.units import DAY_NS, MILLISECOND_NS, MINUTE_NS
+from spanhouse_runtime.units import DAY_NS, MINUTE_NS
 
-from spanhouse_query.service_map.changes import STRICTNESS
 from spanhouse_query.services.rates import MIN_SILENCE, is_absence_significant
 from spanhouse_query.services.totals import Totals
+from spanhouse_query.thresholds import (
+    SERVICE_SLOWDOWN,
+    STRICTNESS,
+    is_failing,
+)
 
 Mark = Literal["failing", "silent", "slower", "new"]
 """The worst first."""
@@ -23,9 +27,7 @@ RECENT = DAY_NS
 LAST_MINUTES = 5 * MINUTE_NS
 """The end of a range is also compared on its own, because a slowdown that has just begun hardly changes its p95."""
 
-_FAILING_RATIO, _MIN_REQUESTS = 0.05, 10
 _MIN_RISEN_RATIO, _ERROR_FACTOR = 0.005, 2
-_SLOWER_FACTOR, _MIN_SLOWDOWN = 1.5, 5 * MILLISECOND_NS
 # Silence must be this much longer than the usual pause between two bursts, so that periodic jobs are not marked.
 _PAUSES = 3
 # A script that ran once, before both periods, is not a service that stopped.
@@ -84,7 +86,7 @@ class Observation:
 def find_marks(observation: Observation, periods: Periods) -> Iterator[Mark]:
     """Yield the marks of a service or operation, the worst first."""
     current, previous = observation.current, observation.previous
-    if current and (_fails_often(current) or (previous and _fails_more(previous, current))):
+    if current and (is_failing(current.error_ratio, current.spans) or (previous and _fails_more(previous, current))):
         yield "failing"
     if _is_silent(observation, periods):
         yield "silent"
@@ -113,14 +115,10 @@ def find_slowdown(before: Totals | None, after: Totals | None, *, last_minutes: 
     if before is None or after is None:
         return None
     old, new = before.latency.p95, after.latency.p95
-    if old is None or new is None or new < max(_SLOWER_FACTOR * old, old + _MIN_SLOWDOWN):
+    if old is None or new is None or not SERVICE_SLOWDOWN.is_slower(old, new):
         return None
     is_significant = any(low > high for (_, high), (low, _) in zip(before.intervals, after.intervals, strict=True))
     return Slowdown(before_ns=old, after_ns=new, last_minutes=last_minutes) if is_significant else None
-
-
-def _fails_often(totals: Totals) -> bool:
-    return totals.spans >= _MIN_REQUESTS and totals.error_ratio >= _FAILING_RATIO
 
 
 def _fails_more(before: Totals, after: Totals) -> bool:

@@ -85,7 +85,7 @@ class ReleasesAnswer(BaseModel):
 
 
 @dataclass(slots=True)
-class _Run:
+class VersionRun:
     """A period in which a version sent data, in nanoseconds since 1970. resources: ids of its senders."""
 
     service: str
@@ -117,11 +117,17 @@ async def releases(context: RequestContext, parameters: ReleasesParameters) -> R
     )
 
 
-def _merge_runs(rows: Iterable[dict[str, Any]]) -> list[_Run]:
+async def read_releases(reader: Reader, since: int, services: Iterable[str] = ()) -> list[VersionRun]:
+    """Return the runs that began with a release since a time, the latest first. This reads no spans."""
+    runs = _merge_runs(await reader.rows(SENDERS_SQL, services=sorted(services)))
+    return sorted((run for _, run in _version_changes(runs) if run.start >= since), key=lambda run: -run.start)
+
+
+def _merge_runs(rows: Iterable[dict[str, Any]]) -> list[VersionRun]:
     """Join the periods of a version that follow each other. They must be sorted by service, version and start."""
-    runs: list[_Run] = []
+    runs: list[VersionRun] = []
     for row in rows:
-        run, last = _Run(**row), runs[-1] if runs else None
+        run, last = VersionRun(**row), runs[-1] if runs else None
         if last and (last.service, last.version) == (run.service, run.version) and run.start <= last.end + _MAX_PAUSE:
             last.end = max(last.end, run.end)
             last.resources.extend(run.resources)
@@ -130,13 +136,13 @@ def _merge_runs(rows: Iterable[dict[str, Any]]) -> list[_Run]:
     return runs
 
 
-def _version_changes(runs: Iterable[_Run]) -> Iterator[tuple[_Run, _Run]]:
+def _version_changes(runs: Iterable[VersionRun]) -> Iterator[tuple[VersionRun, VersionRun]]:
     """Yield the consecutive runs of a service that have different versions."""
     for _, service_runs in groupby(sorted(runs, key=attrgetter("service", "start")), attrgetter("service")):
         yield from ((first, second) for first, second in pairwise(service_runs) if first.version != second.version)
 
 
-async def _correct_starts(reader: Reader, runs: Sequence[_Run], time_range: TimeRange) -> None:
+async def _correct_starts(reader: Reader, runs: Sequence[VersionRun], time_range: TimeRange) -> None:
     """Move the start of each run back to its first span."""
     searched = TimeRange(max(0, time_range.start - _LOOKBACK), time_range.end)
     services = sorted({run.service for run in runs})

@@ -88,11 +88,12 @@ class System:
         self.queries = queries
         self.state = TenantState()
 
-    def send(self, spans, at, versions=None):
+    def send(self, spans, at, versions=None, instance=None):
         export = request(group_by_service(spans))
         for group in export.resource_spans:
             version = (versions or {}).get(group.resource.attributes[0].value.string_value, "1.0")
-            group.resource.attributes.extend(key_values({"service.version": version}))
+            attributes = {"service.version": version} | ({"service.instance.id": instance} if instance else {})
+            group.resource.attributes.extend(key_values(attributes))
         self.service.feed([export], tenant=self.queries.tenant, received_at=at * MILLISECOND)
 
     def run(self, traffic, start, *, seed=1, count=25):

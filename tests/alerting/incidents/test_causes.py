@@ -1,4 +1,5 @@
 import random
+from dataclasses import replace
 
 import pytest
 from spanhouse_alerting.alert import Alert
@@ -115,6 +116,18 @@ def test_database_without_spans_is_a_cause(system, spans_table):
     (incident,) = system.incidents
     assert (incident.cause.node, incident.cause.verdict) == (DATABASE, "likely")
     assert [change.version for change in incident.cause.changes] == ["2.0"]
+
+
+def test_rollback_is_a_change(system):
+    start = NOW - 50 * SECOND
+    system.send(CHAIN.spans(NOW - 100 * MINUTE, 1, 1), NOW - 100 * MINUTE)
+    system.run(replace(CHAIN, versions={"api": "2.0"}), NOW - 50 * MINUTE, seed=2)
+    system.send(replace(CHAIN, failures={"api": 0.8}).spans(start, 3, 25), start, instance="restarted")
+
+    system.correlate(firing("Errors", "api"))
+
+    (incident,) = system.incidents
+    assert incident.cause.changes[0] == NewVersion(service="api", version="1.0", since=start)
 
 
 def test_services_that_wait_for_the_same_database_are_one_incident(system):

@@ -1,4 +1,5 @@
 import os
+import re
 import subprocess
 
 import pytest
@@ -70,7 +71,7 @@ def test_broken_rules_mask_everything_until_corrected(tmp_path, program):
     _, errors = process.communicate()
     assert sink.spans[0].service == "shop"
     assert sink.spans[0].resource["host.name"] == "***" != sink.spans[-1].resource["host.name"]
-    assert not [name for name in ("eve", "4711") if name in str(sink.metrics)]
+    assert not re.findall(r"eve|\b4711\b", str(sink.metrics))  # timestamps can contain the digits
     first, second = errors.splitlines()
     assert f"{tmp_path}/rules.yaml:2: cannot be read" in first
     assert "applying the changed rules" in second

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS
+from spanhouse_runtime.units import MINUTE_NS
 
 from spanhouse_query.service_map.answer import Place
 from spanhouse_query.service_map.nodes import ObservedNode
 from spanhouse_query.service_map.topology.answer import Network, Region, RegionStatus, Status, TopologyNode
 from spanhouse_query.service_map.topology.links import Link, measure_connectivity
 from spanhouse_query.store_access.time_range import TimeRange, format_duration
+from spanhouse_query.thresholds import (
+    INSTANCE_SLOWDOWN,
+    UNHEALTHY_RATIO,
+    is_failing,
+)
 
-_DEGRADED_ERRORS, _UNHEALTHY_ERRORS = 0.05, 0.25
 _MIN_SILENCE = 5 * MINUTE_NS
 _DEGRADED_SILENCE = 0.25
-_SLOW_FACTOR, _MIN_SLOWDOWN = 2, 50 * MILLISECOND_NS
 
 
 def find_problems(
@@ -42,13 +45,13 @@ def find_problems(
     if node.stored_spans >= min_calls:
         requests = round(node.requests)
         ratio = round(node.errors) / requests if requests else 0.0
-        if ratio >= _DEGRADED_ERRORS:
-            status: Status = "unhealthy" if ratio >= _UNHEALTHY_ERRORS else "degraded"
+        if is_failing(ratio, node.stored_spans, min_calls):
+            status: Status = "unhealthy" if ratio >= UNHEALTHY_RATIO else "degraded"
             yield status, f"{ratio:.1%} of {requests} requests failed"
         p95 = node.latency_ns.p95 or 0
         if slow is not None and p95 >= slow:
             yield "degraded", f"p95 is {format_duration(p95)}, {format_duration(slow)} or more"
-        elif slow is None and usual_p95 and p95 >= max(_SLOW_FACTOR * usual_p95, usual_p95 + _MIN_SLOWDOWN):
+        elif slow is None and usual_p95 and INSTANCE_SLOWDOWN.is_slower(usual_p95, p95):
             yield "degraded", f"p95 is {format_duration(p95)}, usually {format_duration(usual_p95)}"
     if neighbors and not any(neighbors.values()):
         yield "degraded", f"no call between it and any of its neighbours ({len(neighbors)}) succeeds"
