@@ -176,8 +176,18 @@ types: $(TOOLS) ## Check the types of the source (mypy --strict)
 
 NPM := $(BIN)/python ui/build_hook.py
 
+define GENERATE_API_TYPES
+	$(NPM) --prefix api-types ci --prefer-offline
+	$(BIN)/python -m tests.web_page.openapi | $(NPM) --prefix api-types run generate
+endef
+
+.PHONY: api-types
+api-types: $(TOOLS) ## Generate the API types of the web UI from the OpenAPI document
+	$(GENERATE_API_TYPES)
+
 .PHONY: page
-page: $(TOOLS) ## Check the types of the web page's sources, and test them
+page: $(TOOLS) ## Check that the API types of the web UI are current, then run its type checker and unit tests
+	$(GENERATE_API_TYPES) -- --check
 	$(NPM) ci --prefer-offline
 	$(NPM) run check
 	$(NPM) test
@@ -279,5 +289,6 @@ lock: $(UV) ## Pin the versions anew from pyproject.toml (UPGRADE=1 takes newer 
 .PHONY: clean
 clean: ## Remove .venv, caches, build output and coverage data (never the data folder)
 	rm -rf $(VENV) build dist htmlcov .coverage .coverage.* .mypy_cache .ruff_cache .pytest_cache \
-		.hypothesis .import_linter_cache native/target ui/node_modules query/spanhouse_query/static
+		.hypothesis .import_linter_cache native/target ui/node_modules ui/api-types/node_modules \
+		query/spanhouse_query/static
 	find $(PACKAGES) tests benchmarks -name __pycache__ -type d -prune -exec rm -rf {} +

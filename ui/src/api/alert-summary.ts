@@ -4,28 +4,14 @@ import { computed, signal } from "@preact/signals";
 import { type ApiError, fetchJson } from "./client";
 import { alertsRevision, liveUpdates } from "./live-updates";
 import { createRefreshScheduler } from "./refresh-scheduler";
+import type { AlertingSummaryAnswer } from "./schemas";
 
 /** The most severe first. */
 export const SEVERITIES = ["critical", "error", "warning", "info"] as const;
 export type Severity = (typeof SEVERITIES)[number];
 
-export interface AlertSummary {
-  incidents: Record<Severity, number>;
-  firing: number;
-  nodes: Record<string, Severity>;
-  failing_receivers: { receiver: string; since: string; response: string }[];
-  configuration_error: string | null;
-  configuration_warnings: string[];
-  store_error: string | null;
-  leader: string | null;
-  files_differ: boolean;
-  groups_behind: string[];
-  can_write: boolean;
-  changed: string | null;
-}
-
 /** Undefined until it is loaded. */
-export const alertSummary = signal<AlertSummary>();
+export const alertSummary = signal<AlertingSummaryAnswer>();
 /** Why the last request has failed. */
 export const alertSummaryError = signal<ApiError>();
 /** When the summary was last loaded, in milliseconds since 1970. */
@@ -41,7 +27,7 @@ export function nodeSeverity(name: string): Severity | undefined {
 
 export async function loadAlertSummary(): Promise<void> {
   try {
-    const summary = await fetchJson<AlertSummary>("/api/v1/alerts/summary", {}, undefined, true);
+    const summary = await fetchJson<AlertingSummaryAnswer>("/api/v1/alerts/summary", {}, undefined, true);
     // An equal summary must not draw a large map again.
     if (JSON.stringify(summary) !== JSON.stringify(alertSummary.peek())) alertSummary.value = summary;
     alertSummaryError.value = undefined;

@@ -2,23 +2,9 @@
 import { computed, signal } from "@preact/signals";
 
 import { DEFAULT_TENANT, tenant } from "../state/tenant";
+import type { Me } from "./schemas";
 
 export type Action = "read" | "change_checks" | "change_dashboards" | "send_test_trace" | "manage_access";
-
-export interface Me {
-  access: "open" | "required";
-  method: "password" | "provider" | "token" | "proxy" | "certificate" | "owner" | "local" | "anonymous";
-  name: string;
-  roles: string[];
-  groups: string[];
-  tenant: string;
-  /** Those that the user may read. */
-  tenants: string[];
-  actions: string[];
-  has_users: boolean;
-  is_encrypted: boolean;
-  provider: { name: string } | null;
-}
 
 export const ME_PATH = "/api/v1/me";
 

@@ -5,11 +5,7 @@ import type { Release } from "../components/chart-series";
 import { displayName } from "../format";
 import { range } from "../state/range";
 import { useQuery } from "./query";
-
-interface ReleasesResponse {
-  releases: { service: string; version: string; t: string }[];
-  versions: Record<string, string[]>;
-}
+import type { ReleasesAnswer } from "./schemas";
 
 interface Releases {
   /** Marks for charts. They name their service if several were requested. */
@@ -21,7 +17,7 @@ interface Releases {
 /** Load the releases of services. If that fails, charts have no marks. */
 export function useReleases(services: readonly string[]): Releases {
   const path = services.length ? "/api/v1/releases" : "";
-  const query = useQuery<ReleasesResponse>(path, { ...range.value, services: [...new Set(services)].sort() });
+  const query = useQuery<ReleasesAnswer>(path, { ...range.value, services: [...new Set(services)].sort() });
   const { data, error, isLoading } = query;
   const isNamed = services.length > 1;
   const releases = useMemo(

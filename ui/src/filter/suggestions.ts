@@ -2,23 +2,16 @@ import { useMemo } from "preact/hooks";
 
 import { useQuery } from "../api/query";
 import type { QueryParameters } from "../api/client";
+import type { AttributeValue, MetricAttribute, MetricAttributeValue, SpanAttribute } from "../api/schemas";
 import type { Option } from "../components/option-list";
 import { range } from "../state/range";
 import { attributeName } from "./conditions";
 import { ATTRIBUTE_OPERATORS, type FilterSchema, OPERATOR_DESCRIPTIONS } from "./schemas";
 import type { CursorContext } from "./cursor-context";
 
-interface AttributesResponse {
-  attributes: { scope: string; name: string; key?: string }[];
-}
-
-interface ValuesResponse {
-  /**
-   * `literal` is the value in the syntax of filters, or null if it cannot be written. Metrics omit it: all values are
-   * strings.
-   */
-  values: { value: string; literal?: string | null }[];
-}
+// The responses are those for spans or for metrics. Only the latter have `key`, and only the former have `literal`.
+type AttributesResponse = { attributes: (MetricAttribute | (SpanAttribute & { key?: never }))[] };
+type ValuesResponse = { values: (AttributeValue | (MetricAttributeValue & { literal?: never }))[] };
 
 const MAX_LOADED = 500;
 const MAX_SHOWN = 50;

@@ -2,6 +2,7 @@ import { useMemo, useState } from "preact/hooks";
 
 import { useQuery } from "../api/query";
 import { servicesRequest } from "../api/requests";
+import type { NodesAnswer, ServiceMap } from "../api/schemas";
 import type { MapNode, Services } from "../api/types";
 import { type Option, OptionList, useOptionList } from "../components/option-list";
 import { tracePath } from "../filter/conditions";
@@ -15,11 +16,6 @@ import { availablePages } from "./pages";
 
 interface Target extends Option {
   to: string;
-}
-
-interface Host {
-  id: string;
-  name: string;
 }
 
 const MAX_TARGETS = 12;
@@ -76,8 +72,8 @@ export function Palette() {
 function useDestinations(isSearching: boolean): readonly Target[] {
   const once = { refetchOnUpdate: false };
   const services = useQuery<Services>(...servicesRequest(), once).data?.services;
-  const peers = useQuery<{ nodes: MapNode[] }>(isSearching ? "/api/v1/service-map" : "", range.value, once).data?.nodes;
-  const hosts = useQuery<{ nodes: Host[] }>(isSearching ? "/api/v1/nodes" : "", { limit: MAX_HOSTS }, once).data?.nodes;
+  const peers = useQuery<ServiceMap>(isSearching ? "/api/v1/service-map" : "", range.value, once).data?.nodes;
+  const hosts = useQuery<NodesAnswer>(isSearching ? "/api/v1/nodes" : "", { limit: MAX_HOSTS }, once).data?.nodes;
   const dashboards = useDashboardList().data?.dashboards;
   const views = useSavedViews().data?.views;
   const pages = availablePages.value;

@@ -3,8 +3,9 @@ import { computed } from "@preact/signals";
 
 import { fetchJson, onRefusal, sendJson } from "../api/client";
 import { liveUpdates } from "../api/live-updates";
-import { ME_PATH, type Me, isIdentified, me, user } from "../api/me";
+import { ME_PATH, isIdentified, me, user } from "../api/me";
 import { createRefreshScheduler } from "../api/refresh-scheduler";
+import type { Me } from "../api/schemas";
 import { linkHere } from "../state/location";
 import { tenant } from "../state/tenant";
 

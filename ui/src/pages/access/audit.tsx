@@ -3,13 +3,14 @@ import { useState } from "preact/hooks";
 import { type Outcome, requestUrl, sendJson } from "../../api/client";
 import { me } from "../../api/me";
 import { useQuery } from "../../api/query";
+import type { AuditRecord, AuditRecords, AuditVerification } from "../../api/schemas";
 import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
 import { type Column, Table } from "../../components/table";
 import { formatTime, plural } from "../../format";
 import { linkHere, parameter, setParameters } from "../../state/location";
 import { range } from "../../state/range";
-import { AUDIT, type AuditRecord, type Verification } from "./requests";
+import { AUDIT } from "./requests";
 
 const MAX_RECORDS = 1000;
 const MAX_FAULTS = 100;
@@ -27,7 +28,7 @@ const COLUMNS: readonly Column<AuditRecord>[] = [
 export function AuditView() {
   const actor = parameter("actor");
   const parameters = { ...range.value, actor: actor.trim(), limit: MAX_RECORDS };
-  const query = useQuery<{ records: AuditRecord[]; truncated: boolean }>(AUDIT, parameters);
+  const query = useQuery<AuditRecords>(AUDIT, parameters);
   return (
     <>
       {me.value?.roles.includes("admin") && <VerificationForm />}
@@ -87,12 +88,12 @@ function Action({ action, outcome, count }: AuditRecord) {
 /** Verifies the records of all tenants, so only their admins see it. */
 function VerificationForm() {
   const [head, setHead] = useState("");
-  const [{ result, error, isRunning }, setState] = useState<Outcome<Verification> & { isRunning?: boolean }>({});
+  const [{ result, error, isRunning }, setState] = useState<Outcome<AuditVerification> & { isRunning?: boolean }>({});
   const verify = async (event: Event) => {
     event.preventDefault();
     if (isRunning) return;
     setState({ isRunning: true });
-    setState(await sendJson<Verification>("GET", requestUrl(`${AUDIT}/verify`, { head: head.trim() })));
+    setState(await sendJson<AuditVerification>("GET", requestUrl(`${AUDIT}/verify`, { head: head.trim() })));
   };
   return (
     <form class="card verification" aria-label="Verification" onSubmit={(event) => void verify(event)}>
@@ -130,7 +131,7 @@ function VerificationForm() {
   );
 }
 
-function summarize({ records, chains, faults }: Verification): string {
+function summarize({ records, chains, faults }: AuditVerification): string {
   const found = faults.length ? plural(faults.length, "fault") : "No faults";
   return `${found} in ${plural(records, "record")} of ${plural(chains, "chain")}.`;
 }

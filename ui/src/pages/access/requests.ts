@@ -8,42 +8,6 @@ export const USERS = "/api/v1/users";
 export const TOKENS = "/api/v1/tokens";
 export const AUDIT = "/api/v1/audit";
 
-export interface User {
-  name: string;
-  roles: string[];
-  is_disabled: boolean;
-  has_password: boolean;
-  changed_at: string;
-}
-
-export interface Token {
-  name: string;
-  roles: string[];
-  created_by: string;
-  created_at: string;
-  expires_at: string | null;
-  last_used: string | null;
-}
-
-export interface AuditRecord {
-  at: string;
-  actor: string;
-  method: string;
-  address: string;
-  action: string;
-  tenant: string;
-  target: string;
-  outcome: string;
-  count: number;
-  hash: string;
-}
-
-export interface Verification {
-  records: number;
-  chains: number;
-  faults: string[];
-}
-
 /** Changes with each change, so that the lists load again. */
 const revision = signal("");
 

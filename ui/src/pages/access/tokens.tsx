@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 
+import type { TokenAnswer, TokenList, TokenSecret } from "../../api/schemas";
 import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
 import { SearchField } from "../../components/search-field";
@@ -8,7 +9,7 @@ import { formatTime } from "../../format";
 import { Select, TextInput } from "../../components/inputs";
 import { FormDialog } from "../../components/form-dialog";
 import { NamedList } from "./named-list";
-import { TOKENS, type Token, itemPath, sendChange, useList } from "./requests";
+import { TOKENS, itemPath, sendChange, useList } from "./requests";
 import { RolesField, initialRole } from "./roles-field";
 import { type Secret, SecretNotice } from "./secret-notice";
 
@@ -21,11 +22,11 @@ const LIFETIMES = [
 ] as const;
 
 export function TokensView() {
-  const query = useList<{ tokens: Token[] }>(TOKENS);
-  const [dialog, setDialog] = useState<Token | "new">();
+  const query = useList<TokenList>(TOKENS);
+  const [dialog, setDialog] = useState<TokenAnswer | "new">();
   const [secret, setSecret] = useState<Secret>();
   const close = () => setDialog(undefined);
-  const columns: Column<Token>[] = [
+  const columns: Column<TokenAnswer>[] = [
     { title: "Expires", width: 14, priority: 2, cell: (token) => <Expiry at={token.expires_at} /> },
     { title: "Last used", width: 13, priority: 3, cell: ({ last_used }) => (last_used ? formatTime(last_used) : "never") },
     { title: "Created by", width: 12, priority: 4, cell: (token) => <Name value={token.created_by} /> },
@@ -87,7 +88,7 @@ function NewTokenDialog({ showSecret, close }: { showSecret: (secret: Secret) =>
   const [expires, setExpires] = useState<string>("365d");
   const submit = async () => {
     const body = { name: name.trim(), roles, ...(expires && { expires }) };
-    const { result, error } = await sendChange<{ token: string }>("POST", TOKENS, body);
+    const { result, error } = await sendChange<TokenSecret>("POST", TOKENS, body);
     const hint = "Programs send it in the header “Authorization: Bearer TOKEN”.";
     if (result) showSecret({ title: `Token ${body.name}`, text: result.token, hint });
     return error;

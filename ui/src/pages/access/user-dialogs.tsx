@@ -1,11 +1,12 @@
 import { useState } from "preact/hooks";
 
 import { me } from "../../api/me";
+import type { EndedSessions, Invitation, UserAnswer } from "../../api/schemas";
 import { Name } from "../../components/name";
 import { displayName, plural } from "../../format";
 import { TextInput } from "../../components/inputs";
 import { FormDialog } from "../../components/form-dialog";
-import { USERS, type User, itemPath, sendChange } from "./requests";
+import { USERS, itemPath, sendChange } from "./requests";
 import { RolesField, initialRole } from "./roles-field";
 
 interface Props {
@@ -17,7 +18,7 @@ export function NewUserDialog({ showInvitation, close }: Props) {
   const [name, setName] = useState("");
   const [roles, setRoles] = useState([initialRole()]);
   const submit = async () => {
-    const { result, error } = await sendChange<{ invitation: string }>("POST", USERS, { name: name.trim(), roles });
+    const { result, error } = await sendChange<Invitation>("POST", USERS, { name: name.trim(), roles });
     if (result) showInvitation(name.trim(), result.invitation);
     return error;
   };
@@ -32,7 +33,7 @@ export function NewUserDialog({ showInvitation, close }: Props) {
 }
 
 /** Changes the roles and state of a user, and offers the other actions. */
-export function UserDialog({ user, showInvitation, close }: Props & { user: User }) {
+export function UserDialog({ user, showInvitation, close }: Props & { user: UserAnswer }) {
   const [roles, setRoles] = useState(user.roles);
   const [isDisabled, setDisabled] = useState(user.is_disabled);
   const [isDeleting, setDeleting] = useState(false);
@@ -46,13 +47,13 @@ export function UserDialog({ user, showInvitation, close }: Props & { user: User
   };
   const save = async () => (Object.keys(changes).length ? (await sendChange("PATCH", path, changes)).error : undefined);
   const invite = async () => {
-    const { result, error } = await sendChange<{ invitation: string }>("POST", `${path}/invitation`);
+    const { result, error } = await sendChange<Invitation>("POST", `${path}/invitation`);
     if (!result) return setMessage(error);
     showInvitation(user.name, result.invitation);
     close();
   };
   const signOut = async () => {
-    const { result, error } = await sendChange<{ sessions: number }>("POST", `${path}/sign-out`);
+    const { result, error } = await sendChange<EndedSessions>("POST", `${path}/sign-out`);
     setMessage(result ? `Ended ${plural(result.sessions, "session")}.` : error);
   };
   const remove = async () => {

@@ -1,20 +1,21 @@
 import { useState } from "preact/hooks";
 
 import { me } from "../../api/me";
+import type { UserAnswer, UserList } from "../../api/schemas";
 import { QueryContent } from "../../components/query-content";
 import { SearchField } from "../../components/search-field";
 import type { Column } from "../../components/table";
 import { formatTime } from "../../format";
 import { NamedList } from "./named-list";
-import { USERS, type User, useList } from "./requests";
+import { USERS, useList } from "./requests";
 import { type Secret, SecretNotice } from "./secret-notice";
 import { NewUserDialog, UserDialog } from "./user-dialogs";
 
-const describeState = (user: User) => (user.is_disabled ? "disabled" : user.has_password ? "active" : "no password yet");
+const describeState = (user: UserAnswer) => (user.is_disabled ? "disabled" : user.has_password ? "active" : "no password yet");
 
 export function UsersView() {
-  const query = useList<{ users: User[] }>(USERS);
-  const [dialog, setDialog] = useState<User | "new">();
+  const query = useList<UserList>(USERS);
+  const [dialog, setDialog] = useState<UserAnswer | "new">();
   const [secret, setSecret] = useState<Secret>();
   const close = () => setDialog(undefined);
   const showInvitation = (name: string, path: string) =>
@@ -23,7 +24,7 @@ export function UsersView() {
       text: new URL(path, window.location.origin).href,
       hint: "Whoever opens this link sets the password. It works once, within a day.",
     });
-  const columns: Column<User>[] = [
+  const columns: Column<UserAnswer>[] = [
     { title: "State", width: 9.5, priority: 2, cell: describeState, sortValue: describeState },
     { title: "Changed", width: 13, priority: 3, cell: (user) => formatTime(user.changed_at) },
     {

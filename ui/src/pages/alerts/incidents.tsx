@@ -1,4 +1,5 @@
 import { summaryLoadedAt } from "../../api/alert-summary";
+import type { AlertsAnswer, IncidentsAnswer } from "../../api/schemas";
 import { Age } from "../../components/age";
 import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
@@ -9,15 +10,15 @@ import { AlertList } from "./alert-list";
 import { IncidentPanel, useIncidentDetails } from "./incident-panel";
 import { listRange, useAlertQuery } from "./requests";
 import { TruncationNotice } from "./text";
-import type { Alert, Incident, ListMeta } from "./types";
+import type { Incident } from "./types";
 
 /** The value of the parameter `incident` that keeps the incident of a node closed. */
 const NONE = "none";
 
 /** Open incidents, those of the time range, and the alerts that do not fire yet. */
 export function IncidentsView() {
-  const query = useAlertQuery<{ incidents: Incident[]; meta: ListMeta }>("/api/v1/incidents", listRange.value);
-  const pending = useAlertQuery<{ alerts: Alert[] }>("/api/v1/alerts", { state: "pending" }, summaryLoadedAt.value);
+  const query = useAlertQuery<IncidentsAnswer>("/api/v1/incidents", listRange.value);
+  const pending = useAlertQuery<AlertsAnswer>("/api/v1/alerts", { state: "pending" }, summaryLoadedAt.value);
   return (
     <>
       <QueryContent query={query}>

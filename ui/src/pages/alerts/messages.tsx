@@ -1,3 +1,4 @@
+import type { NotificationsAnswer } from "../../api/schemas";
 import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
 import { plural, formatTime } from "../../format";
@@ -5,7 +6,7 @@ import { link, parameter } from "../../state/location";
 import { ActionError, WriteButton } from "./forms";
 import { listRange, useAction, useAlertQuery } from "./requests";
 import { TruncationNotice } from "./text";
-import type { ListMeta, Notification } from "./types";
+import type { Notification } from "./types";
 
 const EXAMPLE = `# alerting.yaml
 config_file: alertmanager.yml
@@ -17,15 +18,9 @@ receivers:
     webhook_configs:
       - url: https://example.org/hook`;
 
-interface Notifications {
-  notifications: Notification[];
-  receivers: string[];
-  meta: ListMeta;
-}
-
 /** The receivers, and the notifications to them with the failing ones first. */
 export function MessagesView() {
-  const query = useAlertQuery<Notifications>("/api/v1/notifications", listRange.value);
+  const query = useAlertQuery<NotificationsAnswer>("/api/v1/notifications", listRange.value);
   return (
     <QueryContent query={query}>
       {({ notifications, receivers, meta }) => (

@@ -1,5 +1,6 @@
-import { type AlertSummary, alertSummary, alertSummaryError } from "../../api/alert-summary";
+import { alertSummary, alertSummaryError } from "../../api/alert-summary";
 import { describeRequirement } from "../../api/me";
+import type { AlertingSummaryAnswer } from "../../api/schemas";
 import { ErrorNotice, Loading } from "../../components/query-content";
 import { plural, formatTime } from "../../format";
 import { link, navigate, parameter } from "../../state/location";
@@ -57,7 +58,7 @@ export function AlertsPage() {
   );
 }
 
-function describeProblems(summary: AlertSummary): string[] {
+function describeProblems(summary: AlertingSummaryAnswer): string[] {
   const { configuration_error, store_error, leader, files_differ, groups_behind } = summary;
   return [
     configuration_error && `The configuration is invalid, so the previous one stays in use: ${configuration_error}`,

@@ -1,5 +1,6 @@
 import { summaryLoadedAt } from "../../api/alert-summary";
 import { useQuery } from "../../api/query";
+import type { RulesAnswer, SlosAnswer } from "../../api/schemas";
 import { currentMinute } from "../../components/age";
 import { Name } from "../../components/name";
 import { ErrorNotice, QueryContent } from "../../components/query-content";
@@ -10,7 +11,7 @@ import { labelMatchers } from "./matchers";
 import { ReplayButton, ReplayResult, useReplay } from "./replay";
 import { useAlertQuery } from "./requests";
 import { TruncationNotice, formatValue } from "./text";
-import type { ListMeta, Objective, Rule, RuleGroup } from "./types";
+import type { Objective, Rule, RuleGroup } from "./types";
 
 const MAX_RULES = 300;
 const DAY_NS = 86_400e9;
@@ -20,7 +21,7 @@ const SOURCES: Readonly<Record<string, string>> = { builtin: "built-in", api: "c
 export function RulesView() {
   const search = searchText().trim();
   const parameters = { search, limit: MAX_RULES };
-  const query = useAlertQuery<{ groups: RuleGroup[]; meta: ListMeta }>(
+  const query = useAlertQuery<RulesAnswer>(
     "/api/v1/alerts/rules",
     parameters,
     summaryLoadedAt.value,
@@ -127,7 +128,7 @@ const OBJECTIVE_COLUMNS: readonly Column<Objective>[] = [
 
 function Objectives() {
   const options = { refetchOnUpdate: false, revision: String(currentMinute.value) };
-  const { data, error } = useQuery<{ slos: Objective[] }>("/api/v1/slos", {}, options);
+  const { data, error } = useQuery<SlosAnswer>("/api/v1/slos", {}, options);
   if (error) return <ErrorNotice error={error} />;
   return data?.slos.length ? (
     <>

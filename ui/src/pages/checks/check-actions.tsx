@@ -1,13 +1,14 @@
 import { useState } from "preact/hooks";
 
 import { useQuery } from "../../api/query";
+import type { CheckDefinitionAnswer } from "../../api/schemas";
 import { Name } from "../../components/name";
 import { ErrorNotice } from "../../components/query-content";
 import { Dialog } from "../../shell/dialog";
 import { setParameters } from "../../state/location";
 import { CheckForm } from "./check-form";
 import { checkPath, useChange } from "./requests";
-import type { Check, ChecksMeta, Definition } from "./types";
+import type { Check, ChecksMeta } from "./types";
 
 /** Buttons that edit, pause and delete a check, or the reason why they are disabled. */
 export function CheckActions({ check: { name, paused, source }, meta }: { check: Check; meta: ChecksMeta }) {
@@ -48,9 +49,10 @@ export function CheckActions({ check: { name, paused, source }, meta }: { check:
 
 function EditForm({ name, locations, close }: { name: string; locations: readonly string[]; close: () => void }) {
   const path = `${checkPath(name)}/definition`;
-  const { data, error } = useQuery<{ definition: Definition }>(path, {}, { refetchOnUpdate: false });
+  const { data, error } = useQuery<CheckDefinitionAnswer>(path, {}, { refetchOnUpdate: false });
   if (error) return <ErrorNotice error={error} />;
-  return data ? <CheckForm stored={{ name, definition: data.definition }} locations={locations} close={close} /> : null;
+  if (!data?.definition) return null;
+  return <CheckForm stored={{ name, definition: data.definition }} locations={locations} close={close} />;
 }
 
 function DeleteDialog({ name, close }: { name: string; close: () => void }) {

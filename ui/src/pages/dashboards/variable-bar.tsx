@@ -47,7 +47,7 @@ async function loadChoices(variables: readonly Variable[], requested: readonly (
       const selector = expandQuery(variable.selector, earlier);
       const parameters = { start, end, "match[]": selector, limit: MAX_OPTIONS };
       await fetch<{ data: string[] }>(labelValuesPath(variable.label), parameters)
-        .then(({ data }) => (choice.options = extractValues(data, variable.pattern ?? "")))
+        .then(({ data }) => (choice.options = extractValues(data, variable.pattern)))
         .catch((error: Error) => (choice.error = error.message));
     }
     choice.selected = resolveSelection(choice, usedVariables(variable.selector, earlier).length > 0);

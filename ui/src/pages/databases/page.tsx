@@ -1,4 +1,5 @@
 import { useQuery } from "../../api/query";
+import type { DatabasesAnswer } from "../../api/schemas";
 import { ERRORS_COLUMN, RATE_COLUMN, durationColumn } from "../../components/call-columns";
 import { Name, Names } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
@@ -49,7 +50,7 @@ export function DatabasesPage() {
 }
 
 function DatabaseList() {
-  const query = useQuery<{ databases: Database[] }>("/api/v1/databases", range.value);
+  const query = useQuery<DatabasesAnswer>("/api/v1/databases", range.value);
   return (
     <QueryContent query={query}>
       {({ databases }) =>

@@ -1,39 +1,6 @@
 /** Exceptions as grouped by /api/v1/errors. Instants are nanoseconds since 1970, as text. */
-import type { Meta } from "../../api/types";
+import type { ErrorGroup } from "../../api/schemas";
 import { type TimeBounds, stepCoverage } from "../../components/time-series";
-
-export interface ErrorGroup {
-  id: string;
-  service: string;
-  type: string;
-  /** With ? in place of the parts that vary. */
-  message: string;
-  example: string;
-  /** Stack frames, innermost first. */
-  frames: string[];
-  count: number;
-  first_seen: string;
-  last_seen: string;
-  versions: string[];
-  operations: string[];
-  traces: string[];
-  /** Steps without exceptions are omitted. */
-  counts: { t: string; count: number }[];
-}
-
-export interface Errors {
-  groups: ErrorGroup[];
-  total: number;
-  exceptions: number;
-  step_ns: number;
-  meta: Meta;
-}
-
-/** The response of /api/v1/errors/first. */
-export interface FirstSeenResponse {
-  groups: { id: string; first_seen: string }[];
-  meta: Meta;
-}
 
 /** Return the number of exceptions in each step of a time range. The first and last may be incomplete. */
 export function countPerStep({ counts }: Pick<ErrorGroup, "counts">, step_ns: number, [from, to]: TimeBounds) {

@@ -2,6 +2,7 @@ import { useMemo } from "preact/hooks";
 
 import { useQuery } from "../../api/query";
 import { useReleases } from "../../api/releases";
+import type { ErrorGroup } from "../../api/schemas";
 import type { Traces } from "../../api/types";
 import { formatCount, formatDuration, formatTime } from "../../format";
 import { Chart } from "../../components/chart";
@@ -12,7 +13,7 @@ import { ServiceLink } from "../../components/service-link";
 import { SidePanel } from "../../components/side-panel";
 import type { TimeBounds } from "../../components/time-series";
 import { link, setParameters } from "../../state/location";
-import { type ErrorGroup, countPerStep } from "./error-groups";
+import { countPerStep } from "./error-groups";
 import { type FirstSeenById, FirstSeenTime } from "./first-seen";
 
 interface Props {

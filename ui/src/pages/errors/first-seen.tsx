@@ -1,8 +1,8 @@
 import { useMemo } from "preact/hooks";
 
 import { useQuery } from "../../api/query";
+import type { ErrorGroup, FirstErrorsAnswer } from "../../api/schemas";
 import { formatTime } from "../../format";
-import type { ErrorGroup, FirstSeenResponse } from "./error-groups";
 
 /** The first occurrence of each error by its id; undefined while it loads. */
 export type FirstSeenById = ReadonlyMap<string, string> | undefined;
@@ -11,7 +11,7 @@ export type FirstSeenById = ReadonlyMap<string, string> | undefined;
 export function useFirstSeen(groups: readonly ErrorGroup[]): FirstSeenById {
   const ids = groups.map((group) => group.id).sort();
   const path = ids.length ? "/api/v1/errors/first" : "";
-  const { data } = useQuery<FirstSeenResponse>(path, { ids }, { refetchOnUpdate: false });
+  const { data } = useQuery<FirstErrorsAnswer>(path, { ids }, { refetchOnUpdate: false });
   return useMemo(() => data && new Map(data.groups.map((group) => [group.id, group.first_seen])), [data]);
 }
 

@@ -1,6 +1,7 @@
 import { useMemo } from "preact/hooks";
 
 import { useQuery } from "../../api/query";
+import type { ErrorGroup, ErrorsAnswer } from "../../api/schemas";
 import { FilterField } from "../../filter/field";
 import { SPAN_SCHEMA } from "../../filter/schemas";
 import { formatCount, formatTime } from "../../format";
@@ -11,7 +12,7 @@ import { type Column, Table } from "../../components/table";
 import type { TimeBounds } from "../../components/time-series";
 import { link, parameter, setParameters } from "../../state/location";
 import { range, rangeBounds } from "../../state/range";
-import { type ErrorGroup, type Errors, countPerStep } from "./error-groups";
+import { countPerStep } from "./error-groups";
 import "./errors.css";
 import { type FirstSeenById, FirstSeenTime, firstSeen, useFirstSeen } from "./first-seen";
 import { ErrorPanel } from "./error-panel";
@@ -26,7 +27,7 @@ const EXAMPLES = [
 /** Exceptions grouped by type and location, the most frequent first. */
 export function ErrorsPage() {
   const filter = parameter("q");
-  const query = useQuery<Errors>("/api/v1/errors", { ...range.value, q: filter, limit: MAX_GROUPS });
+  const query = useQuery<ErrorsAnswer>("/api/v1/errors", { ...range.value, q: filter, limit: MAX_GROUPS });
   const hasFilterError = query.error?.parameter === "q";
   return (
     <>
@@ -43,7 +44,7 @@ export function ErrorsPage() {
   );
 }
 
-function ErrorGroups({ data, isFiltered }: { data: Errors; isFiltered: boolean }) {
+function ErrorGroups({ data, isFiltered }: { data: ErrorsAnswer; isFiltered: boolean }) {
   const { groups, total, exceptions, step_ns } = data;
   const bounds = useMemo(rangeBounds, [data]); // the selected range may change before its data is loaded
   const firstSeenById = useFirstSeen(groups);

@@ -1,27 +1,17 @@
 import { alertSummary } from "../../api/alert-summary";
 import { useQuery } from "../../api/query";
+import type { BaselineAnswer, BaselinesAnswer } from "../../api/schemas";
 import { AddPromqlToDashboard } from "../../components/add-to-dashboard";
 import { Chart } from "../../components/chart";
 import { ErrorNotice } from "../../components/query-content";
 import { groupColour, groupName } from "../../components/time-series";
 import { formatCount } from "../../format";
 import { range, selectTimeRange } from "../../state/range";
-import type { Labels, ListMeta } from "../alerts/types";
-
-type Values = (number | null)[];
-
-interface Baseline {
-  name: string;
-  expr: string;
-  series: { labels: Labels; values: Values; low: Values; high: Values }[];
-  error: string | null;
-  meta: ListMeta;
-}
 
 /** The baselines of a metric. Each has its own chart, because its range applies only to its own expression. */
 export function BaselineCharts({ metric }: { metric: string }) {
   const path = alertSummary.value ? "/api/v1/baselines" : "";
-  const { data, error } = useQuery<{ times: string[]; baselines: Baseline[] }>(path, { ...range.value, metric });
+  const { data, error } = useQuery<BaselinesAnswer>(path, { ...range.value, metric });
   if (!data) return error?.status ? <ErrorNotice error={error} /> : null;
   const times = data.times.map((time) => Math.round(Number(time) / 1e9));
   return (
@@ -52,7 +42,7 @@ export function BaselineCharts({ metric }: { metric: string }) {
   );
 }
 
-function describe({ series, error, meta }: Baseline): string {
+function describe({ series, error, meta }: BaselineAnswer): string {
   if (error) return `cannot be evaluated: ${error}`;
   if (!series.length) return "has no values in this time range.";
   if (series.every(({ low }) => low.every((value) => value === null)))

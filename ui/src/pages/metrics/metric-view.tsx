@@ -1,5 +1,6 @@
 import { type QueryResult, useQuery } from "../../api/query";
 import { useReleases } from "../../api/releases";
+import type { MetricAttributesAnswer, MetricPanel } from "../../api/schemas";
 import type { MetricSeries } from "../../api/types";
 import { serviceInFilter } from "../../filter/conditions";
 import { useFilterDraft } from "../../filter/draft";
@@ -75,7 +76,7 @@ function MetricChart({ data: { metric, series, step_ns } }: { data: MetricSeries
             metric: metric.name,
             metric_type: parameter("type"),
             metric_unit: parameter("unit"),
-            monotonic: parameter("monotonic"),
+            monotonic: parameter("monotonic") as MetricPanel["monotonic"],
             aggregation: metric.aggregation,
             group_by: parameter("group_by") || "service",
             q: parameter("q"),
@@ -105,13 +106,9 @@ function AggregationSelect({ query: { data, error } }: { query: QueryResult<Metr
   );
 }
 
-interface AttributesResponse {
-  attributes: { name: string; scope: string; key: string; values_total: number }[];
-}
-
 /** Groups the series by service or by an attribute with several values. */
 function GroupBySelect({ metric }: { metric: string }) {
-  const { data } = useQuery<AttributesResponse>(
+  const { data } = useQuery<MetricAttributesAnswer>(
     "/api/v1/metrics/attributes",
     { ...range.value, metric },
     { refetchOnUpdate: false },

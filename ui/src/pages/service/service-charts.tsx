@@ -3,6 +3,7 @@ import { useMemo } from "preact/hooks";
 import { alertSummary } from "../../api/alert-summary";
 import { useQuery } from "../../api/query";
 import { useReleases } from "../../api/releases";
+import type { AlertsAnswer } from "../../api/schemas";
 import type { LatencyOverTime } from "../../api/types";
 import type { Marker } from "../../components/chart-series";
 import { Name } from "../../components/name";
@@ -12,7 +13,7 @@ import { formatTime } from "../../format";
 import { link } from "../../state/location";
 import { range, rangeSeconds } from "../../state/range";
 import { useAlertQuery } from "../alerts/requests";
-import type { Alert, ListMeta } from "../alerts/types";
+import type { Alert } from "../alerts/types";
 import "./service-charts.css";
 import { MAX_SPAN_SECONDS, ServiceComparison } from "./service-comparison";
 import { ServiceExceptions } from "./service-exceptions";
@@ -34,7 +35,7 @@ export function ServiceCharts({ service, operations }: Props) {
     operations,
     group_by: "operation",
   });
-  const { data, isLoading } = useAlertQuery<{ alerts: Alert[]; meta: ListMeta }>(
+  const { data, isLoading } = useAlertQuery<AlertsAnswer>(
     alertSummary.value ? "/api/v1/alerts" : "",
     { ...range.value, node: service, limit: MAX_MARKERS },
   );

@@ -1,6 +1,7 @@
 import { useMemo } from "preact/hooks";
 
 import { useQuery } from "../../api/query";
+import type { VersionsAnswer } from "../../api/schemas";
 import type { LatencyOverTime } from "../../api/types";
 import { AddToDashboard } from "../../components/add-to-dashboard";
 import { Chart } from "../../components/chart";
@@ -15,7 +16,7 @@ import { HeatMapView } from "../traces/heat-map-view";
 import { comparisonTitle, periodChart, versionChart } from "./comparison-charts";
 import { earlierPeriods } from "./earlier-period";
 import { VersionTable } from "./version-table";
-import { type ServiceVersion, VERSION, shownVersions } from "./versions";
+import { VERSION, shownVersions } from "./versions";
 
 const PATH = "/api/v1/latency";
 const MAX_VERSIONS = 100;
@@ -54,7 +55,7 @@ export function ServiceComparison({ service, step_ns, hasVersions, markers, rele
     limit: MAX_VERSIONS,
   });
   const totalsPath = showsVersions || !period ? `/api/v1/services/${encodeURIComponent(service)}/versions` : "";
-  const totals = useQuery<{ versions: ServiceVersion[] }>(totalsPath, range.value);
+  const totals = useQuery<VersionsAnswer>(totalsPath, range.value);
   const heatMap = useHeatMap(spanFilter(service));
 
   const versions = (totalsPath && totals.data?.versions) || [];

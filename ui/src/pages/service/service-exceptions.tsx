@@ -1,16 +1,16 @@
 import { useQuery } from "../../api/query";
+import type { ErrorsAnswer } from "../../api/schemas";
 import { Name, Names } from "../../components/name";
 import { spanFilter } from "../../filter/conditions";
 import { formatCount, plural } from "../../format";
 import { link } from "../../state/location";
 import { range } from "../../state/range";
-import type { Errors } from "../errors/error-groups";
 
 const MAX_GROUPS = 3;
 
 /** The most frequent exceptions of a service, with links to their details. */
 export function ServiceExceptions({ service }: { service: string }) {
-  const { data } = useQuery<Errors>("/api/v1/errors", { ...range.value, service, limit: MAX_GROUPS });
+  const { data } = useQuery<ErrorsAnswer>("/api/v1/errors", { ...range.value, service, limit: MAX_GROUPS });
   if (!data?.groups.length) return null;
   const q = spanFilter(service);
   return (

@@ -1,26 +1,18 @@
 import { useQuery } from "../../api/query";
+import type { ServiceHealth as Health } from "../../api/schemas";
 import { Name } from "../../components/name";
 import { ServiceLink } from "../../components/service-link";
 import { StateLabel } from "../../components/state";
 import { link } from "../../state/location";
-import type { Check } from "../checks/types";
 import "./service-health.css";
 
 /** The worst checks and dependencies are enough for an overview. */
 const MAX_ITEMS = 6;
 
-interface Health {
-  name: string;
-  type: string;
-  status: string;
-  reasons: string[];
-  checks: Pick<Check, "name" | "state">[];
-}
-
 /** The present health of a service, its checks and what it depends on. Empty for an unknown service. */
 export function ServiceHealth({ service }: { service: string }) {
   const path = `/api/v1/services/${encodeURIComponent(service)}/health`;
-  const { data, error, isLoading } = useQuery<Health & { dependencies: Health[] }>(path, {}, { refetchOnUpdate: true });
+  const { data, error, isLoading } = useQuery<Health>(path, {}, { refetchOnUpdate: true });
   if (error) return error.status === 404 ? null : <p class="notice">The health is not known: {error.detail}</p>;
   if (!data || isLoading) return <div class="service-health loading" />;
   const { status, reasons, checks, dependencies } = data;

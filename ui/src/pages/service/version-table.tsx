@@ -1,8 +1,9 @@
+import type { ServiceVersion } from "../../api/schemas";
 import { type Column, Table } from "../../components/table";
 import { ErrorRateLink, PercentileLink, TracesLink } from "../../components/traces-link";
 import { requestsOnly, spanFilter } from "../../filter/conditions";
 import { formatCount, formatTime } from "../../format";
-import { type ServiceVersion, VERSION, showVersions, shownVersions, versionName } from "./versions";
+import { VERSION, showVersions, shownVersions, versionName } from "./versions";
 
 /** Requests, errors and latency of each version of a service. Its checkboxes select the lines of the chart. */
 export function VersionTable({ service, versions }: { service: string; versions: readonly ServiceVersion[] }) {

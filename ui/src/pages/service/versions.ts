@@ -1,17 +1,7 @@
 /** The versions of a service, as /api/v1/services/{service}/versions returns them. */
-import type { Latency } from "../../api/types";
+import type { ServiceVersion } from "../../api/schemas";
 import { displayName } from "../../format";
 import { parameter, setParameters } from "../../state/location";
-
-export interface ServiceVersion {
-  /** Empty for senders without a version. */
-  version: string;
-  requests: number;
-  error_ratio: number;
-  latency_ns: Latency;
-  first_seen: string;
-  last_seen: string;
-}
 
 /** The attribute as filters and `group_by` name it. */
 export const VERSION = 'resource."service.version"';

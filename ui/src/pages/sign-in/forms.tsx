@@ -3,7 +3,8 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 
 import { type Outcome, fetchJson, sendJson } from "../../api/client";
-import { ME_PATH, type Me, isIdentified } from "../../api/me";
+import { ME_PATH, isIdentified } from "../../api/me";
+import type { Invited, Me } from "../../api/schemas";
 import { Loading } from "../../components/query-content";
 import { NameField, NewPasswordField, SecretField, readForm } from "./fields";
 
@@ -32,7 +33,7 @@ export function TokenForm({ next }: Props) {
 
 export function InvitationForm({ next, invitation }: Props & { invitation: string }) {
   const [{ result, error }, setInvited] = useState<Outcome<{ name: string }>>({});
-  useEffect(() => void sendJson<{ name: string }>("POST", "/api/v1/invitation", { invitation }).then(setInvited), []);
+  useEffect(() => void sendJson<Invited>("POST", "/api/v1/invitation", { invitation }).then(setInvited), []);
   if (error) {
     return (
       <>

@@ -1,7 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
 
-import { ME_PATH, type Me, isIdentified } from "../../api/me";
+import { ME_PATH, isIdentified } from "../../api/me";
 import { useQuery } from "../../api/query";
+import type { Me } from "../../api/schemas";
 import { CopyButton } from "../../components/copy-button";
 import { Name } from "../../components/name";
 import { ErrorNotice, Loading } from "../../components/query-content";

@@ -1,11 +1,6 @@
 /** Moves the spans of a host whose clock differs from that of its caller. The analysis of the API decides on this. */
+import type { ClockCorrection } from "../../api/schemas";
 import type { Span, Trace } from "./trace";
-
-/** An item of `clock_corrections` in /api/v1/traces/{id}/analysis. */
-export interface ClockCorrection {
-  offset_ns: number;
-  spans: string[];
-}
 
 /** Whether the analysis can have corrections: a call starts before its caller, or is served after its end. */
 export function mayHaveClockSkew({ spans }: Trace): boolean {

@@ -1,38 +1,16 @@
 import type { ComponentChildren } from "preact";
 
 import { useQuery } from "../../api/query";
+import type { SpanName, TraceAnalysis } from "../../api/schemas";
 import { formatDuration } from "../../format";
 import { Name } from "../../components/name";
 import { setParameters } from "../../state/location";
-
-interface SpanReference {
-  span_id: string;
-  service: string;
-  operation: string;
-}
-
-/** The parts of /api/v1/traces/{id}/analysis that are shown as text. */
-interface Analysis {
-  duration_ns: number;
-  failures: { origin: SpanReference; message: string; reached_root: boolean }[];
-  repeated: {
-    parent: SpanReference;
-    service: string;
-    operation: string;
-    calls: number;
-    duration_ns: number;
-    in_turn: boolean;
-  }[];
-  retries: { service: string; operation: string; spans: string[]; succeeded: boolean }[];
-  queued: { producer: SpanReference; consumer: SpanReference; waited_ns: number }[];
-  clock_skew: { caller: string; callee: string; offset_ns: number }[];
-}
 
 const MAX_FINDINGS = 5;
 
 /** Noteworthy facts about a trace. Each one links to its span. */
 export function Findings({ id, spanCount }: { id: string; spanCount: number }) {
-  const { data } = useQuery<Analysis>(
+  const { data } = useQuery<TraceAnalysis>(
     `/api/v1/traces/${id}/analysis`,
     {},
     { refetchOnUpdate: false, revision: String(spanCount) },
@@ -59,7 +37,7 @@ interface Finding {
   text: ComponentChildren;
 }
 
-function toFindings({ duration_ns, failures, repeated, retries, queued, clock_skew }: Analysis): Finding[] {
+function toFindings({ duration_ns, failures, repeated, retries, queued, clock_skew }: TraceAnalysis): Finding[] {
   return [
     ...failures.map(({ origin, message, reached_root }) => ({
       span: origin.span_id,
@@ -117,7 +95,7 @@ function toFindings({ duration_ns, failures, repeated, retries, queued, clock_sk
   ];
 }
 
-function OperationName({ span: { service, operation } }: { span: Omit<SpanReference, "span_id"> }) {
+function OperationName({ span: { service, operation } }: { span: Omit<SpanName, "span_id"> }) {
   return (
     <>
       <Name value={service} /> <Name value={operation} />

@@ -1,40 +1,17 @@
 import { useQuery } from "../../api/query";
-import type { Meta } from "../../api/types";
+import type { Comparison, PathDifference } from "../../api/schemas";
 import { formatCount, formatDuration, formatPercent } from "../../format";
 import { QueryContent } from "../../components/query-content";
 import { type Column, Table } from "../../components/table";
 import { link, parameter, setParameters } from "../../state/location";
 import { range } from "../../state/range";
 
-interface OperationStats {
-  spans: number;
-  errors: number;
-  self_ns: number;
-}
-
-interface PathDifference {
-  /** The path from the root, as "service: operation". */
-  path: string[];
-  trace: OperationStats;
-  base: OperationStats;
-  present: number;
-  slower_ns: number;
-}
-
-interface ComparisonResponse {
-  duration_ns: number;
-  base_traces: number;
-  base_duration_ns: number;
-  differences: PathDifference[];
-  meta: Meta;
-}
-
 /**
  * Shows in which operations a trace spent more or less time than the median of its operation, or than another trace.
  */
 export function TraceComparison({ id }: { id: string }) {
   const baseline = parameter("with");
-  const query = useQuery<ComparisonResponse>(
+  const query = useQuery<Comparison>(
     "/api/v1/traces/compare",
     { ...range.value, trace: id, base: baseline },
     { refetchOnUpdate: false },
@@ -70,7 +47,7 @@ export function TraceComparison({ id }: { id: string }) {
   );
 }
 
-function Differences({ data, baseline }: { data: ComparisonResponse; baseline: string }) {
+function Differences({ data, baseline }: { data: Comparison; baseline: string }) {
   const extraTime = data.duration_ns - data.base_duration_ns;
   const differences = data.differences.filter((difference) => difference.slower_ns !== 0);
   const maxDifference = Math.max(1, ...differences.map((difference) => Math.abs(difference.slower_ns)));

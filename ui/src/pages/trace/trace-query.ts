@@ -5,9 +5,10 @@ import { ApiError, fetchJson } from "../../api/client";
 import { liveUpdates } from "../../api/live-updates";
 import { createRefreshScheduler } from "../../api/refresh-scheduler";
 import { isCompleteTraceId, traceSpansRequest } from "../../api/requests";
+import type { TraceAnalysis } from "../../api/schemas";
 import type { Traces } from "../../api/types";
 import { navigate } from "../../state/location";
-import { type ClockCorrection, mayHaveClockSkew } from "./clock-skew";
+import { mayHaveClockSkew } from "./clock-skew";
 import type { OtlpTrace } from "./otlp";
 import { type Columns, type Trace, readTrace } from "./trace";
 
@@ -71,7 +72,7 @@ async function loadTrace(id: string, signal: AbortSignal): Promise<Trace> {
   const trace = readTrace(columns);
   if (!mayHaveClockSkew(trace)) return trace;
   const path = `/api/v1/traces/${id}/analysis`;
-  const analysis = await fetchJson<{ clock_corrections: ClockCorrection[] }>(path, {}, signal).catch(() => undefined);
+  const analysis = await fetchJson<TraceAnalysis>(path, {}, signal).catch(() => undefined);
   signal.throwIfAborted();
   return analysis?.clock_corrections.length ? readTrace(columns, analysis.clock_corrections) : trace;
 }

@@ -1,5 +1,6 @@
 /** The spans of a trace as a tree, in the order of the waterfall. */
-import { type ClockCorrection, correctClockSkew } from "./clock-skew";
+import type { ClockCorrection } from "../../api/schemas";
+import { correctClockSkew } from "./clock-skew";
 
 /**
  * The response of /api/v1/traces/{id}?view=columns: one array per property, one item per span. Instants are nanoseconds

@@ -1,21 +1,17 @@
 import { useQuery } from "../../api/query";
-import type { Latency } from "../../api/types";
+import type { OperationsAnswer } from "../../api/schemas";
 import { formatDuration, plural } from "../../format";
 import { parameter } from "../../state/location";
 import { range } from "../../state/range";
 import type { Span, Trace } from "./trace";
 import { latencyRank } from "./latency-rank";
 
-interface Operations {
-  operations: { operation: string; kind: string; latency_ns: Latency }[];
-}
-
 /** Compares the duration of a span with others of its operation in the selected time range. */
 export function TypicalLatency({ trace, span }: { trace: Trace; span: Span }) {
   // The URL changes only after a span stays selected, so moving through the list sends no requests.
   const isSettled = parameter("span") === span.id;
   const service = encodeURIComponent(trace.services[span.service] ?? "");
-  const { data, error, isLoading } = useQuery<Operations>(
+  const { data, error, isLoading } = useQuery<OperationsAnswer>(
     isSettled ? `/api/v1/services/${service}/operations` : "",
     range.value,
   );

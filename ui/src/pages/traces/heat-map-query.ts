@@ -1,10 +1,10 @@
 import { type QueryResult, useQuery } from "../../api/query";
+import type { HeatmapAnswer } from "../../api/schemas";
 import { range } from "../../state/range";
 import { extractScope, requestsOnly } from "../../filter/conditions";
-import type { HeatMap } from "./heat-map";
 
 /** The heat map, and the filter for the spans that it counts. */
-interface HeatMapQuery extends QueryResult<HeatMap> {
+interface HeatMapQuery extends QueryResult<HeatmapAnswer> {
   filter: string;
   /** The same as parameters. */
   selection: ReturnType<typeof extractScope> & { spans: "entry" | "all" };
@@ -15,9 +15,9 @@ export function useHeatMap(filter: string): HeatMapQuery {
   const path = "/api/v1/latency/heatmap";
   const scope = extractScope(filter);
   const parameters = { ...range.value, ...scope, scale: 1, exemplars: "false" };
-  const requestsQuery = useQuery<HeatMap>(path, { ...parameters, spans: "entry" });
+  const requestsQuery = useQuery<HeatmapAnswer>(path, { ...parameters, spans: "entry" });
   const hasNoRequests = !requestsQuery.isLoading && requestsQuery.data?.rows.length === 0;
-  const allSpansQuery = useQuery<HeatMap>(hasNoRequests ? path : "", { ...parameters, spans: "all" });
+  const allSpansQuery = useQuery<HeatmapAnswer>(hasNoRequests ? path : "", { ...parameters, spans: "all" });
   if (hasNoRequests) return { ...allSpansQuery, filter, selection: { ...scope, spans: "all" } };
   return { ...requestsQuery, filter: requestsOnly(filter), selection: { ...scope, spans: "entry" } };
 }

@@ -1,5 +1,6 @@
 import { useCallback } from "preact/hooks";
 
+import type { HeatmapAnswer } from "../../api/schemas";
 import { formatCount, formatDuration, formatTime, plural } from "../../format";
 import { Canvas, type DrawingSurface } from "../../components/canvas";
 import type { Release } from "../../components/chart-series";
@@ -8,10 +9,10 @@ import { ReleaseLines } from "../../components/release-lines";
 import { link, navigate, parameter } from "../../state/location";
 import { withDurationRange } from "../../filter/conditions";
 import "./heat-map.css";
-import { type HeatMap, durationLabels, relativeHeight, selectCells } from "./heat-map";
+import { durationLabels, relativeHeight, selectCells } from "./heat-map";
 
 interface Props {
-  map: HeatMap;
+  map: HeatmapAnswer;
   /** The filter that a selection on the map extends. */
   filter: string;
   releases?: readonly Release[];
@@ -104,7 +105,7 @@ function DurationTable({ map, filter }: Props) {
   );
 }
 
-function describe({ rows }: HeatMap): string {
+function describe({ rows }: HeatmapAnswer): string {
   const total = rows.reduce((sum, row) => sum + row.n, 0);
   const mostFrequent = rows.toSorted((first, second) => second.n - first.n)[0];
   if (!mostFrequent) return "No requests";
@@ -112,7 +113,7 @@ function describe({ rows }: HeatMap): string {
   return `${formatCount(total)} requests by duration and time. Most took ${range}, the longest ${formatDuration(rows.at(-1)?.up_to_ns ?? 0)}`;
 }
 
-function drawCells({ context, width, height, colour }: DrawingSurface, { rows, columns }: HeatMap): void {
+function drawCells({ context, width, height, colour }: DrawingSurface, { rows, columns }: HeatmapAnswer): void {
   const max = Math.max(1, ...columns.flatMap(({ counts }) => counts));
   const [cellWidth, cellHeight] = [width / columns.length, height / rows.length];
   context.fillStyle = colour("var(--accent)");

@@ -1,17 +1,19 @@
 import { expect, test } from "vitest";
 
+import type { HeatmapAnswer } from "../../api/schemas";
 import type { Meta } from "../../api/types";
-import { type HeatMap, durationLabels, relativeHeight, selectCells, slowThreshold } from "./heat-map";
+import { durationLabels, relativeHeight, selectCells, slowThreshold } from "./heat-map";
 
-const map: HeatMap = {
+const map: HeatmapAnswer = {
   rows: [
-    { above_ns: 500, up_to_ns: 1000, n: 4 },
-    { above_ns: 1000, up_to_ns: 2000, n: 6 },
+    { above_ns: 500, up_to_ns: 1000, n: 4, exemplar: "" },
+    { above_ns: 1000, up_to_ns: 2000, n: 6, exemplar: "" },
   ],
   columns: [
     { t: "1797522240000000000", counts: [1, 2] },
     { t: "1797522300000000000", counts: [3, 4] },
   ],
+  scale: 0,
   step_ns: 60_000_000_000,
   meta: {} as Meta,
 };
@@ -37,14 +39,14 @@ test("nothing can be selected on an empty map", () => {
 
 test("the axis shows round durations at their positions", () => {
   expect(durationLabels(map)).toEqual([1000, 2000]);
-  expect(durationLabels({ ...map, rows: [{ above_ns: 2900, up_to_ns: 4100, n: 1 }] })).toEqual([2900, 4100]);
+  expect(durationLabels({ ...map, rows: [{ above_ns: 2900, up_to_ns: 4100, n: 1, exemplar: "" }] })).toEqual([2900, 4100]);
   expect([500, 1000, 2000, 9000].map((ns) => relativeHeight(map, ns))).toEqual([0, 0.5, 1, 1]);
 });
 
 test("slow requests are a minority", () => {
   const withCounts = (...counts: number[]) => ({
     ...map,
-    rows: counts.map((n, row) => ({ above_ns: 2 ** row, up_to_ns: 2 ** (row + 1), n })),
+    rows: counts.map((n, row) => ({ above_ns: 2 ** row, up_to_ns: 2 ** (row + 1), n, exemplar: "" })),
   });
   expect(slowThreshold(withCounts(70, 10, 15, 5))).toBe(4);
   expect(slowThreshold(withCounts(98, 0, 0, 2))).toBe(8);

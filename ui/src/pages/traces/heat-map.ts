@@ -1,15 +1,6 @@
 /** Requests by latency and time, as counted by /api/v1/latency/heatmap. */
-import type { Meta } from "../../api/types";
+import type { HeatmapAnswer } from "../../api/schemas";
 import type { Drag } from "../../components/drag";
-
-export interface HeatMap {
-  /** In ascending order of duration. */
-  rows: { above_ns: number; up_to_ns: number; n: number }[];
-  /** Instants are nanoseconds since 1970, as text. Counts have the order of the rows. */
-  columns: { t: string; counts: number[] }[];
-  step_ns: number;
-  meta: Meta;
-}
 
 /** The times and durations of the selected cells. */
 export interface HeatMapSelection {
@@ -21,7 +12,7 @@ export interface HeatMapSelection {
 }
 
 /** Return the cells that a rectangle touches, or null on an empty map. */
-export function selectCells({ rows, columns, step_ns }: HeatMap, drag: Drag): HeatMapSelection | null {
+export function selectCells({ rows, columns, step_ns }: HeatmapAnswer, drag: Drag): HeatMapSelection | null {
   const [left, right] = cellRange(drag.fromX, drag.toX, columns.length);
   const [low, high] = cellRange(1 - drag.fromY, 1 - drag.toY, rows.length);
   const [first, last] = [columns[left], columns[right]];
@@ -40,7 +31,7 @@ export function selectCells({ rows, columns, step_ns }: HeatMap, drag: Drag): He
 }
 
 /** Return the vertical position of a duration, from 0 at the bottom to 1 at the top. */
-export function relativeHeight({ rows }: HeatMap, ns: number): number {
+export function relativeHeight({ rows }: HeatmapAnswer, ns: number): number {
   const index = rows.findIndex((row) => ns <= row.up_to_ns);
   const row = rows[index];
   if (!row) return 1;
@@ -49,7 +40,7 @@ export function relativeHeight({ rows }: HeatMap, ns: number): number {
 }
 
 /** Return at least two durations that label the axis: the roundest ones that its range contains, or else its ends. */
-export function durationLabels({ rows }: HeatMap): number[] {
+export function durationLabels({ rows }: HeatmapAnswer): number[] {
   const [shortest, longest] = [rows.find((row) => row.above_ns > 0)?.above_ns ?? 0, rows.at(-1)?.up_to_ns ?? 0];
   const multiples = (factors: number[]) =>
     Array.from({ length: 16 }, (_, power) => factors.map((factor) => factor * 10 ** power))
@@ -59,7 +50,7 @@ export function durationLabels({ rows }: HeatMap): number[] {
 }
 
 /** Return the duration above which about the slowest tenth of the requests is, unless that would be most of them. */
-export function slowThreshold({ rows }: HeatMap): number | undefined {
+export function slowThreshold({ rows }: HeatmapAnswer): number | undefined {
   const total = rows.reduce((sum, row) => sum + row.n, 0);
   let threshold: number | undefined;
   let slower = 0;

@@ -1,26 +1,11 @@
 import { useQuery } from "../../api/query";
-import type { Meta } from "../../api/types";
+import type { AttributeDifference, HeatmapAnswer, SelectionComparison } from "../../api/schemas";
 import { formatCount, formatDuration, formatPercent } from "../../format";
 import { QueryContent } from "../../components/query-content";
 import { parameter, setParameters } from "../../state/location";
 import { range } from "../../state/range";
 import { type Scope, extractScope, joinConditions, minDurationCondition } from "../../filter/conditions";
-import { type HeatMap, slowThreshold } from "./heat-map";
-
-interface AttributeDifference {
-  attribute: string;
-  value: string;
-  selected_share: number;
-  rest_share: number;
-  significant: boolean;
-}
-
-interface DifferencesResponse {
-  selected: number;
-  rest: number;
-  attributes: AttributeDifference[];
-  meta: Meta;
-}
+import { slowThreshold } from "./heat-map";
 
 const MAX_ROWS = 20;
 
@@ -28,7 +13,7 @@ const MAX_ROWS = 20;
  * Attributes that are more frequent in the spans that match a filter than in others of the same service and operation.
  * If the filter names only these, the slowest of its spans are compared with the others.
  */
-export function SpanDifferences({ filter, heatMap }: { filter: string; heatMap: HeatMap | undefined }) {
+export function SpanDifferences({ filter, heatMap }: { filter: string; heatMap: HeatmapAnswer | undefined }) {
   const isOpen = parameter("why") !== "";
   const { q, ...scope } = extractScope(filter);
   if (!q && !scope.service && !scope.operation) return null;
@@ -58,9 +43,9 @@ export function SpanDifferences({ filter, heatMap }: { filter: string; heatMap: 
 /** Compare requests only with requests, unless the filter matches other spans. */
 function Differences({ filter, q, scope }: { filter: string; q: string; scope: Scope }) {
   const path = "/api/v1/select/compare";
-  const requestsQuery = useQuery<DifferencesResponse>(path, { ...range.value, q, kind: "server", ...scope });
+  const requestsQuery = useQuery<SelectionComparison>(path, { ...range.value, q, kind: "server", ...scope });
   const hasNoRequests = !scope.kind && requestsQuery.data?.selected === 0;
-  const allSpansQuery = useQuery<DifferencesResponse>(hasNoRequests ? path : "", {
+  const allSpansQuery = useQuery<SelectionComparison>(hasNoRequests ? path : "", {
     ...range.value,
     q: filter,
     ...scope,
@@ -72,7 +57,7 @@ function Differences({ filter, q, scope }: { filter: string; q: string; scope: S
   );
 }
 
-function DifferenceTable({ data: { selected, rest, attributes } }: { data: DifferencesResponse }) {
+function DifferenceTable({ data: { selected, rest, attributes } }: { data: SelectionComparison }) {
   const significant = attributes.filter((attribute) => attribute.significant).slice(0, MAX_ROWS);
   if (selected === 0 || rest === 0)
     return (

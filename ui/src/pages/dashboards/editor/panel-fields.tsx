@@ -4,6 +4,7 @@ import { useEffect, useId } from "preact/hooks";
 import type { QueryParameters } from "../../../api/client";
 import { useQuery } from "../../../api/query";
 import { servicesRequest } from "../../../api/requests";
+import type { AttributesAnswer, MetricAttributesAnswer } from "../../../api/schemas";
 import type { MetricSeries, Metrics, Operations, Services } from "../../../api/types";
 import { attributeName } from "../../../filter/conditions";
 import { FilterInput } from "../../../filter/input";
@@ -104,7 +105,7 @@ function SpanFields(props: FieldsProps<SpanPanel>) {
 }
 
 function LatencyFields({ panel, set }: FieldsProps<LatencyPanel>) {
-  const { data } = useQuery<{ attributes: { scope: string; name: string }[] }>("/api/v1/attributes", range.value, ONCE);
+  const { data } = useQuery<AttributesAnswer>("/api/v1/attributes", range.value, ONCE);
   const attributes = data?.attributes.map(({ scope, name }) => attributeName(scope, name));
   const groups = ["service", "operation", "service,operation", "kind", "status", ...(attributes ?? [])];
   const measures = Object.entries(MEASURE_TITLES) as [LatencyPanel["measure"], string][];
@@ -130,7 +131,7 @@ function MetricFields(props: FieldsProps<MetricPanel>) {
   const metrics = useQuery<Metrics>("/api/v1/metrics", { ...range.value, limit: 1000 }, ONCE).data?.metrics;
   const metric = metrics?.find(({ name }) => name === panel.metric);
   const identity = { ...range.value, metric: panel.metric };
-  const { data } = useQuery<{ attributes: { name: string }[] }>(
+  const { data } = useQuery<MetricAttributesAnswer>(
     metric ? "/api/v1/metrics/attributes" : "",
     identity,
     ONCE,
@@ -146,7 +147,7 @@ function MetricFields(props: FieldsProps<MetricPanel>) {
       metric: name,
       metric_type: conflicts.includes("type") ? type : "",
       metric_unit: conflicts.includes("unit") ? unit : "",
-      monotonic: conflicts.includes("monotonic") ? String(monotonic) : "",
+      monotonic: conflicts.includes("monotonic") ? `${monotonic ?? ""}` : "",
       aggregation: "",
     });
   };

@@ -1,6 +1,6 @@
 /** The fields of the panels that use PromQL. */
 import { UNITS } from "../panels/units";
-import type { GaugePanel, QueryPanel, Threshold } from "../types";
+import type { GaugePanel, Query, QueryPanel, Threshold } from "../types";
 import { NumberInput, Select, TextInput, withChange } from "../../../components/inputs";
 import type { FieldsProps } from "./panel-fields";
 import { PromqlInput } from "./promql-input";
@@ -22,7 +22,7 @@ const LEVEL_OPTIONS = [
 export function QueryFields({ panel: { type, queries, unit }, set, variables }: FieldsProps<QueryPanel>) {
   return (
     <>
-      {queries.map((query, index) => {
+      {queries.map((query: Query, index) => {
         const setQuery = (keys: Partial<typeof query>) => set({ queries: withChange(queries, index, keys) });
         return (
           <div class="fields whole-row">

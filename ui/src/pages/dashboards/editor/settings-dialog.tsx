@@ -18,7 +18,7 @@ const SOURCE_OPTIONS = [
 ] as const;
 const SERVICE_VARIABLE: Variable = {
   ...{ name: "service", title: "", label: "service", selector: "traces_spanmetrics_calls_total" },
-  ...{ values: [], default: "", include_all: true, multi: false },
+  ...{ pattern: "", values: [], default: "", include_all: true, multi: false },
 };
 
 interface Props {

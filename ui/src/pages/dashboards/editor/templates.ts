@@ -7,7 +7,8 @@ const FAILURES = REQUESTS.replace("}", ', status_code="STATUS_CODE_ERROR"}');
 const BASE = { id: "", title: "", description: "", width: 6, height: 6 };
 const SPANS = { ...BASE, service: "", operation: "", q: "", spans: "entry" } as const;
 const LATENCY = { ...SPANS, type: "latency" as const, percentiles: [95], group_by: "service", limit: 8 };
-const GAUGE = { ...BASE, type: "gauge", width: 3, reduce: "last", min: 0 } as const;
+const PROMQL = { ...BASE, own_metrics: false };
+const GAUGE = { ...PROMQL, type: "gauge", width: 3, reduce: "last", min: 0 } as const;
 
 const query = (expr: string, legend = ""): Query => ({ expr, legend });
 
@@ -22,7 +23,7 @@ export const TEMPLATES = {
     ...{ aggregation: "", group_by: "service", q: "", limit: 8 },
   },
   PromQL: {
-    ...BASE,
+    ...PROMQL,
     type: "promql",
     title: "Spans per second",
     queries: [query("sum by (service) (rate(traces_spanmetrics_calls_total[$__rate_interval]))")],
@@ -50,13 +51,13 @@ export const TEMPLATES = {
     thresholds: [],
   },
   Table: {
-    ...BASE,
+    ...PROMQL,
     type: "table",
     title: "Requests and errors",
     queries: [
       query(`round(sum by (service) (increase(${REQUESTS}[$__range])))`, "Requests"),
       query(`round(sum by (service) (increase(${FAILURES}[$__range])))`, "Errors"),
-    ],
+    ].map((column) => ({ ...column, unit: "" })),
     unit: "",
   },
   Alerts: { ...BASE, type: "alerts", width: 3 },

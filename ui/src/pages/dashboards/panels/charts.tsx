@@ -18,7 +18,7 @@ import { formatCount, formatDuration, formatRate } from "../../../format";
 import { link } from "../../../state/location";
 import { range, selectTimeRange } from "../../../state/range";
 import type { Rows } from "../csv";
-import type { LatencyPanel, MetricPanel, QueryPanel } from "../types";
+import type { LatencyPanel, MetricPanel, PanelOf } from "../types";
 import { type Values, expandQuery, expandText } from "../variables";
 import type { PanelKind } from "./kind";
 import { NoData } from "./no-data";
@@ -38,7 +38,7 @@ export const MEASURE_TITLES: Readonly<Record<LatencyPanel["measure"], string>> =
   latency: "Latency",
 };
 
-export const promqlKind: PanelKind<QueryPanel<"promql">, Lines> = {
+export const promqlKind: PanelKind<PanelOf<"promql">, Lines> = {
   defaultTitle: firstQuery,
   async load(panel, values, fetch) {
     const { times, series } = await queryRange(panel.queries, values, fetch);

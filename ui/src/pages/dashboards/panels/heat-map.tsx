@@ -1,14 +1,14 @@
+import type { HeatmapAnswer } from "../../../api/schemas";
 import { pointTimes } from "../../../components/time-series";
 import { link } from "../../../state/location";
 import { range } from "../../../state/range";
-import type { HeatMap } from "../../traces/heat-map";
 import { HeatMapView } from "../../traces/heat-map-view";
-import type { SpanPanel } from "../types";
+import type { PanelOf } from "../types";
 import type { PanelKind } from "./kind";
 import { NoData } from "./no-data";
 import { selectionFilter, spanParameters, withSubject } from "./span-selection";
 
-export const heatMapKind: PanelKind<SpanPanel<"heatmap">, HeatMap> = {
+export const heatMapKind: PanelKind<PanelOf<"heatmap">, HeatmapAnswer> = {
   defaultTitle: (panel) => withSubject("Latency distribution", panel),
   load: (panel, values, fetch) =>
     fetch("/api/v1/latency/heatmap", {

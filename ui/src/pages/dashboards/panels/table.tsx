@@ -1,7 +1,7 @@
 import { Name } from "../../../components/name";
 import { type Column, Table } from "../../../components/table";
 import { formatCount } from "../../../format";
-import type { QueryPanel } from "../types";
+import type { PanelOf } from "../types";
 import { expandText } from "../variables";
 import type { PanelKind, ViewProps } from "./kind";
 import { NoData } from "./no-data";
@@ -23,7 +23,7 @@ interface Data {
   rows: Row[];
 }
 
-export const tableKind: PanelKind<QueryPanel<"table">, Data> = {
+export const tableKind: PanelKind<PanelOf<"table">, Data> = {
   defaultTitle: firstQuery,
   async load({ queries }, values, fetch) {
     const { series } = await queryInstant(queries, values, fetch);
@@ -53,7 +53,7 @@ export const tableKind: PanelKind<QueryPanel<"table">, Data> = {
 
 const sortValue = (row: Row, index: number) => row.values[index] ?? -Number.MAX_VALUE;
 
-function ValueTable({ panel, title, data: { labels, headings, rows } }: ViewProps<QueryPanel<"table">, Data>) {
+function ValueTable({ panel, title, data: { labels, headings, rows } }: ViewProps<PanelOf<"table">, Data>) {
   if (rows.length === 0) return <NoData />;
   const labelColumns = labels.map((label, index): Column<Row> => ({
     title: label,

@@ -1,4 +1,4 @@
-import type { MapEdge, NodeType } from "../../../api/types";
+import type { Topology, TopologyNode } from "../../../api/schemas";
 import { StateCounts, stateTone } from "../../../components/state";
 import { displayName, formatDuration } from "../../../format";
 import { range } from "../../../state/range";
@@ -15,21 +15,6 @@ const MAX_LABEL_LENGTH = 22;
 const [FAST_NS, SLOW_NS] = [50e6, 200e6];
 const WORST_FIRST = ["unhealthy", "degraded", "unknown", "healthy"];
 
-interface Peer {
-  name: string;
-  type: NodeType;
-  services: string[];
-  location: { host: string | null };
-  status: string;
-  requests: number;
-  errors: number;
-}
-
-interface Topology {
-  nodes: Peer[];
-  edges: MapEdge[];
-}
-
 export const topologyKind: PanelKind<PanelOf<"topology">, Topology> = {
   defaultTitle: () => "Peers",
   load: (_panel, _values, fetch) => fetch("/api/v1/topology", range.value),
@@ -41,7 +26,7 @@ export const topologyKind: PanelKind<PanelOf<"topology">, Topology> = {
   ],
 };
 
-const peerId = ({ type, name }: Peer) => createNodeId(type, name);
+const peerId = ({ type, name }: TopologyNode) => createNodeId(type, name);
 
 /** Peers on a circle in the colour of their status, and their connections in that of their median latency. */
 function TopologyView({ data: { nodes, edges } }: { data: Topology }) {

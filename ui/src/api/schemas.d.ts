@@ -1,0 +1,3020 @@
+// Generated from /openapi.json by `make api-types`. Do not edit.
+
+export type AcknowledgeBody = {
+    /** Name of the person. It counts only for local requests. */
+    by: string;
+    comment: string;
+    /** The default is in 24 hours. `now` withdraws an acknowledgement. */
+    until: string | null;
+};
+
+export type AcknowledgementAnswer = {
+    by: string;
+    comment: string;
+    at: string;
+    until: string;
+};
+
+export type AlertAnswer = {
+    /** Hash of the labels, which identifies the alert. */
+    fingerprint: string;
+    name: string;
+    state: "pending" | "firing" | "acknowledged" | "resolved";
+    severity: "info" | "warning" | "error" | "critical";
+    /** Since when the condition is true. */
+    started: string;
+    fired: string | null;
+    ended: string | null;
+    resolution: ("recovered" | "no data" | "rule deleted" | "expired") | null;
+    value: number | null;
+    labels: {
+        [key: string]: string;
+    };
+    annotations: {
+        [key: string]: string;
+    };
+    /** Nodes of the service map that the labels name. */
+    nodes: string[];
+    incident: string | null;
+    /** Key of the rule group; null if another program sent the alert. */
+    group: string | null;
+    generator_url: string;
+    flapping: boolean;
+    acknowledged: AcknowledgementAnswer | null;
+    /** Ids of silences. Like the next two fields, only for the present. */
+    silenced_by: string[];
+    /** Fingerprints of inhibiting alerts. */
+    inhibited_by: string[];
+    /** Time intervals of maintenance. */
+    muted_by: string[];
+};
+
+export type AlertStatus = {
+    state: "active" | "suppressed";
+    silencedBy: string[];
+    inhibitedBy: string[];
+    mutedBy: string[];
+};
+
+export type AlertingSummaryAnswer = {
+    failing_receivers: FailingReceiver[];
+    /** Why the files are not in use; the previous ones still are. */
+    configuration_error: string | null;
+    /** Probable mistakes in the files that are in use. */
+    configuration_warnings: string[];
+    /** Why the store is unavailable. No rules are evaluated then. */
+    store_error: string | null;
+    /** The process that evaluates rules; null if there is none. */
+    leader: string | null;
+    /** Whether that is the process that answers. */
+    is_leader: boolean;
+    /** Whether the leader has other files than the process that answers. */
+    files_differ: boolean;
+    /** Keys of the rule groups whose evaluations are overdue. */
+    groups_behind: string[];
+    /** Number of open incidents by severity. */
+    incidents: {
+        info: number;
+        warning: number;
+        error: number;
+        critical: number;
+    };
+    /** Number of firing alerts. */
+    firing: number;
+    /** Highest severity of the firing alerts of each node of the map. */
+    nodes: {
+        [key: string]: "info" | "warning" | "error" | "critical";
+    };
+    /** Whether this client may acknowledge, silence and change rules. */
+    can_write: boolean;
+    /** Latest event of an alert, incident, silence or notification. */
+    changed: string | null;
+};
+
+export type AlertmanagerError = string;
+
+export type AlertmanagerStatus = {
+    cluster: {
+        [key: string]: string | string[];
+    };
+    config: {
+        [key: string]: string;
+    };
+    uptime: string;
+    versionInfo: {
+        [key: string]: string;
+    };
+};
+
+export type AlertsAnswer = {
+    alerts: AlertAnswer[];
+    meta: ListMeta;
+};
+
+export type AlertsPanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** discriminator enum property added by openapi-typescript */
+    type: "alerts";
+};
+
+export type Alive = {
+    status: "ok";
+};
+
+export type Analysis = {
+    /** sampled: estimated from the shortest paths from `pivots` nodes. */
+    betweenness: "exact" | "sampled";
+    pivots: number | null;
+    closeness: "exact" | "left out";
+    /** modularity: Louvain's method, weighted by calls. components: connected components. */
+    clusters: "modularity" | "components";
+    /** Number of analysed nodes that are not in the answer. */
+    nodes_left_out: number;
+    /** Number of analysed edges that are not in the answer. */
+    edges_left_out: number;
+};
+
+export type AttemptAnswer = {
+    /** Entry of the receiver, such as webhook[0]. */
+    integration: string;
+    at: string;
+    delivered: boolean;
+    /** The recipient's answer or the error, without secrets. */
+    response: string;
+    /** Whether a retry would fail too. */
+    permanent: boolean;
+};
+
+export type AttributeDifference = {
+    /** Name as written in a filter. */
+    attribute: string;
+    /** The first 256 characters. */
+    value: string;
+    /** Number of selected spans with this value, in the sample. */
+    selected: number;
+    rest: number;
+    selected_share: number;
+    rest_share: number;
+    /** Probability of such a difference by chance (z-test of two proportions). */
+    p_value: number;
+    /** Whether it is below 1 % after correction for the number of comparisons. */
+    significant: boolean;
+};
+
+export type AttributeValue = {
+    /** The first 256 characters. */
+    value: string;
+    /** Type in filters. A word is a value of `kind` or `status`. */
+    type: "string" | "number" | "boolean" | "duration" | "word";
+    /** The value as written in a filter, with quotes if needed; null if the value is longer than 256 characters. */
+    literal: string | null;
+    /** Number of spans of the sample that have it. */
+    seen: number;
+};
+
+export type AttributesAnswer = {
+    attributes: SpanAttribute[];
+    /** Size of the sample, taken from the end of the range: at most 50,000 spans. */
+    looked_at: number;
+    meta: Meta;
+};
+
+export type AuditRecord = {
+    /** When the record was written, in nanoseconds since 1970. */
+    at: string;
+    /** Name of the user or token; empty if the client was not identified. */
+    actor: string;
+    /** How the client was identified. */
+    method: string;
+    address: string;
+    action: string;
+    /** Empty if the action concerns no single tenant. */
+    tenant: string;
+    target: string;
+    /** allowed or refused. */
+    outcome: string;
+    /** How often it happened. Reads have one record for each user, tenant and hour. */
+    count: number;
+    /** Id of the process that has written the record. */
+    chain: string;
+    /** Position in the chain. */
+    number: number;
+    hash: string;
+};
+
+export type AuditRecords = {
+    records: AuditRecord[];
+    /** Whether the limit left out older records. */
+    truncated: boolean;
+};
+
+export type AuditVerification = {
+    records: number;
+    chains: number;
+    /** Empty if the log is intact. */
+    faults: string[];
+};
+
+export type Backlog = {
+    /** Null if unknown. */
+    messages: number | null;
+    /** The broker's metric. Null if `messages` is an estimate from spans. */
+    metric: string | null;
+    /** Why spans allow no estimate. */
+    no_estimate: ("no_producers" | "no_consumers" | "no_wait_times" | "more_received" | "temporary") | null;
+};
+
+export type BacklogSeries = {
+    /** Consumer group of Kafka, or virtual host of RabbitMQ. Null for an estimate. */
+    group: string | null;
+    messages: (number | null)[];
+};
+
+export type BaselineAnswer = {
+    name: string;
+    expr: string;
+    /** Those that left their range most often come first. */
+    series: BaselineSeries[];
+    /** Why there are no series. */
+    error: string | null;
+    meta: ListMeta;
+};
+
+export type BaselineSeries = {
+    labels: {
+        [key: string]: string;
+    };
+    values: (number | null)[];
+    low: (number | null)[];
+    high: (number | null)[];
+};
+
+export type BaselinesAnswer = {
+    times: string[];
+    baselines: BaselineAnswer[];
+};
+
+export type BuildInfo = {
+    /** The version of Tempo whose API this is. */
+    version: string;
+    /** The version of this service. */
+    revision: string;
+    branch: string;
+    buildUser: string;
+    buildDate: string;
+    goVersion: string;
+};
+
+export type Caller = {
+    /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
+    rate: number;
+    /** Set if the range begins long before the first request: the minute of that request, from which on `rate` is computed. Nanoseconds since 1970. */
+    rate_since: string | null;
+    /** Set if steady requests stopped long before the end of the range: the end of their last minute, up to which `rate` is computed. Nanoseconds since 1970. */
+    rate_until: string | null;
+    calls: number;
+    errors: number;
+    /** Errors divided by calls, 0 to 1. */
+    error_ratio: number;
+    latency_ns: Latency;
+    /** Sum of the durations. */
+    total_ns: number;
+    service: string;
+};
+
+export type CandidateAnswer = {
+    node: string;
+    /** Its share of the failures or of the additional time, from 0 to 1. */
+    share: number;
+};
+
+export type CatalogueAnswer = {
+    metrics: MetricEntry[];
+    /** Number of metrics on all pages. */
+    total: number;
+    /** Parameter for the next page; null on the last page. */
+    cursor: string | null;
+    meta: Meta;
+};
+
+export type CauseAnswer = {
+    node: string;
+    verdict: "likely" | "unclear";
+    basis: "failures" | "latency" | "alerts";
+    summary: string;
+    failed_traces: number;
+    /** Failed traces in which the failure began at the node. */
+    began_here: number;
+    /** Additional time per request in the node. */
+    added_ms: number;
+    /** Ids of examples. */
+    traces: string[];
+    candidates: CandidateAnswer[];
+    changes: NewVersionAnswer[];
+    new_edges: NewEdgeAnswer[];
+};
+
+export type Centrality = {
+    /** Number of neighbours divided by n - 1. */
+    degree: number;
+    /** Freeman's betweenness: the mean share of shortest paths between two other nodes that lead through this node. */
+    betweenness: number;
+    /** Wasserman and Faust's closeness: r / d * r / (n - 1) for r reachable nodes with a total distance d. Null if there are too many nodes, see `analysis`. */
+    closeness: number | null;
+};
+
+export type Change = {
+    /** rate, error_ratio, or a percentile such as server_ns.p95. */
+    measure: string;
+    before: number;
+    after: number;
+};
+
+export type ChangedEdge = {
+    before: Edge;
+    after: Edge;
+    changes: Change[];
+    versions_before: Versions;
+    versions_after: Versions;
+};
+
+export type CheckAnswer = {
+    name: string;
+    type: string;
+    target: string;
+    service: string | null;
+    source: "file" | "api";
+    paused: boolean;
+    interval_ns: number;
+    labels: {
+        [key: string]: string;
+    };
+    state: "down" | "partial" | "unknown" | "up" | "paused";
+    /** Start of the state; null if the check is paused or has never run. */
+    since: string | null;
+    locations_total: number;
+    locations_up: number;
+    duration_ns: Durations | null;
+    locations: LocationAnswer[];
+    uptime: Uptime;
+    /** The earliest expiry that a location reports. */
+    certificate_expires: string | null;
+    /** The worst known state in each step of the last day, oldest first; null if nothing is recorded. */
+    timeline: (("down" | "partial" | "unknown" | "up" | "paused") | null)[];
+};
+
+export type CheckDefinitionAnswer = {
+    name: string;
+    source: "file" | "api";
+    /** The keys of the checks file, with *** for secrets. Null if the check was deleted. */
+    definition: {
+        [key: string]: unknown;
+    } | null;
+};
+
+export type CheckDetails = {
+    check: CheckAnswer;
+    /** Start of each step. */
+    times: string[];
+    step_ns: number;
+    history: StateShares;
+    /** Uptime in the time range. */
+    uptime: number | null;
+    series: LocationSeries[];
+    /** The latest failed runs in the time range, newest first. */
+    failures: LocationAnswer[];
+    meta: ChecksMeta;
+};
+
+export type CheckSummary = {
+    name: string;
+    type: string;
+    target: string;
+    service: string | null;
+    source: "file" | "api";
+    paused: boolean;
+    interval_ns: number;
+    labels: {
+        [key: string]: string;
+    };
+    state: "down" | "partial" | "unknown" | "up" | "paused";
+    /** Start of the state; null if the check is paused or has never run. */
+    since: string | null;
+    locations_total: number;
+    locations_up: number;
+    duration_ns: Durations | null;
+    locations: LocationAnswer[];
+};
+
+export type ChecksAnswer = {
+    checks: CheckAnswer[];
+    meta: ChecksMeta;
+};
+
+export type ChecksMeta = {
+    /** Number of matching items before the limit. */
+    total: number;
+    /** Whether a limit left out results. */
+    truncated: boolean;
+    /** Number of checks in each state, before filters. */
+    counts: {
+        down: number;
+        partial: number;
+        unknown: number;
+        up: number;
+        paused: number;
+    };
+    /** Locations that have agents or that checks name. */
+    locations: string[];
+    /** Why the checks file is invalid. Its last valid version stays in force. */
+    error: string | null;
+    /** Whether this client may change checks. */
+    may_write: boolean;
+    /** Whether this client may pause and resume checks. */
+    may_pause: boolean;
+    /** The member that sends notifications; null without `members` or a majority. */
+    primary: string | null;
+    /** Number of the election that the primary has won. */
+    epoch: number | null;
+    timeline_from: string;
+    timeline_step_ns: number;
+};
+
+export type ClockCorrection = {
+    /** Add this to the times that were sent. */
+    offset_ns: number;
+    /** Span ids. */
+    spans: string[];
+};
+
+export type ClockSkew = {
+    caller: string;
+    callee: string;
+    /** Correction of the callee's times; 0 if no offset explains all calls. */
+    offset_ns: number;
+    /** The least offset that is compatible with all calls. */
+    earliest_ns: number;
+    /** The greatest offset that is compatible with all calls; null if the callee may have waited. */
+    latest_ns: number | null;
+    calls: number;
+    /** Number of calls that are impossible with the original times. */
+    impossible_calls: number;
+};
+
+export type Cluster = {
+    /** Number of the cluster in this answer, from 0 for the largest. */
+    id: number;
+    nodes: QueryPlaceAnswer[];
+    calls_inside: number;
+    /** Calls to and from nodes of other clusters. */
+    calls_across: number;
+};
+
+export type Column = {
+    /** PromQL. */
+    expr: string;
+    /** Name of a series, with `{{label}}` for its labels. Default: all labels. */
+    legend: string;
+    /** Default: the unit of the panel. */
+    unit: string;
+};
+
+export type Comparison = {
+    trace_id: string;
+    duration_ns: number;
+    /** Number of base traces. */
+    base_traces: number;
+    /** Median duration of the base traces. */
+    base_duration_ns: number;
+    /** The 500 greatest differences in time, sorted. */
+    differences: PathDifference[];
+    meta: Meta;
+};
+
+export type ConfiguredGroupAnswer = {
+    /** Source and name, separated by a semicolon. */
+    key: string;
+    name: string;
+    /** Path of the file, or builtin, analysis or api. */
+    source: string;
+    interval_ns: number;
+    paused: boolean;
+    /** The last evaluated instant. */
+    evaluated: string | null;
+    /** Whether evaluations are overdue. */
+    behind: boolean;
+    rules: RuleAnswer[];
+    /** True once the group is stored, false once it is deleted. */
+    configured: boolean;
+};
+
+export type Consumer = {
+    /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
+    rate: number;
+    /** Set if the range begins long before the first request: the minute of that request, from which on `rate` is computed. Nanoseconds since 1970. */
+    rate_since: string | null;
+    /** Set if steady requests stopped long before the end of the range: the end of their last minute, up to which `rate` is computed. Nanoseconds since 1970. */
+    rate_until: string | null;
+    /** Received messages. A batch counts as the messages that it links to. */
+    calls: number;
+    errors: number;
+    /** Share of the receiving or processing spans that failed, 0 to 1. */
+    error_ratio: number;
+    name: string;
+    type: "service" | "database" | "messaging" | "external" | "user";
+    /** Durations of receiving or processing. */
+    latency_ns: Latency;
+    /** Time from the end of sending to the start of receiving. */
+    wait_ns: Latency;
+    /** Set if the consumer is behind: p95 of the wait time in the last five minutes of the range, from 30 s on. It is `edge_lookback` if the wait time grew beyond that, because it cannot be measured then. */
+    behind_ns: number | null;
+    /** The last minute in which it received a message, nanoseconds since 1970. */
+    last_seen: string;
+};
+
+export type ConsumerSeries = {
+    name: string;
+    type: "service" | "database" | "messaging" | "external" | "user";
+    received: number[];
+    wait_p95_ns: (number | null)[];
+};
+
+export type CriticalPaths = {
+    traces: number;
+    /** Total duration of the critical paths. */
+    duration_ns: number;
+    /** Sorted by their share. */
+    services: ServiceShare[];
+    /** The 100 with the greatest share, sorted. */
+    operations: OperationShare[];
+    meta: Meta;
+};
+
+export type CriticalSegment = {
+    span_id: string;
+    service: string;
+    operation: string;
+    /** Nanoseconds since 1970. */
+    start: string;
+    duration_ns: number;
+};
+
+export type Dashboard = {
+    /** Version of this format. */
+    version: 1;
+    name: string;
+    description: string;
+    /** Minimum time between two refreshes while data arrives. 0: no refresh. */
+    refresh_seconds: number;
+    variables: Variable[];
+    panels: (PromqlPanel | GaugePanel | TablePanel | MetricPanel | LatencyPanel | HeatmapPanel | ServiceMapPanel | TopologyPanel | AlertsPanel | TextPanel)[];
+};
+
+export type DashboardAnswer = {
+    id: string;
+    /** Whether it is part of Spanhouse, and read-only. */
+    shipped: boolean;
+    /** Nanoseconds since 1970; null if it is shipped. */
+    updated: string | null;
+    /** Increases with each change. */
+    revision: number;
+    /** Whether this client may change dashboards. */
+    can_write: boolean;
+    dashboard: Dashboard;
+};
+
+export type DashboardFile = {
+    [key: string]: unknown;
+};
+
+export type DashboardList = {
+    /** Those of the tenant by name, then the shipped ones. */
+    dashboards: DashboardSummary[];
+    /** Whether this client may change dashboards and saved views. */
+    can_write: boolean;
+};
+
+export type DashboardSummary = {
+    id: string;
+    /** Whether it is part of Spanhouse, and read-only. */
+    shipped: boolean;
+    /** Nanoseconds since 1970; null if it is shipped. */
+    updated: string | null;
+    name: string;
+    description: string;
+    panels: number;
+};
+
+export type Database = {
+    /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
+    rate: number;
+    /** Set if the range begins long before the first request: the minute of that request, from which on `rate` is computed. Nanoseconds since 1970. */
+    rate_since: string | null;
+    /** Set if steady requests stopped long before the end of the range: the end of their last minute, up to which `rate` is computed. Nanoseconds since 1970. */
+    rate_until: string | null;
+    calls: number;
+    errors: number;
+    /** Errors divided by calls, 0 to 1. */
+    error_ratio: number;
+    latency_ns: Latency;
+    /** Sum of the durations. */
+    total_ns: number;
+    name: string;
+    /** failing: at least 5 % of the calls failed. slower: p95 is at least twice that of the previous period, and 5 ms more. Both need ten stored calls. */
+    state: "failing" | "slower" | "ok";
+    /** Latency in the period of the same length before the range. */
+    previous_latency_ns: Latency;
+    /** Sorted by calls. */
+    callers: Caller[];
+};
+
+export type DatabaseAnswer = {
+    database: Database;
+    points: DatabasePoint[];
+    step_ns: number;
+    meta: Meta;
+};
+
+export type DatabasePoint = {
+    /** Start of the step, nanoseconds since 1970. */
+    t: string;
+    calls: number;
+    errors: number;
+    latency_ns: Latency;
+};
+
+export type DatabasesAnswer = {
+    databases: Database[];
+    meta: Meta;
+};
+
+export type Deleted = {
+    id: string;
+};
+
+export type DependenciesResponse = {
+    dependencies: JaegerDependency[];
+};
+
+export type Dependency = {
+    name: string;
+    type: "service" | "database" | "messaging" | "external" | "user";
+    /** unknown if it has neither requests nor a check with a known state. */
+    status: "healthy" | "degraded" | "unhealthy" | "unknown";
+    /** Why it is not healthy, worst first. */
+    reasons: string[];
+    requests: number;
+    errors: number;
+    latency_ns: Latency;
+    /** Its checks, worst first. */
+    checks: CheckSummary[];
+    /** Number of calls on the shortest path from the service to it. */
+    depth: number;
+};
+
+export type DistributionAnswer = {
+    /** Number of nodes that report the value. */
+    count: number;
+    avg: number;
+    min: number;
+    max: number;
+    p50: number;
+    p90: number;
+    p99: number;
+};
+
+export type Durations = {
+    avg: number;
+    min: number;
+    max: number;
+};
+
+export type Edge = {
+    /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
+    rate: number;
+    /** Set if the range begins long before the first request: the minute of that request, from which on `rate` is computed. Nanoseconds since 1970. */
+    rate_since: string | null;
+    /** Set if steady requests stopped long before the end of the range: the end of their last minute, up to which `rate` is computed. Nanoseconds since 1970. */
+    rate_until: string | null;
+    calls: number;
+    /** Calls whose client or server span has the status error. */
+    errors: number;
+    /** Calls that repeat another call (http.request.resend_count). */
+    retries: number;
+    /** Durations of the caller's CLIENT or PRODUCER spans. */
+    client_ns: Latency;
+    /** Durations of the callee's spans. */
+    server_ns: Latency;
+    /** The caller's duration minus the callee's: network and waiting. For messages, the time in queue, from the end of sending to the start of receiving. */
+    gap_ns: Latency;
+    client: string;
+    client_type: "service" | "database" | "messaging" | "external" | "user";
+    server: string;
+    server_type: "service" | "database" | "messaging" | "external" | "user";
+    /** messaging: to, from or through a queue. database, external: to a peer that sends no spans. rpc: to a service. internal: to a service, but neither span is a CLIENT or SERVER span. */
+    connection: "rpc" | "messaging" | "database" | "external" | "internal";
+    /** Errors divided by calls, 0 to 1. */
+    error_ratio: number;
+    /** Calls without a span of the callee: those to peers that send no spans. */
+    unmatched: number;
+    /** Distinct trace ids: of the slowest call, of a typical call (the median of the busiest minute, hour or day), and of the slowest failed call. */
+    exemplars: string[];
+};
+
+export type EdgeAnswer = {
+    client: string;
+    server: string;
+    series: EdgeSeries[];
+    step_ns: number;
+    meta: Meta;
+};
+
+export type EdgePoint = {
+    calls: number;
+    /** Calls whose client or server span has the status error. */
+    errors: number;
+    /** Calls that repeat another call (http.request.resend_count). */
+    retries: number;
+    /** Durations of the caller's CLIENT or PRODUCER spans. */
+    client_ns: Latency;
+    /** Durations of the callee's spans. */
+    server_ns: Latency;
+    /** The caller's duration minus the callee's: network and waiting. For messages, the time in queue, from the end of sending to the start of receiving. */
+    gap_ns: Latency;
+    /** Start of the step, nanoseconds since 1970. */
+    t: string;
+};
+
+export type EdgeSeries = {
+    calls: number;
+    /** Calls whose client or server span has the status error. */
+    errors: number;
+    /** Calls that repeat another call (http.request.resend_count). */
+    retries: number;
+    /** Durations of the caller's CLIENT or PRODUCER spans. */
+    client_ns: Latency;
+    /** Durations of the callee's spans. */
+    server_ns: Latency;
+    /** The caller's duration minus the callee's: network and waiting. For messages, the time in queue, from the end of sending to the start of receiving. */
+    gap_ns: Latency;
+    connection: "rpc" | "messaging" | "database" | "external" | "internal";
+    client_type: "service" | "database" | "messaging" | "external" | "user";
+    server_type: "service" | "database" | "messaging" | "external" | "user";
+    /** Trace ids, as on the service map. */
+    exemplars: string[];
+    points: EdgePoint[];
+};
+
+export type EndedSessions = {
+    sessions: number;
+};
+
+export type ErrorCount = {
+    /** Start of the step, nanoseconds since 1970. */
+    t: string;
+    count: number;
+};
+
+export type ErrorGroup = {
+    /** Hash of the service, type, message and frames. */
+    id: string;
+    service: string;
+    type: string;
+    /** Message with ? instead of numbers, ids and quoted texts. An exception without a message has that of its span's status, or else of the caller's status. */
+    message: string;
+    /** Original message of the latest exception. */
+    example: string;
+    /** The three innermost stack frames without line numbers, the innermost first. */
+    frames: string[];
+    count: number;
+    /** First exception in the time range, nanoseconds since 1970; for the very first, see /api/v1/errors/first. */
+    first_seen: string;
+    last_seen: string;
+    /** Values of service.version. */
+    versions: string[];
+    /** Names of the spans that recorded the exceptions; at most ten. */
+    operations: string[];
+    /** Ids of the latest traces; at most five. */
+    traces: string[];
+    /** Steps with exceptions. */
+    counts: ErrorCount[];
+};
+
+export type ErrorsAnswer = {
+    groups: ErrorGroup[];
+    /** Number of all groups. */
+    total: number;
+    /** Number of exceptions in all groups. */
+    exceptions: number;
+    step_ns: number;
+    meta: Meta;
+};
+
+export type EventAnswer = {
+    at: string;
+    type: "opened" | "fired" | "resolved" | "severity" | "cause" | "acknowledged" | "notified" | "ended";
+    text: string;
+};
+
+export type Expectations = {
+    status: number | string | (number | string)[];
+    body: string | null;
+    body_excludes: string | null;
+    body_matches: string | null;
+    body_json: string[];
+    reads: string | null;
+    within: string | null;
+    lag: number | null;
+    certificate: string;
+};
+
+export type FailingReceiver = {
+    receiver: string;
+    since: string;
+    response: string;
+};
+
+export type FailurePath = {
+    /** The failed span, none of whose children failed. */
+    origin: SpanName;
+    /** Type and message of its exception, or the description of its status. */
+    message: string;
+    /** Failed spans from the origin upwards; at most 1,000. */
+    path: SpanName[];
+    reached_root: boolean;
+};
+
+export type FindTraceSummariesResponse = {
+    summaries: JaegerTraceSummary[];
+};
+
+export type FirstError = {
+    /** Id of the group, as in /api/v1/errors. */
+    id: string;
+    /** Time of the first stored exception, nanoseconds since 1970. */
+    first_seen: string;
+};
+
+export type FirstErrorsAnswer = {
+    groups: FirstError[];
+    meta: Meta;
+};
+
+export type FleetAnswer = {
+    level: "region" | "zone";
+    total: MonitorsSummaryAnswer;
+    groups: GroupAnswer[];
+    links: LinkAnswer[];
+};
+
+export type ForecastPoint = {
+    /** Start of the step, nanoseconds since 1970. */
+    t: string;
+    value: number;
+    low: number;
+    high: number;
+};
+
+export type GatewayError = {
+    /** The status of the answer. */
+    httpCode: number;
+    message: string;
+};
+
+export type GatewayRefusal = {
+    error: GatewayError;
+};
+
+export type GaugePanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** Query the metrics of Spanhouse itself, in the tenant `_spanhouse`. */
+    own_metrics: boolean;
+    queries: Query[];
+    /** Of the values: `ns`, `us`, `ms`, `s`, `min`, `h`, `By` (bytes), `%` (0 to 100), `ratio` (0 to 1, shown in percent), or any other text. It can end in `/s`. */
+    unit: string;
+    /** discriminator enum property added by openapi-typescript */
+    type: "gauge";
+    /** With an arc from min to max, or only the number. */
+    display: "gauge" | "value";
+    /** last: the value at the end of the time range. The others combine its steps. */
+    reduce: "last" | "mean" | "min" | "max" | "sum";
+    min: number;
+    /** Default: 100 %, or a round number above values and thresholds. */
+    max: number | null;
+    thresholds: Threshold[];
+};
+
+export type GetCapabilitiesResponse = {
+    search: SearchCapabilities;
+};
+
+export type GetOperationsResponse = {
+    operations: JaegerOperation[];
+};
+
+export type GetServicesResponse = {
+    services: string[];
+};
+
+export type GettableAlert = {
+    fingerprint: string;
+    labels: {
+        [key: string]: string;
+    };
+    annotations: {
+        [key: string]: string;
+    };
+    startsAt: string;
+    endsAt: string;
+    updatedAt: string;
+    generatorURL: string;
+    receivers: ReceiverName[];
+    status: AlertStatus;
+};
+
+export type GettableAlerts = GettableAlert[];
+
+export type GettableGroup = {
+    labels: {
+        [key: string]: string;
+    };
+    routeLabels: {
+        [key: string]: string;
+    };
+    receiver: ReceiverName;
+    alerts: GettableAlert[];
+};
+
+export type GettableGroups = GettableGroup[];
+
+export type GettableReceiver = {
+    name: string;
+    labels: {
+        [key: string]: string;
+    };
+};
+
+export type GettableSilence = {
+    id: string;
+    matchers: SilenceMatcher[];
+    startsAt: string;
+    endsAt: string;
+    updatedAt: string;
+    createdBy: string;
+    comment: string;
+    annotations: {
+        [key: string]: string;
+    };
+    status: SilenceStatus;
+};
+
+export type GettableSilences = GettableSilence[];
+
+export type GroupAnswer = {
+    /** Empty for nodes without a region, and for regions that are too small to be sent. */
+    region: string;
+    /** Empty at the level `region`, and otherwise as for `region`. */
+    zone: string;
+    /** By the rules for regions of the topology; `unknown` without nodes. */
+    status: "critical" | "degraded" | "unknown" | "healthy";
+    nodes_total: number;
+    /** Number of nodes with each status. */
+    nodes: {
+        down: number;
+        not_reporting: number;
+        unhealthy: number;
+        degraded: number;
+        healthy: number;
+        stopped: number;
+    };
+    /** Share of the watchers inside the group that reach their node; 1 if none. */
+    connectivity: number;
+    cpu: DistributionAnswer | null;
+    memory: DistributionAnswer | null;
+    /** Of the fullest file system of each node. */
+    disk: DistributionAnswer | null;
+    /** Number of checks with each agreed state. */
+    checks: {
+        down: number;
+        partial: number;
+        unknown: number;
+        up: number;
+        paused: number;
+    };
+    /** Whether `nodes` of this instance lists nodes of the group. */
+    is_local: boolean;
+    /** Time of the oldest part of the data. */
+    at: string;
+    age_ns: number;
+    /** Whether a sender of this group has stopped sending. Its last data is shown. */
+    is_old: boolean;
+    /** Page of the instance that has the nodes; null if local or not configured. */
+    url: string | null;
+};
+
+export type GroupValue = {
+    /** Null for attributes that its series do not have. */
+    group: {
+        [key: string]: string | null;
+    };
+    /** Null if there is none in the range. */
+    value: number | ("NaN" | "Infinity" | "-Infinity") | null;
+    /** For percentiles and extremes of histograms: lower bound of the observation, if it is known. */
+    low: number | ("NaN" | "Infinity" | "-Infinity") | null;
+    /** Upper bound of the observation. */
+    high: number | ("NaN" | "Infinity" | "-Infinity") | null;
+    /** The value of the earlier range; null without compare. */
+    previous: number | ("NaN" | "Infinity" | "-Infinity") | null;
+    /** Relative to the earlier value: 0.05 for 5 % more; null from 0. */
+    change: number | ("NaN" | "Infinity" | "-Infinity") | null;
+    /** Verdict on the change; null without both values. */
+    verdict: ("up" | "down" | "stable") | null;
+};
+
+export type HandoverBody = {
+    /** Name of a member. */
+    to: string;
+};
+
+export type HeatmapAnswer = {
+    /** From the shortest duration to the longest, without gaps. */
+    rows: HeatmapRow[];
+    columns: HeatmapColumn[];
+    step_ns: number;
+    scale: number;
+    meta: Meta;
+};
+
+export type HeatmapColumn = {
+    /** Start of the step, nanoseconds since 1970. */
+    t: string;
+    /** Number of spans for each row. */
+    counts: number[];
+};
+
+export type HeatmapPanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** Default: all services. */
+    service: string;
+    operation: string;
+    /** A filter on spans. */
+    q: string;
+    /** Only requests, or all spans. */
+    spans: "entry" | "all";
+    /** discriminator enum property added by openapi-typescript */
+    type: "heatmap";
+};
+
+export type HeatmapRow = {
+    above_ns: number;
+    up_to_ns: number;
+    n: number;
+    /** Id of the latest trace with such a span; null without exemplars. */
+    exemplar: string | null;
+};
+
+export type ImportAnswer = {
+    id: string;
+    /** Whether it is part of Spanhouse, and read-only. */
+    shipped: boolean;
+    /** Nanoseconds since 1970; null if it is shipped. */
+    updated: string | null;
+    /** Increases with each change. */
+    revision: number;
+    /** Whether this client may change dashboards. */
+    can_write: boolean;
+    dashboard: Dashboard;
+    /** What was left out or changed. */
+    notes: string[];
+};
+
+export type IncidentAnswer = {
+    id: string;
+    status: "firing" | "acknowledged" | "resolved";
+    /** Whether it is open, but no alert fires. It ends after five such minutes. */
+    recovering: boolean;
+    severity: "info" | "warning" | "error" | "critical";
+    title: string;
+    started: string;
+    ended: string | null;
+    /** Number of its alerts. */
+    alerts: number;
+    services: string[];
+    acknowledged: AcknowledgementAnswer | null;
+    cause: CauseAnswer | null;
+    /** Id of the incident that took over its alerts. */
+    merged_into: string | null;
+};
+
+export type IncidentDetailsAnswer = {
+    incident: IncidentAnswer;
+    alerts: AlertAnswer[];
+    history: EventAnswer[];
+    /** Incidents of the 24 hours before it with one of its alerts. */
+    earlier: IncidentAnswer[];
+    notifications: NotificationAnswer[];
+    /** Whether a limit left out parts of the history. */
+    truncated: boolean;
+};
+
+export type IncidentsAnswer = {
+    incidents: IncidentAnswer[];
+    meta: ListMeta;
+};
+
+export type InsightAnswer = {
+    analysis: string;
+    type: string;
+    category: string;
+    summary: string;
+    /** Labels of the series. */
+    series: {
+        [key: string]: string;
+    };
+    /** The numbers behind the summary. */
+    values: {
+        [key: string]: number;
+    };
+    /** Start of the time range that it concerns. */
+    started: string | null;
+    ended: string | null;
+    /** When it was found. */
+    at: string;
+    /** Whether the analysis still finds it. */
+    current: boolean;
+};
+
+export type InsightsAnswer = {
+    insights: InsightAnswer[];
+    meta: ListMeta;
+};
+
+export type Inspected = {
+    /** Number of rows that the engine read. */
+    inspectedSpans: string;
+};
+
+export type Invitation = {
+    /** The link without the address of the server. It cannot be shown again. */
+    invitation: string;
+};
+
+export type InvitationBody = {
+    invitation: string;
+};
+
+export type Invited = {
+    name: string;
+};
+
+export type JaegerDependencies = {
+    total: number;
+    limit: 0;
+    offset: 0;
+    errors: null;
+    data: JaegerDependency[];
+};
+
+export type JaegerDependency = {
+    parent: string;
+    child: string;
+    callCount: number;
+};
+
+export type JaegerError = {
+    /** The status of the answer. */
+    code: number;
+    msg: string;
+};
+
+export type JaegerNames = {
+    total: number;
+    limit: 0;
+    offset: 0;
+    errors: null;
+    data: string[];
+};
+
+export type JaegerOperation = {
+    name: string;
+    /** Empty for the kind unspecified. */
+    spanKind: string;
+};
+
+export type JaegerOperations = {
+    total: number;
+    limit: 0;
+    offset: 0;
+    errors: null;
+    data: JaegerOperation[];
+};
+
+export type JaegerRefusal = {
+    data: null;
+    total: 0;
+    limit: 0;
+    offset: 0;
+    errors: JaegerError[];
+};
+
+export type JaegerServiceSummary = {
+    name: string;
+    spanCount: number;
+    /** Spans with the status error. */
+    errorSpanCount: number;
+};
+
+export type JaegerTraceSummary = {
+    traceId: string;
+    rootServiceName: string;
+    rootOperationName: string;
+    minStartTimeUnixNano: string;
+    maxEndTimeUnixNano: string;
+    spanCount: number;
+    /** Spans with the status error. */
+    errorSpanCount: number;
+    /** Spans whose parent is missing. */
+    orphanSpanCount: number;
+    /** Sorted by name. */
+    services: JaegerServiceSummary[];
+};
+
+export type Latency = {
+    p50: number | null;
+    p90: number | null;
+    p95: number | null;
+    p99: number | null;
+    max: number | null;
+    /** Number of stored values. */
+    n: number;
+    /** Maximum relative error of the percentiles; 0 if computed from spans. */
+    error: number;
+};
+
+export type LatencyAnswer = {
+    series: Series[];
+    step_ns: number;
+    /** Maximum relative error of the percentiles; 0 if computed from spans. */
+    error: number;
+    meta: Meta;
+};
+
+export type LatencyPanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** Default: all services. */
+    service: string;
+    operation: string;
+    /** A filter on spans. */
+    q: string;
+    /** Only requests, or all spans. */
+    spans: "entry" | "all";
+    /** discriminator enum property added by openapi-typescript */
+    type: "latency";
+    /** requests and errors are per second. */
+    measure: "requests" | "errors" | "error_rate" | "latency";
+    percentiles: number[];
+    /** service, operation, kind, status or attributes, separated by commas. */
+    group_by: string;
+    /** Maximum number of groups. */
+    limit: number;
+};
+
+export type Line = {
+    /** Change of the value per second. */
+    slope: number;
+    slope_low: number;
+    slope_high: number;
+    /** Fraction of the variance without the season that the line explains, 0 to 1. */
+    r2: number;
+    /** The line at the first step that has a value. */
+    start: number;
+    /** The line at the last step that has a value. */
+    end: number;
+    /** Change from start to end, relative to the start; null from 0. */
+    change: number | null;
+    /** Standard deviation of the values from line and season. */
+    deviation: number;
+};
+
+export type LinkAnswer = {
+    source: MonitorsPlaceAnswer;
+    target: MonitorsPlaceAnswer;
+    /** Number of pairs of a watcher and a node with a known result. */
+    watchers: number;
+    /** Number of these pairs whose last check succeeded. */
+    reachable: number;
+    /** Mean duration of those that succeeded. */
+    duration_ns: number | null;
+};
+
+export type ListMeta = {
+    /** Number of matching items before the limit. */
+    total: number;
+    /** Whether a limit left out results. */
+    truncated: boolean;
+};
+
+export type Location = {
+    /** Value of the attribute region_by; null if the resource does not have it. */
+    region: string | null;
+    /** cloud.availability_zone. */
+    zone: string | null;
+    /** host.name. */
+    host: string | null;
+};
+
+export type LocationAnswer = {
+    location: string;
+    state: "up" | "down" | "unknown";
+    /** Whether the result counts as unknown, because all checks of the location fail. */
+    faulty: boolean;
+    /** When the run was due; null if the location has no fresh result. */
+    at: string | null;
+    duration_ns: number | null;
+    /** Type of the error, such as timeout. */
+    error: string | null;
+    /** The error in words, or that no agent has this location. */
+    message: string | null;
+    /** The phase that failed. */
+    phase: string | null;
+    trace_id: string | null;
+};
+
+export type LocationSeries = {
+    location: string;
+    /** Share of the runs that were up. */
+    success: (number | null)[];
+    duration_ns: (number | null)[];
+    /** Durations of the phases of HTTP checks. */
+    phases_ns: {
+        [key: string]: (number | null)[];
+    };
+};
+
+export type LostCalls = {
+    client: string;
+    client_type: "service" | "database" | "messaging" | "external" | "user";
+    server: string;
+    server_type: "service" | "database" | "messaging" | "external" | "user";
+    connection: "rpc" | "messaging" | "database" | "external" | "internal";
+    calls: number;
+    /** The last minute with a call, nanoseconds since 1970. */
+    minute: string;
+    /** Id of a trace with a call in that minute. */
+    trace: string;
+};
+
+export type MapDiff = {
+    new: SeenEdge[];
+    gone: SeenEdge[];
+    changed: ChangedEdge[];
+    /** Number of edges in both windows without a significant change. */
+    unchanged: number;
+    /** Number of edges in both windows with fewer than min_calls stored calls in one. */
+    not_compared: number;
+    /** The earlier window, in whole minutes. */
+    base: RangeAnswer;
+    /** meta.completeness of the earlier window. */
+    base_completeness: number;
+    /** meta.sampling of the earlier window. */
+    base_sampling: Sampling | null;
+    /** meta.left_out of the earlier window: edges that only existed there look new. */
+    base_left_out: RangeAnswer | null;
+    meta: Meta;
+};
+
+export type MatchingTrace = {
+    trace_id: string;
+    root_service: string;
+    root_operation: string;
+    /** Whether the root span is missing; root_service and root_operation are then those of the earliest span. */
+    root_missing: boolean;
+    /** Start of its earliest span, nanoseconds since 1970. */
+    start: string;
+    /** Time between the start of its earliest span and the latest end. */
+    duration_ns: number;
+    spans: number;
+    /** Number of spans with the status error. */
+    errors: number;
+    /** Sorted by name. */
+    services: string[];
+    /** Spans with corrected times. A span that ended more than 30 days before its arrival, or started an hour after it, starts at its arrival. A negative duration becomes 0. */
+    corrected_spans: number;
+    /** Spans of which a part was dropped: the end of texts longer than 64 KiB, lists and maps larger than that, and attributes, events and links after the first 1,024. The OTLP fields for dropped items include them. */
+    truncated_spans: number;
+    /** Id of the first span that matches; null without the parameters matching_span and columns. */
+    matching_span: string | null;
+    /** The first 256 characters of each of `columns`, from the first matching span that has it, or else from the first other span. null if no span has it. */
+    values: (string | null)[];
+};
+
+export type Me = {
+    /** Whether reading needs credentials. */
+    access: "open" | "required";
+    /** How the client was identified. It was not if this is local or anonymous. */
+    method: "password" | "provider" | "token" | "proxy" | "certificate" | "owner" | "local" | "anonymous";
+    name: string;
+    roles: string[];
+    /** The groups that a provider or proxy has named. */
+    groups: string[];
+    /** The tenant of this request, also if no role allows it. */
+    tenant: string;
+    /** Those that the roles allow to read. For roles of all: those with data. */
+    tenants: string[];
+    /** What the client may do in the tenant of this request. */
+    actions: string[];
+    /** False if no user has been created yet. */
+    has_users: boolean;
+    /** Whether the client uses https, or is on the machine of Spanhouse. */
+    is_encrypted: boolean;
+    provider: ProviderAnswer | null;
+};
+
+export type MemberAnswer = {
+    name: string;
+    url: string;
+    /** `unknown` if it is not reachable. */
+    role: "primary" | "standby" | "witness" | "unknown";
+    /** Whether it has responded in the last 15 seconds. */
+    reachable: boolean;
+    /** Whether it is reachable and votes. It does not in its first 15 seconds. */
+    voting: boolean;
+    votes_for: string | null;
+    last_seen: string | null;
+    /** Why the last request to it failed, for example because its list differs. */
+    error: string | null;
+};
+
+export type Meta = {
+    /** Rows that ClickHouse read. */
+    rows_read: number;
+    /** Milliseconds between the request and its response. */
+    elapsed_ms: number;
+    /** When the newest stored data arrived, in nanoseconds since 1970; null if nothing is stored. */
+    freshness: string | null;
+    /** Whether a limit left out results. Further pages do not count as left out. */
+    truncated: boolean;
+    /** The time range that was read, if it was widened. */
+    effective: RangeAnswer | null;
+    /** Share of the SERVER and CONSUMER spans with a parent whose parent is stored; 1 if there are none. */
+    completeness: number | null;
+    /** The finest rollup that was read: minute, five_minutes, hour or day; raw if spans or matched calls were read instead. */
+    tier: ("raw" | "minute" | "five_minutes" | "hour" | "day") | null;
+    /** All rollups that were read. Coarser ones cover whole hours or days of the range and give the same sums. */
+    tiers: ("raw" | "minute" | "five_minutes" | "hour" | "day")[] | null;
+    /** Set if percentiles of metrics were estimated from sketches: the greatest relative error of the two values between which a percentile lies. */
+    error: number | null;
+    /** Set if the range begins before the retention of spans: earlier spans are deleted. Nanoseconds since 1970. */
+    kept_from: string | null;
+    /** Set if spans were sampled. Counts, rates, ratios and percentiles are then weighted to estimate the traffic before sampling; the n of latencies remains the number of stored values. On service maps, this counts calls, not requests. */
+    sampling: Sampling | null;
+    /** The end of the range that is not rolled up yet. Its calls were matched for this request. */
+    live: RangeAnswer | null;
+    /** Set if the end of the range has too many calls to match them for this request. They are missing and appear once they are rolled up, within about two minutes. */
+    left_out: RangeAnswer | null;
+    /** Set if calls to hosts ended in the last seconds: how many are left out until it is known whether a service received them. */
+    waiting: number | null;
+    /** For the part before `live`: spans that arrived before this time are rolled up, later ones follow within seconds. Nanoseconds since 1970. */
+    rolled_up: string | null;
+};
+
+export type MetricAttribute = {
+    /** Name for group_by and q, where it is written as point."…" or resource."…". */
+    name: string;
+    scope: "point" | "resource";
+    key: string;
+    /** Number of series that have it. */
+    series: number;
+    /** The values with the most series, at most 10. */
+    values: string[];
+    /** Number of distinct values. */
+    values_total: number;
+};
+
+export type MetricAttributeValue = {
+    value: string;
+    /** Number of series that have it. */
+    series: number;
+};
+
+export type MetricAttributeValuesAnswer = {
+    values: MetricAttributeValue[];
+    /** Number of values without the limit. */
+    total: number;
+    /** Number of series that have the attribute. */
+    series: number;
+    meta: Meta;
+};
+
+export type MetricAttributesAnswer = {
+    attributes: MetricAttribute[];
+    /** Number of attributes without the limit. */
+    total: number;
+    meta: Meta;
+};
+
+export type MetricEntry = {
+    name: string;
+    type: "gauge" | "sum" | "histogram" | "exponential_histogram" | "summary";
+    unit: string;
+    /** The latest description that was sent. */
+    description: string;
+    /** Whether it is a sum that falls only when counting starts again. */
+    monotonic: boolean;
+    /** Temporalities of its series. */
+    temporalities: ("unspecified" | "delta" | "cumulative")[];
+    /** Services that send it, at most 100. */
+    services: string[];
+    services_total: number;
+    /** Number of series: its cardinality. */
+    series: number;
+    /** When the first data point arrived, nanoseconds since 1970. */
+    first_seen: string;
+    last_seen: string;
+    /** Whether it has as many series as `max_series` allows: new series are rejected. */
+    full: boolean;
+    /** Data points of new series that were rejected in the hours of the range. */
+    refused: number;
+    /** In what other metrics with this name differ (monotonic: other sums). Queries have to specify it. */
+    conflicts: ("type" | "unit" | "monotonic")[];
+};
+
+export type MetricInfo = {
+    name: string;
+    type: "gauge" | "sum" | "histogram" | "exponential_histogram" | "summary";
+    unit: string;
+    /** Whether it is a sum that falls only when counting starts again. */
+    monotonic: boolean;
+    /** Temporalities of its series. They give the same results. */
+    temporalities: ("unspecified" | "delta" | "cumulative")[];
+    description: string;
+    /** The requested aggregation, or the default of the type. */
+    aggregation: string;
+    /** All aggregations of the type; pNN stands for every percentile. */
+    aggregations: string[];
+    /** Function of the values of each series in a step; null for histograms and summaries. */
+    over_time: string | null;
+    /** Unit of the values. */
+    value_unit: string;
+};
+
+export type MetricPanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** discriminator enum property added by openapi-typescript */
+    type: "metric";
+    metric: string;
+    /** Only needed if several metrics share the name, like the next two. */
+    metric_type: string;
+    metric_unit: string;
+    monotonic: "" | "true" | "false";
+    aggregation: string;
+    group_by: string;
+    q: string;
+    limit: number;
+};
+
+export type MetricPoint = {
+    /** Start of the step, nanoseconds since 1970. */
+    t: string;
+    /** Null if there is none in the step. */
+    value: number | ("NaN" | "Infinity" | "-Infinity") | null;
+    /** For percentiles and extremes of histograms: lower bound of the observation, if it is known. */
+    low: number | ("NaN" | "Infinity" | "-Infinity") | null;
+    /** Upper bound of the observation. */
+    high: number | ("NaN" | "Infinity" | "-Infinity") | null;
+    /** The value of the earlier step; null without compare. */
+    previous: number | ("NaN" | "Infinity" | "-Infinity") | null;
+};
+
+export type MetricSeries = {
+    /** Null for attributes that its series do not have. */
+    group: {
+        [key: string]: string | null;
+    };
+    points: MetricPoint[];
+};
+
+export type MetricsQueryAnswer = {
+    metric: MetricInfo;
+    groups: GroupValue[];
+    /** The earlier range; null without compare. */
+    compared_with: RangeAnswer | null;
+    meta: Meta;
+};
+
+export type MetricsRangeAnswer = {
+    metric: MetricInfo;
+    series: MetricSeries[];
+    step_ns: number;
+    /** Number of steps in the moving average; 1 without one. */
+    averaged_steps: number;
+    /** The earlier range; null without compare. */
+    compared_with: RangeAnswer | null;
+    meta: Meta;
+};
+
+export type MissingParent = {
+    span_id: string;
+    children: SpanName[];
+};
+
+export type MonitorsPlaceAnswer = {
+    /** Empty for nodes without a region, and for regions that are too small to be sent. */
+    region: string;
+    /** Empty at the level `region`, and otherwise as for `region`. */
+    zone: string;
+};
+
+export type MonitorsSummaryAnswer = {
+    /** By the rules for regions of the topology; `unknown` without nodes. */
+    status: "critical" | "degraded" | "unknown" | "healthy";
+    nodes_total: number;
+    /** Number of nodes with each status. */
+    nodes: {
+        down: number;
+        not_reporting: number;
+        unhealthy: number;
+        degraded: number;
+        healthy: number;
+        stopped: number;
+    };
+    /** Share of the watchers inside the group that reach their node; 1 if none. */
+    connectivity: number;
+    cpu: DistributionAnswer | null;
+    memory: DistributionAnswer | null;
+    /** Of the fullest file system of each node. */
+    disk: DistributionAnswer | null;
+    /** Number of checks with each agreed state. */
+    checks: {
+        down: number;
+        partial: number;
+        unknown: number;
+        up: number;
+        paused: number;
+    };
+};
+
+export type Network = {
+    total_peers: number;
+    healthy_peers: number;
+    degraded_peers: number;
+    unhealthy_peers: number;
+    /** Mean of the median latencies of all peers with requests; 0 if there are none. */
+    average_latency_ns: number;
+    /** Share of known links that work; 1 without links. A link leads from one node to another, both of them present in the range. It works if a call in the range succeeded. It is known if it works, or if it had min_calls calls in one of the windows. */
+    connectivity: number;
+    /** The time that the answer describes, nanoseconds since 1970. */
+    last_updated: string;
+};
+
+export type NewEdgeAnswer = {
+    client: string;
+    server: string;
+};
+
+export type NewToken = {
+    name: string;
+    /** viewer, editor, admin or sender; with @TENANT for one tenant, else for all. */
+    roles: string[];
+    /** How long the token is valid; by default until it is revoked. */
+    expires: string | null;
+};
+
+export type NewUser = {
+    name: string;
+    /** viewer, editor, admin or sender; with @TENANT for one tenant, else for all. */
+    roles: string[];
+};
+
+export type NewVersionAnswer = {
+    service: string;
+    version: string;
+    since: string;
+};
+
+export type Node = {
+    name: string;
+    type: "service" | "database" | "messaging" | "external" | "user";
+    requests: number;
+    errors: number;
+    latency_ns: Latency;
+    /** SERVER and CONSUMER spans whose parent is not stored: calls from unknown clients. */
+    unmatched: number;
+    /** The name for drawings: control characters are replaced, and a blank name is (no name). */
+    readonly label: string;
+};
+
+export type NodeAnswer = {
+    /** service.instance.id of the agent, which is the label `instance` in PromQL. */
+    id: string;
+    /** The host name, or else the id. */
+    name: string;
+    status: "down" | "not_reporting" | "unhealthy" | "degraded" | "healthy" | "stopped";
+    /** Why the node is not healthy, worst first. */
+    reasons: string[];
+    location: string;
+    region: string;
+    zone: string;
+    /** Address at which watchers check the node. */
+    address: string;
+    os: string;
+    /** Version of the agent. */
+    version: string;
+    /** Version of the checks that the agent runs. */
+    checks_version: string;
+    /** URL to which the agent sends. */
+    collector: string;
+    last_report: string;
+    /** Time between two reports. */
+    interval_ns: number;
+    /** Used share from 0 to 1, as the mean of five minutes; null without points. */
+    cpu: number | null;
+    /** Used share, as for `cpu`. */
+    memory: number | null;
+    /** Used share of the fullest file system, as for `cpu`. */
+    disk: number | null;
+    watchers: WatcherAnswer[];
+};
+
+export type NodeDetailAnswer = {
+    /** service.instance.id of the agent, which is the label `instance` in PromQL. */
+    id: string;
+    /** The host name, or else the id. */
+    name: string;
+    status: "down" | "not_reporting" | "unhealthy" | "degraded" | "healthy" | "stopped";
+    /** Why the node is not healthy, worst first. */
+    reasons: string[];
+    location: string;
+    region: string;
+    zone: string;
+    /** Address at which watchers check the node. */
+    address: string;
+    os: string;
+    /** Version of the agent. */
+    version: string;
+    /** Version of the checks that the agent runs. */
+    checks_version: string;
+    /** URL to which the agent sends. */
+    collector: string;
+    last_report: string;
+    /** Time between two reports. */
+    interval_ns: number;
+    /** Used share from 0 to 1, as the mean of five minutes; null without points. */
+    cpu: number | null;
+    /** Used share, as for `cpu`. */
+    memory: number | null;
+    /** Used share of the fullest file system, as for `cpu`. */
+    disk: number | null;
+    watchers: WatcherAnswer[];
+    /** The minutes of the last hour that have points, oldest first. */
+    history: UsageAnswer[];
+};
+
+export type NodesAnswer = {
+    nodes: NodeAnswer[];
+    /** Number of nodes that match all filters except `status`. */
+    statuses: {
+        down: number;
+        not_reporting: number;
+        unhealthy: number;
+        degraded: number;
+        healthy: number;
+        stopped: number;
+    };
+    meta: ListMeta;
+};
+
+export type NotificationAnswer = {
+    id: string;
+    receiver: string;
+    reason: "changed" | "resolved" | "past" | "repeated" | "escalated" | "flapping" | "test" | "failure";
+    status: "firing" | "resolved";
+    outcome: "due" | "delivered" | "failed" | "superseded" | "skipped";
+    /** Why this member of a group has not sent it. */
+    not_sent_because: string | null;
+    /** Whether an integration has refused it and not accepted it since. */
+    failing: boolean;
+    title: string;
+    cause: string;
+    created: string;
+    finished: string | null;
+    group_labels: {
+        [key: string]: string;
+    };
+    /** Number of its alerts. */
+    alerts: number;
+    alert_names: string[];
+    incidents: string[];
+    attempts: AttemptAnswer[];
+};
+
+export type NotificationsAnswer = {
+    notifications: NotificationAnswer[];
+    /** Names of all configured receivers. */
+    receivers: string[];
+    meta: ListMeta;
+};
+
+export type Operation = {
+    /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
+    rate: number;
+    /** Set if the range begins long before the first request: the minute of that request, from which on `rate` is computed. Nanoseconds since 1970. */
+    rate_since: string | null;
+    /** Set if steady requests stopped long before the end of the range: the end of their last minute, up to which `rate` is computed. Nanoseconds since 1970. */
+    rate_until: string | null;
+    requests: number;
+    errors: number;
+    /** Share of requests with errors, 0 to 1; 0 without requests. */
+    error_ratio: number;
+    latency_ns: Latency;
+    /** Start of its first span of any kind in the range, nanoseconds since 1970. */
+    first_seen: string;
+    /** Start of its last span. Without spans in the range, both times lie before it. */
+    last_seen: string;
+    /** Null without `compare`, or without requests in that period. */
+    previous: Previous | null;
+    /** What stands out, the worst first. Null without `compare`. */
+    marks: ("failing" | "silent" | "slower" | "new")[] | null;
+    /** Set with the mark `slower`. */
+    slowdown: Slowdown | null;
+    operation: string;
+    kind: "unspecified" | "internal" | "server" | "client" | "producer" | "consumer";
+};
+
+export type OperationShare = {
+    service: string;
+    operation: string;
+    kind: string;
+    /** Time in which the trace waited for this operation, not for its children. */
+    critical_ns: number;
+    /** Share of the critical paths: the possible gain. */
+    share: number;
+    /** Time in which none of the children of its spans was running. */
+    self_ns: number;
+    spans: number;
+    /** Number of traces with the operation on their critical path. */
+    traces: number;
+};
+
+export type OperationsAnswer = {
+    /** The values for `environment`. Null without `compare`. */
+    environments: string[] | null;
+    /** The previous period. Null without `compare`. */
+    previous: RangeAnswer | null;
+    meta: Meta;
+    operations: Operation[];
+};
+
+export type Partition = {
+    /** Names of the peers of each part, the largest part first. */
+    parts: string[][];
+    /** Number of calls between the parts in the previous window. */
+    calls: number;
+    /** The latest minute with such a call, nanoseconds since 1970. */
+    last_minute: string;
+    /** The edges with the most of these calls, at most 20. */
+    lost: LostCalls[];
+};
+
+export type PasswordBody = {
+    password: string;
+    invitation: string;
+    current_password: string;
+};
+
+export type PathDifference = {
+    /** Service and operation of each span from the root to these. */
+    path: string[];
+    trace: PathTotals;
+    /** Medians, if there are several base traces. */
+    base: PathTotals;
+    /** Share of the base traces that have such spans. */
+    present: number;
+    /** How much longer these spans took than in the base; negative if less. */
+    slower_ns: number;
+};
+
+export type PathTotals = {
+    spans: number;
+    errors: number;
+    /** Time in which none of their children was running. */
+    self_ns: number;
+};
+
+export type Point = {
+    /** Start of the step, nanoseconds since 1970. */
+    t: string;
+    /** Number of stored spans. */
+    n: number;
+    /** Number of spans before sampling; equal to n without sampling. */
+    requests: number;
+    errors: number;
+    max: number | null;
+} & {
+    [key: string]: number | null;
+};
+
+export type PostableAlert = {
+    labels: {
+        [key: string]: string;
+    };
+    annotations?: {
+        [key: string]: string;
+    };
+    startsAt?: string;
+    endsAt?: string;
+    generatorURL: string | null;
+};
+
+export type PostableAlerts = PostableAlert[];
+
+export type PostableSilence = {
+    id: string | null;
+    matchers: SilenceMatcher[];
+    /** The default is now. */
+    startsAt?: string;
+    endsAt: string;
+    createdBy: string;
+    comment: string;
+    annotations?: {
+        [key: string]: string;
+    };
+};
+
+export type Previous = {
+    requests: number;
+    error_ratio: number;
+    latency_ns: Latency;
+};
+
+export type PrimaryAnswer = {
+    /** Of the answering instance. `single`: it has no `members`, and sends notifications itself. */
+    state: "single" | "primary" | "standby" | "no primary";
+    /** Name of the answering instance. */
+    member: string | null;
+    primary: string | null;
+    /** Number of the election that the primary has won. */
+    epoch: number | null;
+    /** Since when this member is primary, or since when there is none. */
+    since: string | null;
+    /** Number of votes that a primary needs. */
+    majority: number;
+    /** In failover order. */
+    members: MemberAnswer[];
+};
+
+export type ProblemDetails = {
+    type: string;
+    title: string;
+    status: number;
+    detail: string;
+    /** Path of the request. */
+    instance: string;
+    /** Name of the invalid parameter. */
+    parameter: string | null;
+    /** Position of the error in the parameter's value, from 0. */
+    position: number | null;
+    /** Allowed parameters, values or methods. */
+    allowed: string[] | null;
+} & {
+    [key: string]: unknown;
+};
+
+export type Producer = {
+    /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
+    rate: number;
+    /** Set if the range begins long before the first request: the minute of that request, from which on `rate` is computed. Nanoseconds since 1970. */
+    rate_since: string | null;
+    /** Set if steady requests stopped long before the end of the range: the end of their last minute, up to which `rate` is computed. Nanoseconds since 1970. */
+    rate_until: string | null;
+    calls: number;
+    errors: number;
+    /** Errors divided by calls, 0 to 1. */
+    error_ratio: number;
+    name: string;
+    type: "service" | "database" | "messaging" | "external" | "user";
+    /** Durations of sending. */
+    latency_ns: Latency;
+};
+
+export type PrometheusError = {
+    status: "error";
+    errorType: "bad_data" | "execution" | "timeout" | "unavailable" | "internal" | "unauthorized" | "forbidden";
+    error: string;
+};
+
+export type PromqlPanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** Query the metrics of Spanhouse itself, in the tenant `_spanhouse`. */
+    own_metrics: boolean;
+    queries: Query[];
+    /** Of the values: `ns`, `us`, `ms`, `s`, `min`, `h`, `By` (bytes), `%` (0 to 100), `ratio` (0 to 1, shown in percent), or any other text. It can end in `/s`. */
+    unit: string;
+    /** discriminator enum property added by openapi-typescript */
+    type: "promql";
+};
+
+export type ProviderAnswer = {
+    name: string;
+};
+
+export type Query = {
+    /** PromQL. */
+    expr: string;
+    /** Name of a series, with `{{label}}` for its labels. Default: all labels. */
+    legend: string;
+};
+
+export type QueryPlaceAnswer = {
+    name: string;
+    type: "service" | "database" | "messaging" | "external" | "user";
+};
+
+export type Queue = {
+    name: string;
+    /** At the end of the range. stalled: messages are sent, but the consumers have received none for five minutes. behind: a consumer is behind. growing: the broker's backlog rose in each of the last five minutes, to 100 or more. unknown: there is no wait time, and the backlog is unknown or large. */
+    state: "stalled" | "behind" | "growing" | "ok" | "unknown";
+    /** The greatest `behind_ns` of the consumers. */
+    behind_ns: number | null;
+    /** Wait time of all consumers in the whole range. */
+    wait_ns: Latency;
+    backlog: Backlog;
+    /** Sorted by calls. */
+    producers: Producer[];
+    /** Those that are behind first, then by calls. */
+    consumers: Consumer[];
+};
+
+export type QueueAnswer = {
+    queue: Queue;
+    /** Start of each step, nanoseconds since 1970. */
+    times: string[];
+    sent: number[];
+    consumers: ConsumerSeries[];
+    backlog: BacklogSeries[];
+    step_ns: number;
+    meta: Meta;
+};
+
+export type QueuedMessage = {
+    producer: SpanName;
+    consumer: SpanName;
+    waited_ns: number;
+};
+
+export type QueuesAnswer = {
+    queues: Queue[];
+    meta: Meta;
+};
+
+export type RangeAnswer = {
+    from: string;
+    to: string;
+};
+
+export type ReceiverBody = {
+    /** Name of a receiver in the configuration file. */
+    receiver: string;
+};
+
+export type ReceiverName = {
+    name: string;
+};
+
+export type ReceiverNames = GettableReceiver[];
+
+export type Receiving = {
+    otlp_http: string;
+    otlp_grpc: string;
+};
+
+export type Region = {
+    /** Null for peers whose resource does not have the attribute. */
+    region: string | null;
+    /** healthy: health_ratio at least 0.8 and connectivity at least 0.9. degraded: health_ratio at least 0.5, or connectivity at least 0.7. critical: otherwise. */
+    status: "healthy" | "degraded" | "critical";
+    total_peers: number;
+    healthy_peers: number;
+    health_ratio: number;
+    /** Like Network.connectivity, for links within the region. */
+    connectivity: number;
+    /** The same for links to and from other regions; null if there are none. */
+    cross_region_health: number | null;
+    /** The time that the answer describes, nanoseconds since 1970. */
+    last_assessed: string;
+};
+
+export type Release = {
+    service: string;
+    version: string;
+    /** The version that began before this one. */
+    previous: string;
+    /** Start of the first span, nanoseconds since 1970. For ranges above 25 hours, when it arrived. */
+    t: string;
+};
+
+export type ReleasesAnswer = {
+    releases: Release[];
+    /** For each service, the versions that sent data since the start of the range. */
+    versions: {
+        [key: string]: string[];
+    };
+    meta: Meta;
+};
+
+export type RepeatedCalls = {
+    parent: SpanName;
+    service: string;
+    operation: string;
+    calls: number;
+    /** Total duration of the calls. */
+    duration_ns: number;
+    /** true: one after the other (N+1 queries). false: at the same time (fan-out). */
+    in_turn: boolean;
+};
+
+export type ReplayAnswer = {
+    /** One entry for each time that an alert was active, by start. */
+    alerts: AlertAnswer[];
+    /** What the current routes would have sent, without silences and incidents. */
+    notifications: NotificationAnswer[];
+    total_notifications: number;
+    /** Errors of rules. */
+    errors: string[];
+    meta: ListMeta;
+};
+
+export type ReplayBody = {
+    /** Start of the time range. */
+    from: string;
+    /** End of the time range, exclusive; 2106 at most. */
+    to: string;
+    group: RuleGroup | null;
+    /** Key of a group, as in /api/v1/alerts/rules. */
+    key: string | null;
+    /** New groups whose recorded series or alerts the group reads. */
+    other_groups: RuleGroup[];
+    /** Maximum number of results. */
+    limit: number;
+};
+
+export type ReplicaStatus = {
+    shard: string;
+    replica: string;
+    is_up: boolean;
+    /** Age of the oldest insert that it has not fetched. */
+    lag_seconds: number | null;
+    /** Tables that accept no inserts, usually because Keeper is lost. */
+    readonly_tables: number | null;
+};
+
+export type RetriedCall = {
+    service: string;
+    operation: string;
+    /** Span ids of the attempts in order. */
+    spans: string[];
+    /** Whether the last attempt succeeded. */
+    succeeded: boolean;
+};
+
+export type Rule = {
+    alert: string;
+    record: string;
+    expr: string;
+    for: string;
+    keep_firing_for: string;
+    labels?: {
+        [key: string]: string;
+    };
+    annotations?: {
+        [key: string]: string;
+    };
+};
+
+export type RuleAnswer = {
+    /** Hashes of the key of the group, and of the name, expression and labels of the rule. */
+    id: string;
+    name: string;
+    type: "alert" | "record";
+    expr: string;
+    for_ns: number;
+    keep_firing_for_ns: number;
+    labels: {
+        [key: string]: string;
+    };
+    annotations: {
+        [key: string]: string;
+    };
+    /** unknown: not evaluated yet. */
+    health: "ok" | "no data" | "error" | "unknown";
+    error: string | null;
+    value: number | null;
+    /** Value divided by the threshold. */
+    nearness: number | null;
+    /** Nearness, but at most 1, and 0 if the rule finds no data. */
+    confidence: number | null;
+    /** Number of firing alerts. */
+    firing: number;
+    pending: number;
+};
+
+export type RuleGroup = {
+    name: string;
+    interval: string;
+    query_offset: string | null;
+    limit: number;
+    labels?: {
+        [key: string]: string;
+    };
+    rules: Rule[];
+};
+
+export type RuleGroupAnswer = {
+    /** Source and name, separated by a semicolon. */
+    key: string;
+    name: string;
+    /** Path of the file, or builtin, analysis or api. */
+    source: string;
+    interval_ns: number;
+    paused: boolean;
+    /** The last evaluated instant. */
+    evaluated: string | null;
+    /** Whether evaluations are overdue. */
+    behind: boolean;
+    rules: RuleAnswer[];
+};
+
+export type RuleGroupBody = {
+    name: string;
+    interval: string;
+    query_offset: string | null;
+    limit: number;
+    labels?: {
+        [key: string]: string;
+    };
+    rules: Rule[];
+    paused: boolean;
+};
+
+export type RulesAnswer = {
+    groups: RuleGroupAnswer[];
+    meta: ListMeta;
+};
+
+export type Sampling = {
+    /** Stored spans or calls. */
+    stored: number;
+    /** Estimated number before sampling. */
+    adjusted: number;
+};
+
+export type SavedView = {
+    name: string;
+    /** Path and query of a page. */
+    url: string;
+    id: string;
+};
+
+export type SavedViews = {
+    /** Sorted by name. */
+    views: SavedView[];
+};
+
+export type SearchCapabilities = {
+    withoutServiceName: true;
+    sameSpanConjunction: true;
+};
+
+export type Season = {
+    period_ns: number;
+    /** Half of the difference between its highest and its lowest step. */
+    amplitude: number;
+    /** Fraction of the variance without the line that the season explains, 0 to 1. */
+    strength: number;
+};
+
+export type SeenEdge = {
+    edge: Edge;
+    /** The first minute with a call in the later window, or the last one in the earlier window. Nanoseconds since 1970. */
+    minute: string;
+    /** Id of a trace with a call in that minute. */
+    trace: string;
+    /** Versions of client and server in the window that has the edge. */
+    versions: Versions;
+};
+
+export type SelectionComparison = {
+    /** Number of spans that match the filter. */
+    selected: number;
+    rest: number;
+    /** Size of the sample of selected spans: all, or at most 20,000. */
+    selected_looked_at: number;
+    rest_looked_at: number;
+    /** The 100 greatest differences of the shares, sorted. */
+    attributes: AttributeDifference[];
+    meta: Meta;
+};
+
+export type Series = {
+    group: {
+        [key: string]: string;
+    };
+    n: number;
+    points: Point[];
+};
+
+export type Service = {
+    /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
+    rate: number;
+    /** Set if the range begins long before the first request: the minute of that request, from which on `rate` is computed. Nanoseconds since 1970. */
+    rate_since: string | null;
+    /** Set if steady requests stopped long before the end of the range: the end of their last minute, up to which `rate` is computed. Nanoseconds since 1970. */
+    rate_until: string | null;
+    requests: number;
+    errors: number;
+    /** Share of requests with errors, 0 to 1; 0 without requests. */
+    error_ratio: number;
+    latency_ns: Latency;
+    /** Start of its first span of any kind in the range, nanoseconds since 1970. */
+    first_seen: string;
+    /** Start of its last span. Without spans in the range, both times lie before it. */
+    last_seen: string;
+    /** Null without `compare`, or without requests in that period. */
+    previous: Previous | null;
+    /** What stands out, the worst first. Null without `compare`. */
+    marks: ("failing" | "silent" | "slower" | "new")[] | null;
+    /** Set with the mark `slower`. */
+    slowdown: Slowdown | null;
+    service: string;
+    /** (satisfied + tolerated / 2) / requests; null without requests. */
+    apdex: number | null;
+    sparkline: Sparkline;
+    /** Where it runs. Null without `compare`. */
+    environments: string[] | null;
+    /** Null without `compare`, or if no resource attribute names one. */
+    team: string | null;
+};
+
+export type ServiceHealth = {
+    name: string;
+    type: "service" | "database" | "messaging" | "external" | "user";
+    /** unknown if it has neither requests nor a check with a known state. */
+    status: "healthy" | "degraded" | "unhealthy" | "unknown";
+    /** Why it is not healthy, worst first. */
+    reasons: string[];
+    requests: number;
+    errors: number;
+    latency_ns: Latency;
+    /** Its checks, worst first. */
+    checks: CheckSummary[];
+    /** Worst first, then nearest first. */
+    dependencies: Dependency[];
+    meta: Meta;
+};
+
+export type ServiceMap = {
+    nodes: Node[];
+    edges: Edge[];
+    meta: Meta;
+};
+
+export type ServiceMapPanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** discriminator enum property added by openapi-typescript */
+    type: "service_map";
+    service: string;
+    depth: number;
+    group_by: string;
+    q: string;
+};
+
+export type ServiceShare = {
+    service: string;
+    critical_ns: number;
+    share: number;
+};
+
+export type ServiceVersion = {
+    /** Value of service.version; empty for senders without one. */
+    version: string;
+    requests: number;
+    errors: number;
+    error_ratio: number;
+    latency_ns: Latency;
+    /** First request in the time range, nanoseconds since 1970. */
+    first_seen: string;
+    last_seen: string;
+};
+
+export type ServicesAnswer = {
+    /** The values for `environment`. Null without `compare`. */
+    environments: string[] | null;
+    /** The previous period. Null without `compare`. */
+    previous: RangeAnswer | null;
+    meta: Meta;
+    services: Service[];
+};
+
+export type SignInBody = {
+    name: string;
+    password: string;
+    token: string;
+};
+
+export type SilenceId = {
+    silenceID: string;
+};
+
+export type SilenceMatcher = {
+    name: string;
+    value: string;
+    isRegex: boolean;
+    isEqual: boolean;
+};
+
+export type SilenceStatus = {
+    state: "active" | "pending" | "expired";
+};
+
+export type SloAnswer = {
+    name: string;
+    service: string | null;
+    /** Percentage of requests that must be good. */
+    objective: number;
+    window_ns: number;
+    /** Requests in the window. */
+    total: number;
+    errors: number;
+    /** Share of the budget that is left; negative if it is overspent. */
+    remaining: number;
+    /** By window, such as 1h. At 1, the budget just suffices. */
+    burn_rates: {
+        [key: string]: number | null;
+    };
+};
+
+export type SlosAnswer = {
+    slos: SloAnswer[];
+};
+
+export type Slowdown = {
+    before_ns: number;
+    after_ns: number;
+    /** Whether `after_ns` is that of the last five minutes of the range. */
+    last_minutes: boolean;
+};
+
+export type SpanAttribute = {
+    name: string;
+    scope: "span" | "resource";
+    /** Number of spans in the sample that have it, or of resources. */
+    seen: number;
+    /** Approximate number of different values. */
+    values: number;
+};
+
+export type SpanName = {
+    span_id: string;
+    service: string;
+    operation: string;
+};
+
+export type Sparkline = {
+    /** Start of the first step, nanoseconds since 1970. */
+    start: string;
+    step_ns: number;
+    requests: number[];
+};
+
+export type StateShares = {
+    up: (number | null)[];
+    partial: (number | null)[];
+    down: (number | null)[];
+    unknown: (number | null)[];
+};
+
+export type Statement = {
+    /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
+    rate: number;
+    /** Set if the range begins long before the first request: the minute of that request, from which on `rate` is computed. Nanoseconds since 1970. */
+    rate_since: string | null;
+    /** Set if steady requests stopped long before the end of the range: the end of their last minute, up to which `rate` is computed. Nanoseconds since 1970. */
+    rate_until: string | null;
+    calls: number;
+    errors: number;
+    /** Errors divided by calls, 0 to 1. */
+    error_ratio: number;
+    /** Hash of the statement and the collection. */
+    id: string;
+    /** The text with ? for values and lists, and without comments. */
+    statement: string;
+    /** For MongoDB and other stores of documents. */
+    collection: string | null;
+    /** A value of db.query.summary. */
+    summary: string | null;
+    latency_ns: Latency;
+    /** Sum of the durations. */
+    total_ns: number;
+    /** Share of the time of all statements, 0 to 1. */
+    time_share: number;
+    /** Sorted by calls. */
+    callers: StatementCaller[];
+    /** A filter for its spans. */
+    q: string;
+};
+
+export type StatementCaller = {
+    service: string;
+    calls: number;
+};
+
+export type StatementsAnswer = {
+    statements: Statement[];
+    /** Number of all statements in the spans that were read. */
+    total: number;
+    /** Set if the range has too many spans: the share of the calls that were read, from periods all over the range. Counts and times are scaled to all calls, and rare statements may be missing. */
+    sample_share: number | null;
+    /** A filter for the spans of these statements' database. */
+    q: string | null;
+    meta: Meta;
+};
+
+export type Status = {
+    receiving: Receiving;
+    /** What the collector in this process accepted, rejected and stored; null if there is none. Clients that may not read `_spanhouse` get the counts of their own tenant, and null for totals. */
+    ingest: {
+        [key: string]: unknown;
+    } | null;
+    store: StoreStatus;
+    /** Failing receivers, errors and the leader, as in /api/v1/alerts/summary; null without alerting. */
+    alerts: {
+        [key: string]: unknown;
+    } | null;
+};
+
+export type StoreStatus = {
+    /** Version of ClickHouse. */
+    engine: string;
+    schema_version: number;
+    spans: number | null;
+    /** Rows of the trace index. A trace has several rows until ClickHouse merges them. */
+    traces: number | null;
+    bytes_on_disk: number | null;
+    /** Start of the latest span, nanoseconds since 1970; null without spans. */
+    newest_span: string | null;
+    /** The servers of a cluster; null without one, and for clients that get no totals. */
+    replicas: ReplicaStatus[] | null;
+    /** Names a shard that is down. The totals are null then. */
+    problem: string | null;
+    /** While `spanhouse promote` copies the history: the time from which it is complete, nanoseconds since 1970. Otherwise null. */
+    history_since: string | null;
+};
+
+export type StoredDefinition = {
+    interval: string;
+    timeout: string;
+    locations: string | string[];
+    down_when: ("majority" | "any" | "all") | number;
+    service: string;
+    labels?: {
+        [key: string]: string;
+    };
+    paused: boolean;
+    headers?: {
+        [key: string]: string;
+    };
+    follow_redirects: boolean | null;
+    verify: boolean;
+    ca_file: string;
+    expect?: Expectations;
+    http: string;
+    tcp: string;
+    tls: boolean | string;
+    ping: string;
+    kafka_producer: string;
+    kafka_consumer: string;
+    reference: boolean;
+    method: string;
+    body: string;
+    writes: string;
+    group: string;
+};
+
+export type TablePanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** Query the metrics of Spanhouse itself, in the tenant `_spanhouse`. */
+    own_metrics: boolean;
+    /** discriminator enum property added by openapi-typescript */
+    type: "table";
+    queries: Column[];
+    /** As in a PromQL panel. */
+    unit: string;
+};
+
+export type TagNames = {
+    tagNames: string[];
+};
+
+export type TagScope = {
+    name: string;
+    tags: string[];
+};
+
+export type TagScopes = {
+    scopes: TagScope[];
+};
+
+export type TagValues = {
+    tagValues: string[];
+};
+
+export type TempoExemplar = {
+    labels: TempoKeyValue[];
+    value: number;
+    timestampMs: string;
+};
+
+export type TempoInstant = {
+    labels: TempoKeyValue[];
+    value: number;
+};
+
+export type TempoInstantAnswer = {
+    metrics: Inspected;
+    /** PARTIAL if there are more series than the answer has. */
+    status: string | null;
+    /** Explanation of a partial answer. */
+    message: string | null;
+    series: TempoInstant[];
+};
+
+export type TempoKeyValue = {
+    key: string;
+    /** One member, whose name is the type. */
+    value: {
+        [key: string]: unknown;
+    };
+};
+
+export type TempoRefusal = string;
+
+export type TempoSample = {
+    timestampMs: string;
+    value: number;
+};
+
+export type TempoSeries = {
+    labels: TempoKeyValue[];
+    samples: TempoSample[];
+    exemplars: TempoExemplar[];
+};
+
+export type TempoSeriesAnswer = {
+    metrics: Inspected;
+    /** PARTIAL if there are more series than the answer has. */
+    status: string | null;
+    /** Explanation of a partial answer. */
+    message: string | null;
+    series: TempoSeries[];
+};
+
+export type TempoSpan = {
+    spanID: string;
+    name: string;
+    startTimeUnixNano: string;
+    durationNanos: string;
+    attributes: TempoKeyValue[];
+};
+
+export type TempoSpanSet = {
+    /** The earliest spans, up to the limit. */
+    spans: TempoSpan[];
+    /** Number of spans in the set. */
+    matched: number;
+    /** The values of `by`. */
+    attributes: TempoKeyValue[];
+};
+
+export type TempoTrace = {
+    traceID: string;
+    rootServiceName: string;
+    rootTraceName: string;
+    startTimeUnixNano: string;
+    durationMs: number;
+    spanSets: TempoSpanSet[];
+};
+
+export type TempoTraces = {
+    traces: TempoTrace[];
+    metrics: Inspected;
+};
+
+export type TextPanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** discriminator enum property added by openapi-typescript */
+    type: "text";
+    /** Markdown: headings, lists, links, bold, italic and code. HTML stays text. */
+    text: string;
+};
+
+export type Threshold = {
+    /** The level applies from this value upwards. null: from the lowest. */
+    value: number | null;
+    level: "ok" | "warning" | "critical";
+};
+
+export type TokenAnswer = {
+    name: string;
+    roles: string[];
+    created_by: string;
+    created_at: string;
+    /** Null if the token is valid until it is revoked. */
+    expires_at: string | null;
+    /** Updated once an hour; null if the token was never used. */
+    last_used: string | null;
+};
+
+export type TokenList = {
+    tokens: TokenAnswer[];
+};
+
+export type TokenSecret = {
+    token: string;
+};
+
+export type Topology = {
+    nodes: TopologyNode[];
+    edges: Edge[];
+    clusters: Cluster[];
+    partitions: Partition[];
+    regions: Region[];
+    network: Network;
+    analysis: Analysis;
+    /** The previous window, as long as the elapsed part of the range. */
+    previous: RangeAnswer;
+    /** meta.sampling of the previous window. */
+    previous_sampling: Sampling | null;
+    meta: Meta;
+};
+
+export type TopologyNode = {
+    name: string;
+    type: "service" | "database" | "messaging" | "external" | "user";
+    /** Services whose spans come from this peer. */
+    services: string[];
+    /** Whether a resource lacks the attribute group_by, so that the name is that of its service. */
+    named_by_service: boolean;
+    location: Location;
+    status: "healthy" | "degraded" | "unhealthy" | "unknown";
+    /** Why the node is not healthy. */
+    reasons: string[];
+    /** Arrival of its first data, nanoseconds since 1970. */
+    first_seen: string | null;
+    /** Start of its latest span in both windows, or the minute of the latest call to a node without spans. Nanoseconds since 1970. */
+    last_seen: string | null;
+    requests: number;
+    errors: number;
+    latency_ns: Latency;
+    /** Number of nodes with a known link to this node; see Network.connectivity. */
+    neighbours: number;
+    /** Number of neighbours with a successful call in the range. */
+    reachable: number;
+    /** Null for users, and for nodes without calls or spans in the range. */
+    centrality: Centrality | null;
+    /** Id of its cluster. */
+    cluster: number | null;
+};
+
+export type TopologyPanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** discriminator enum property added by openapi-typescript */
+    type: "topology";
+};
+
+export type TraceAnalysis = {
+    trace_id: string;
+    duration_ns: number;
+    spans: number;
+    /** Number of spans without a parent; a complete trace has one. */
+    roots: number;
+    /** Sorted by their share of the critical path. */
+    services: ServiceShare[];
+    /** The 50 with the greatest share of the critical path, sorted. */
+    operations: OperationShare[];
+    /** The 1,000 longest segments, in order of time. */
+    critical_path: CriticalSegment[];
+    /** The 50 longest paths, sorted. */
+    failures: FailurePath[];
+    /** The 50 with the longest total duration, sorted. */
+    repeated: RepeatedCalls[];
+    /** At most 50. */
+    retries: RetriedCall[];
+    /** The 50 that waited longest, sorted. */
+    queued: QueuedMessage[];
+    /** At most 50. */
+    missing_parents: MissingParent[];
+    clock_skew: ClockSkew[];
+    clock_corrections: ClockCorrection[];
+    meta: Meta;
+};
+
+export type TracesAnswer = {
+    traces: MatchingTrace[];
+    /** Number of traces on all pages, or a lower bound if it is not exact. */
+    total: number;
+    /** Whether `total` is exact. */
+    total_exact: boolean;
+    /** Parameter `cursor` of the next page; null on the last one. */
+    cursor: string | null;
+    /** How patterns of the filter match and, if there are no traces, which of its attributes the latest spans do not have. */
+    hints: string[];
+    meta: Meta;
+};
+
+export type Trend = {
+    group: {
+        [key: string]: string | null;
+    };
+    /** Number of steps with a value. */
+    n: number;
+    /** stable also if the change is not significant. */
+    verdict: ("up" | "down" | "stable") | null;
+    line: Line | null;
+    /** Null if nothing repeats at least three times. */
+    season: Season | null;
+    forecast: ForecastPoint[] | null;
+};
+
+export type TrendAnswer = {
+    metric: MetricInfo;
+    trends: Trend[];
+    step_ns: number;
+    confidence: number;
+    meta: Meta;
+};
+
+export type TypedValue = {
+    type: string;
+    value: string;
+};
+
+export type TypedValues = {
+    tagValues: TypedValue[];
+};
+
+export type Uptime = {
+    "1d": number | null;
+    "30d": number | null;
+};
+
+export type UsageAnswer = {
+    at: string;
+    cpu: number | null;
+    memory: number | null;
+    disk: number | null;
+};
+
+export type UserAnswer = {
+    name: string;
+    roles: string[];
+    is_disabled: boolean;
+    /** False until the user has accepted an invitation. */
+    has_password: boolean;
+    /** Nanoseconds since 1970. */
+    changed_at: string;
+};
+
+export type UserChange = {
+    roles: string[] | null;
+    is_disabled: boolean | null;
+};
+
+export type UserList = {
+    users: UserAnswer[];
+};
+
+export type ValuesAnswer = {
+    values: AttributeValue[];
+    /** Number of values in the sample, including those beyond the limit. */
+    total: number;
+    /** Size of the sample, which only has spans with the attribute: at most 50,000. */
+    looked_at: number;
+    meta: Meta;
+};
+
+export type Variable = {
+    name: string;
+    /** Default: the name. */
+    title: string;
+    /** Offer the values of this Prometheus label. */
+    label: string;
+    /** With `label`: only of these series. It can contain earlier variables. */
+    selector: string;
+    /** With `label`: only values that match this regular expression; of these, its group `value` or its first group. */
+    pattern: string;
+    /** Offer these values. */
+    values: string[];
+    /** Default: All if it is offered, else the first value. */
+    default: string;
+    /** Offer All, with which a matcher or filter accepts every value. */
+    include_all: boolean;
+    /** Let users select several values. */
+    multi: boolean;
+};
+
+export type Versions = {
+    /** Versions of the client. */
+    client: string[];
+    /** Versions of the server. */
+    server: string[];
+};
+
+export type VersionsAnswer = {
+    versions: ServiceVersion[];
+    meta: Meta;
+};
+
+export type View = {
+    name: string;
+    /** Path and query of a page. */
+    url: string;
+};
+
+export type WatcherAnswer = {
+    id: string;
+    name: string;
+    location: string;
+    /** Whether it reached the node; null if it could not find out. */
+    reachable: boolean | null;
+    at: string;
+};
