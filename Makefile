@@ -201,61 +201,34 @@ page-dev: $(TOOLS) ## Serve the web page from its sources, anew with each change
 pictures: $(TOOLS) ## Take the pictures of the web page for the documentation, from the demo shop, in four minutes
 	@$(BIN)/python -m tests.web_page.pictures
 
+NAME := ingest
+BENCHMARKS := ingest suite queries metrics alerting notifications page idle outage upgrade \
+	instrumentation instrumentation.encoding access.store_outage \
+	$(addprefix monitors.,agents assignment checks failover locations outage upstream) \
+	$(addprefix cluster.,add_shard keeper_outage kills leader_kills promote restarts shard_outage three_shards)
+BENCH = $(if $(filter $(1),$(BENCHMARKS)),,$(error Unknown benchmark "$(1)". Set NAME to one of: $(BENCHMARKS))) \
+	$(BIN)/python -m benchmarks.$(if $(wildcard benchmarks/bench_$(1).py),bench_)$(1)
+
 .PHONY: bench
-bench: $(TOOLS) ## Measure one ingest load: CPU time per span, latency
-	@$(BIN)/python -m benchmarks.bench_ingest $(ARGS)
+bench: $(TOOLS) ## Run the benchmark NAME (default ingest) with ARGS; an unknown NAME lists all names
+	@$(call BENCH,$(NAME)) $(ARGS)
 
-.PHONY: bench-suite
-bench-suite: $(TOOLS) ## Measure all of ingest in 30 minutes, and write the results into docs/internals/performance.md
-	@$(BIN)/python -m benchmarks.suite $(ARGS)
-
-.PHONY: bench-queries
-bench-queries: $(TOOLS) ## Measure queries and rollups over 10 million spans and a month of service edges
-	@$(BIN)/python -m benchmarks.bench_queries $(ARGS)
-
-.PHONY: bench-metrics
-bench-metrics: $(TOOLS) ## Measure ingest of metrics, and PromQL over 10,000 series and a day
-	@$(BIN)/python -m benchmarks.bench_metrics $(ARGS)
-
-.PHONY: bench-alerting
-bench-alerting: $(TOOLS) ## Measure rounds of 10,000 rules and a replay; ARGS="--minutes 60" runs them live
-	@$(BIN)/python -m benchmarks.bench_alerting $(ARGS)
-
-.PHONY: bench-notifications
-bench-notifications: $(TOOLS) ## Measure the memory for a group of 10,000 alerts, and the CPU time for 2,000 silences
-	@$(BIN)/python -m benchmarks.bench_notifications $(ARGS)
-
-.PHONY: bench-monitors
-bench-monitors: $(TOOLS) ## Run RUN=agents, agreement, assignment, checks, failover, idle_agent, locations, outage or upstream
-	@$(BIN)/python -m benchmarks.monitors.$(or $(RUN),agents) $(ARGS)
-
-.PHONY: bench-access
-bench-access: $(TOOLS) ## Run RUN=audit_log, credentials, revocation, senders or store_outage
-	@$(BIN)/python -m benchmarks.access.$(or $(RUN),senders) $(ARGS)
-
-.PHONY: bench-cluster
-bench-cluster: $(TOOLS) ## Run RUN=add_shard, keeper_outage, kills, leader_kills, restarts, shard_outage or three_shards
-	@$(BIN)/python -m benchmarks.cluster.$(or $(RUN),restarts) $(ARGS)
-
-.PHONY: bench-page
-bench-page: $(TOOLS) ## Measure the web page in a real browser, with large traces and a large map
-	@$(BIN)/python -m benchmarks.bench_page $(ARGS)
-
-.PHONY: bench-start
-bench-start: $(TOOLS) ## Measure how long Spanhouse takes to start and to stop
-	@$(BIN)/python -m benchmarks.bench_start $(ARGS)
-
-.PHONY: bench-idle
-bench-idle: $(TOOLS) ## Measure the CPU usage without any work, and with 20 spans per second and an open page
-	@$(BIN)/python -m benchmarks.bench_idle $(ARGS)
+# Unlisted aliases, such as `make bench-suite` and `make bench-cluster RUN=kills`.
+bench-access: RUN ?= store_outage
+bench-cluster: RUN ?= restarts
+bench-monitors: RUN ?= agents
+bench-access bench-cluster bench-monitors: bench-%: $(TOOLS)
+	@$(call BENCH,$*.$(RUN)) $(ARGS)
+bench-outage: $(TOOLS)
+	@$(call BENCH,outage) --minutes $(or $(MINUTES),3) $(ARGS)
+ALIASES := $(addprefix bench-,suite queries metrics alerting notifications page idle)
+.PHONY: $(ALIASES) bench-access bench-cluster bench-monitors bench-outage
+$(ALIASES): bench-%: $(TOOLS)
+	@$(call BENCH,$*) $(ARGS)
 
 .PHONY: soak
 soak: $(TOOLS) ## Send half of the maximum rate for MINUTES (default 30), and check that memory and files level off
 	@$(BIN)/python -m benchmarks.soak --minutes $(or $(MINUTES),30) $(ARGS)
-
-.PHONY: bench-outage
-bench-outage: $(TOOLS) ## Stop ClickHouse for MINUTES (default 3) under load, and measure how the log is stored afterwards
-	@$(BIN)/python -m benchmarks.outage --minutes $(or $(MINUTES),3) $(ARGS)
 
 .PHONY: soak-alertmanager
 soak-alertmanager: $(TOOLS) ## Send alerts to a real Alertmanager for MINUTES (default 60), and count those that it resolves wrongly

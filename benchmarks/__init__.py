@@ -1,1 +1,1 @@
-"""Performance measurements. `make help` lists the commands; docs/internals/performance.md shows the results."""
+"""Performance measurements for `make bench NAME=…`. docs/internals/performance.md shows the results."""

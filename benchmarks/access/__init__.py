@@ -1,1 +1,1 @@
-"""Acceptance cases of access control that take too long for tests."""
+"""Failure drills of access control that take too long for tests."""

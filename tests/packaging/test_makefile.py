@@ -164,6 +164,31 @@ def test_help_lists_all_targets():
     assert listed_targets() == set(phony)
 
 
+def plan_benchmark(*arguments):
+    return make(ROOT, "--dry-run", "--old-file=.venv/.tools", "PYTHON=unused", "ARGS=--flag", *arguments)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "command"),
+    [
+        ("bench", "bench_ingest"),
+        ("bench-metrics", "bench_metrics"),
+        ("bench-monitors", "monitors.agents"),
+        ("bench-cluster RUN=kills", "cluster.kills"),
+        ("bench-outage MINUTES=60", "outage --minutes 60"),
+    ],
+)
+def test_bench_and_its_aliases_run_their_module(arguments, command):
+    assert plan_benchmark(*arguments.split()).stdout.endswith(f" -m benchmarks.{command} --flag\n")
+
+
+def test_unknown_benchmark_lists_names_that_exist():
+    names = re.search(r"one of: (.+)\.  ", plan_benchmark("bench", "NAME=other").stderr)[1].split()
+    for name in names:
+        path = ROOT / plan_benchmark("bench", f"NAME={name}").stdout.split()[-2].replace(".", "/")
+        assert path.with_suffix(".py").exists() or (path / "__main__.py").exists()
+
+
 def test_targets_in_readme_and_ci_exist():
     pattern = r"(?:`|^[ $]*)make ([a-z]+)(?=`|\s*(?:#|$))"
     readme_targets = re.findall(pattern, (ROOT / "README.md").read_text(), re.MULTILINE)
