@@ -1,4 +1,4 @@
-# One target per task; README.md and .ci/run call the same ones. `make` alone lists them.
+# README.md and .ci/run use these targets. `make` without arguments lists them.
 .DEFAULT_GOAL := help
 .SHELLFLAGS := -euc
 
@@ -16,7 +16,7 @@ HAS_CARGO := cargo --version >/dev/null 2>&1
 PACKAGES := agent alerting collector core demo instrumentation monitors query server
 IN_RANGE := import sys, venv, ensurepip; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 13))
 
-# The first interpreter that really runs, is in range and can make a virtual environment. `make PYTHON=…` overrides.
+# Use the first working interpreter that has a supported version and the venv module. `make PYTHON=…` overrides it.
 ifndef PYTHON
 PYTHON := $(shell for p in python3.13 python3.12 python3.11 python3 python; do \
 	"$$p" -c '$(IN_RANGE)' >/dev/null 2>&1 && { echo "$$p"; break; }; done)
@@ -24,12 +24,12 @@ endif
 
 .PHONY: help
 help: ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-18s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
 
 .PHONY: install
 install: $(STAMP) ## Create .venv and install Spanhouse, its native module and the demo shop at the pinned versions
 
-# uv reads neither pip's configuration nor PIP_INDEX_URL, so pip is asked for the index that this machine uses.
+# uv reads neither pip's configuration nor PIP_INDEX_URL, so this recipe passes pip's index to uv.
 define INSTALL
 	index="$${UV_DEFAULT_INDEX:-$${PIP_INDEX_URL:-$$($(BIN)/python -m pip config get global.index-url 2>/dev/null || true)}}"; \
 	[ -z "$$index" ] || export UV_DEFAULT_INDEX="$$index"; \
@@ -52,7 +52,7 @@ $(STAMP): $(UV) $(PYTHON_SOURCES) $(NATIVE_SOURCES)
 	@$(MAKE) --no-print-directory --jobs=2 $(PYTHON_STAMP) $(NATIVE_STAMP)
 	@touch $@
 
-# `make install` tries again while the native module cannot be imported. Other targets continue without it.
+# `make install` rebuilds the native module if Python cannot import it. Other targets continue without it.
 LACKS_NATIVE = $(shell $(BIN)/python -c 'import spanhouse_native' 2>/dev/null || echo yes)
 ifneq ($(and $(filter install,$(MAKECMDGOALS)),$(NATIVE_SOURCES),$(LACKS_NATIVE)),)
 $(STAMP): remove-native-stamp
@@ -60,7 +60,7 @@ remove-native-stamp:
 	@rm -f $(NATIVE_STAMP)
 endif
 
-# --no-deps: the pins are complete. The build runs in an environment of its own, which gets Node.js only where it is needed.
+# The pins are complete, so --no-deps is safe. The isolated build environment gets Node.js only if the build needs it.
 $(PYTHON_STAMP): $(UV) $(PYTHON_SOURCES)
 	@$(INSTALL) --only-binary :all: --require-hashes -r constraints/demo.txt
 	@$(INSTALL) --build-constraints constraints/build.txt --editable . --editable instrumentation --editable agent
@@ -77,7 +77,7 @@ define INSTALL_NATIVE
 	&& ($(INSTALL) --reinstall $(NATIVE_DIR)/*.whl)
 endef
 
-# A module that was built from other sources is removed, because its blocks may not fit the tables.
+# If the build fails or is skipped, uninstall the previous module, because its blocks may not match the tables.
 $(NATIVE_STAMP): $(UV) $(NATIVE_SOURCES)
 	@rm -rf $@ $(NATIVE_DIR); mkdir $(NATIVE_DIR)
 	@if [ "$(NATIVE_BUILD)" = skip ]; then problem="to build it, leave out NATIVE_BUILD=skip"; \
@@ -94,11 +94,11 @@ $(TOOLS): $(STAMP)
 	@touch $@
 
 .PHONY: demo
-demo: $(STAMP) ## Start Spanhouse and the demo shop, and print where to look (Ctrl-C stops both)
+demo: $(STAMP) ## Start Spanhouse and the demo shop, and print the URL of the web UI; Ctrl-C stops both
 	@exec $(BIN)/spanhouse demo --up
 
 .PHONY: run
-run: $(STAMP) ## Start Spanhouse: OTLP on 4317 and 4318, API on 8080
+run: $(STAMP) ## Start Spanhouse, with OTLP on ports 4317 and 4318, and the web UI and API on port 8080
 	@exec $(BIN)/spanhouse up
 
 .PHONY: test
@@ -113,7 +113,7 @@ test-kafka: $(TOOLS) ## Test the agent's Kafka checks with a real broker, which 
 	$(BIN)/python -m pytest tests/agent/checks/kafka_broker.py $(ARGS)
 
 .PHONY: test-keycloak
-test-keycloak: $(TOOLS) ## Test signing in at a real Keycloak, which Maven downloads; needs Java 17 and oauth2-proxy
+test-keycloak: $(TOOLS) ## Test sign-in with a real Keycloak, which Maven downloads; needs Java 17 and oauth2-proxy
 	$(BIN)/python -m pytest tests/access/keycloak_server.py $(ARGS)
 
 TESTS := tests/query tests/promql_conformance tests/calls tests/monitors tests/alerting \
@@ -142,18 +142,18 @@ test-engines: $(TOOLS) $(ENGINE_STAMPS) ## Test on ClickHouse 26.1, 26.3 and the
 	$(BIN)/python -m pytest tests/engines -n 2 $(ARGS)
 
 .PHONY: test-deploy
-test-deploy: $(TOOLS) ## Apply the manifests at a real Kubernetes API server, and check the Compose file; starts no pod
+test-deploy: $(TOOLS) ## Apply the manifests to a real Kubernetes API server, and check the Compose file; starts no pods
 	tests/deploy/run.sh $(ARGS)
 
 .PHONY: fuzz
-fuzz: $(TOOLS) ## Send damaged requests of each kind for FUZZ_SECONDS (default 300); with atheris, try the parsers too
+fuzz: $(TOOLS) ## Send malformed requests for FUZZ_SECONDS (default 300); also fuzz the parsers if atheris is installed
 	FUZZ_SECONDS=$(or $(FUZZ_SECONDS),300) $(BIN)/python -m pytest tests/collector/fuzz tests/native $(ARGS)
 	@if $(BIN)/python -c 'import atheris' 2>/dev/null; then \
 		$(BIN)/python -m tests.collector.fuzz.parsers -max_total_time=$(or $(FUZZ_SECONDS),300); \
-	else echo "atheris is not installed ($(BIN)/pip install atheris): the parsers were tried by hypothesis alone"; fi
+	else echo "atheris is not installed ($(BIN)/pip install atheris): only Hypothesis has tested the parsers"; fi
 
 .PHONY: soak-kill
-soak-kill: $(TOOLS) ## Kill Spanhouse ROUNDS times (default 200) under load, and look for each acknowledged span
+soak-kill: $(TOOLS) ## Kill Spanhouse ROUNDS times (default 200) under load, and check that no acknowledged span is lost
 	@$(BIN)/python -m tests.system.soak_kill --rounds $(or $(ROUNDS),200) $(ARGS)
 
 .PHONY: soak-alerts
@@ -171,7 +171,7 @@ lint: $(TOOLS) ## Check style, formatting, import directions, YAML and Rust
 	else echo "cargo is missing: native/ was not checked"; fi
 
 .PHONY: types
-types: $(TOOLS) ## Check the types of the source (mypy --strict)
+types: $(TOOLS) ## Check the types of the Python code with mypy --strict
 	$(BIN)/mypy --strict
 
 NPM := $(BIN)/python ui/build_hook.py
@@ -193,12 +193,12 @@ page: $(TOOLS) ## Check that the API types of the web UI are current, then run i
 	$(NPM) test
 
 .PHONY: page-dev
-page-dev: $(TOOLS) ## Serve the web page from its sources, anew with each change; asks the Spanhouse on port 8080
+page-dev: $(TOOLS) ## Serve the web UI with live reload; it uses the API of the Spanhouse on port 8080
 	@test -d ui/node_modules || $(NPM) ci --prefer-offline
 	@$(NPM) run dev
 
 .PHONY: pictures
-pictures: $(TOOLS) ## Take the pictures of the web page for the documentation, from the demo shop, in four minutes
+pictures: $(TOOLS) ## Take the screenshots for the manual, with data from the demo shop (four minutes)
 	@$(BIN)/python -m tests.web_page.pictures
 
 NAME := ingest
@@ -227,7 +227,7 @@ $(ALIASES): bench-%: $(TOOLS)
 	@$(call BENCH,$*) $(ARGS)
 
 .PHONY: soak
-soak: $(TOOLS) ## Send half of the maximum rate for MINUTES (default 30), and check that memory and files level off
+soak: $(TOOLS) ## Send half of the maximum rate for MINUTES (default 30), and check that memory and files stop growing
 	@$(BIN)/python -m benchmarks.soak --minutes $(or $(MINUTES),30) $(ARGS)
 
 .PHONY: soak-alertmanager
@@ -246,11 +246,11 @@ COMPILE = $(UV) pip compile --quiet --universal --python-version 3.11 --generate
 	--custom-compile-command "make lock" --no-emit-index-url --no-emit-find-links \
 	--no-emit-package spanhouse-instrumentation
 PINNED = $(COMPILE) --constraints constraints/dev.txt
-# chDB declares these and does not need them; installations with --no-deps leave them out.
+# chDB declares pandas and pyarrow but works without them. Installations with --no-deps omit them.
 WITHOUT_PANDAS := --no-emit-package pandas --no-emit-package pyarrow
 
 .PHONY: lock
-lock: $(UV) ## Pin the versions anew from pyproject.toml (UPGRADE=1 takes newer ones)
+lock: $(UV) ## Update the constraints files from pyproject.toml; UPGRADE=1 also upgrades the existing pins
 	$(COMPILE) $(if $(UPGRADE),--upgrade) --no-emit-package pyarrow --extra demo --extra all --extra kafka --group dev \
 		--output-file constraints/dev.txt $(PROJECTS)
 	$(PINNED) $(WITHOUT_PANDAS) --extra demo --extra all --extra kafka --output-file constraints/demo.txt $(PROJECTS)
@@ -260,7 +260,7 @@ lock: $(UV) ## Pin the versions anew from pyproject.toml (UPGRADE=1 takes newer 
 	$(PINNED) --output-file constraints/build.txt --group build
 
 .PHONY: clean
-clean: ## Remove .venv, caches, build output and coverage data (never the data folder)
+clean: ## Remove .venv, caches, build output and coverage data; keeps the data directory
 	rm -rf $(VENV) build dist htmlcov .coverage .coverage.* .mypy_cache .ruff_cache .pytest_cache \
 		.hypothesis .import_linter_cache native/target ui/node_modules ui/api-types/node_modules \
 		query/spanhouse_query/static
