@@ -7,7 +7,7 @@ import { nodeId } from "./graph";
 import type { DetailLevel } from "./viewport";
 import { type Facts, NODE_TYPE_NAMES, describe, nodeFacts, nodeSummary } from "./descriptions";
 import { largeFontSize, truncateMiddle } from "./node-label";
-import { FAILING_RATIO } from "./overview";
+import { HIGHLIGHT_RATIO } from "./overview";
 
 interface Props {
   node: MapNode;
@@ -19,13 +19,13 @@ interface Props {
 
 /** A node of the map. Its shape shows the type. */
 export function NodeShape({ node, position, isSelected, isDimmed, detail }: Props) {
-  const isFailing = node.errors / Math.max(1, node.requests) >= FAILING_RATIO;
+  const isHighlighted = node.errors / Math.max(1, node.requests) >= HIGHLIGHT_RATIO;
   const X = position.width / 2;
   const severity = nodeSeverity(node.name);
   const facts: Facts = severity ? [...nodeFacts(node), ["Alerts", severity]] : nodeFacts(node);
   return (
     <g
-      class={`node ${node.type}${isDimmed ? " dimmed" : ""}${isFailing ? " failing" : ""}`}
+      class={`node ${node.type}${isDimmed ? " dimmed" : ""}${isHighlighted ? " failing" : ""}`}
       data-id={nodeId(node)}
       transform={`translate(${position.x},${position.y})`}
       role="button"

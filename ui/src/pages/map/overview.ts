@@ -7,14 +7,14 @@ import type { Size } from "./viewport";
 const MAX_COMPLETE_NODES = 60;
 const EDGE_COUNTS = [8, 12, 16, 22, 30, 40, 52, 66];
 const READABLE_SCALE = 0.6;
-/** From this share of errors on, a node or an edge counts as failing. */
-export const FAILING_RATIO = 0.01;
+/** The map highlights errors from this ratio on, before a service is failing (docs/reference/health.md). */
+export const HIGHLIGHT_RATIO = 0.01;
 
 /** Return a small map as it is. Of a large one, return as many edges as are readable in a frame, failing ones first. */
 export function selectOverview(map: Graph, frame: Size): Graph {
   if (map.nodes.length <= MAX_COMPLETE_NODES) return map;
   if (!map.edges.length) return map; // nodes without edges form a grid
-  const failures = (edge: MapEdge) => (edge.error_ratio >= FAILING_RATIO ? edge.errors : 0);
+  const failures = (edge: MapEdge) => (edge.error_ratio >= HIGHLIGHT_RATIO ? edge.errors : 0);
   // Calls from users are the busiest, but show nothing of the structure.
   const traffic = (edge: MapEdge) => (edge.client_type === "user" ? 0 : edge.calls);
   const ranked = map.edges.toSorted(
