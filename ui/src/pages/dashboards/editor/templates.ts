@@ -76,7 +76,7 @@ export function templateName(panel: Panel): TemplateName {
 }
 
 /** Fields that keep their meaning in another type of panel. */
-const PORTABLE_FIELDS = ["title", "description", "service", "operation", "spans", "unit", "queries"];
+const PORTABLE_FIELDS = ["title", "description", "service", "operation", "spans", "unit", "queries", "own_metrics"];
 
 /** Return a panel of another template with the input of the user, which is whatever differs from the last template. */
 export function applyTemplate(panel: Panel, name: TemplateName): Panel {
