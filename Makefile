@@ -104,8 +104,8 @@ run: $(STAMP) ## Start Spanhouse, with OTLP on ports 4317 and 4318, and the web 
 .PHONY: test
 # uv installs no bytecode. Without it, each process that a test starts compiles its imports for some seconds.
 test: export PYTHONDONTWRITEBYTECODE :=
-test: $(TOOLS) ## Run the tests in two processes; TEST_EFFORT=full includes slow ones, COVERAGE=1 reports coverage
-	$(BIN)/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder $(if $(filter full,$(TEST_EFFORT)),,-m "not slow") \
+test: $(TOOLS) ## Run the tests in JOBS (2) processes; TEST_EFFORT=full includes slow ones, COVERAGE=1 reports coverage
+	$(BIN)/python -m pytest -n $(or $(JOBS),2) --dist loadfile --no-loadscope-reorder $(if $(filter full,$(TEST_EFFORT)),,-m "not slow") \
 		$(if $(COVERAGE),--cov --cov-report=term) $(ARGS)
 
 .PHONY: test-kafka

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import resource
 import secrets
 import subprocess
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
+from functools import partial
 from pathlib import Path
 
 import pytest
 from hypothesis import settings
-from spanhouse_storage import EmbeddedConfig, ServerConfig, Store, StoreConfig, migrate, open_store
+from spanhouse_storage import EmbeddedConfig, ServerConfig, Store, StoreConfig, embedded, migrate, open_store
 
 from tests.clickhouse_front.process import running_front
 from tests.support.children import kill_children, let_children_receive_signals, mark_children
@@ -22,7 +25,7 @@ from tests.support.effort import IS_FUZZING
 from tests.support.native import remove_native, require_native
 from tests.support.programs import reduce_path, require_program
 from tests.support.shard_servers import ShardServers
-from tests.support.stores import EmbeddedStores
+from tests.support.stores import EmbeddedStores, SharedEngine, truncate_tables
 
 # Deadlines of Hypothesis fail on busy machines. pytest-timeout stops tests that hang.
 settings.register_profile("spanhouse", deadline=None, derandomize=not IS_FUZZING)
@@ -31,6 +34,11 @@ settings.load_profile("spanhouse")
 # Each module opens an embedded engine, which leaks some file descriptors.
 _, max_open_files = resource.getrlimit(resource.RLIMIT_NOFILE)
 resource.setrlimit(resource.RLIMIT_NOFILE, (max_open_files, max_open_files))
+
+# Compiling an expression takes up to a second, and the few rows of a test never repay it. Started servers compile.
+embedded._SETTINGS.update(compile_expressions=0, compile_aggregate_expressions=0, compile_sort_description=0)
+# The threads of OpenBLAS spin after they start. This applies to workers and other children.
+os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 
 collect_ignore = ["cluster", "engines"]  # `make test-cluster` and `make test-engines` run these tests
 
@@ -46,6 +54,7 @@ SEPARATE_SUITES = [
 def pytest_configure(config: pytest.Config) -> None:
     let_children_receive_signals()
     mark_children()
+    gc.disable()  # until the tests are collected
     paths = [Path(argument.partition("::")[0]).absolute() for argument in config.args]
     if not all(any(map(path.is_relative_to, SEPARATE_SUITES)) for path in paths):
         reduce_path()
@@ -64,6 +73,23 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         config.hook.pytest_deselected(items=[item for item in items if not _uses_cluster(item)])
         items[:] = filter(_uses_cluster, items)
     items.sort(key=lambda item: SLOWEST_DIRECTORIES.isdisjoint(item.path.parents))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtestloop() -> None:
+    gc.freeze()  # otherwise each full collection visits all modules and tests
+    gc.enable()
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    seconds = Counter()
+    for reports in terminalreporter.stats.values():
+        for report in reports:
+            if isinstance(report, pytest.TestReport):
+                seconds["/".join(Path(report.fspath).parent.parts[:2])] += report.duration
+    terminalreporter.section("time by directory, in all processes")
+    for directory, total in seconds.most_common():
+        terminalreporter.line(f"{total:6.0f}s {directory}")
 
 
 @pytest.fixture(scope="session")
@@ -110,6 +136,16 @@ def embedded_stores(request: pytest.FixtureRequest) -> EmbeddedStores | ClusterS
     return ClusterStores.parse(CLUSTER) if CLUSTER else EmbeddedStores()
 
 
+@pytest.fixture(scope="session")
+def open_shared_store(tmp_path_factory, embedded_stores):
+    """Return a faster `embedded_stores.open` without a path, for tests that need neither its files nor a restart."""
+    if CLUSTER:
+        yield partial(embedded_stores.open, Path())
+        return
+    with SharedEngine(partial(tmp_path_factory.mktemp, "engine")).installed() as engine:
+        yield engine.open
+
+
 @pytest.fixture(params=["spans_v2", "spans"], ids=["blocks", "views"])
 def spans_table(request, monkeypatch):
     """Run a test with and without spanhouse-native, and return the table in which spans are stored."""
@@ -153,7 +189,7 @@ def store(
             yield store
     else:
         store = request.getfixturevalue("server_store")
-        _truncate_tables(store)
+        truncate_tables(store)
         schema = _table_names(store)
         yield store
         for table in _table_names(store) - schema:
@@ -182,12 +218,6 @@ def _uses_cluster(item: pytest.Item) -> bool:
     return (
         "embedded_stores" in item.fixturenames and not has_own_server and not item.get_closest_marker("not_on_cluster")
     )
-
-
-def _truncate_tables(store: Store) -> None:
-    tables = store.rows("SELECT DISTINCT table FROM system.parts WHERE database = currentDatabase() AND active")
-    for table in {row["table"] for row in tables} - {"schema_migrations"}:
-        store.command(f"TRUNCATE TABLE {table}")
 
 
 def _table_names(store: Store) -> set[str]:

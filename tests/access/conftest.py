@@ -7,8 +7,8 @@ from tests.access.installation import Clock, Process
 
 
 @pytest.fixture(scope="module")
-def shared_store(tmp_path_factory, embedded_stores):
-    with embedded_stores.open(tmp_path_factory.mktemp("access") / "engine") as store:
+def shared_store(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

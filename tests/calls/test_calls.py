@@ -19,8 +19,8 @@ from tests.support.spans import segment
 
 
 @pytest.fixture(scope="module")
-def embedded(tmp_path_factory, embedded_stores):
-    with embedded_stores.open(tmp_path_factory.mktemp("calls")) as store:
+def embedded(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

@@ -11,8 +11,8 @@ MINUTE = int(time.time()) // 60 * 60 - 600
 
 
 @pytest.fixture(scope="module")
-def embedded(tmp_path_factory, embedded_stores):
-    with embedded_stores.open(tmp_path_factory.mktemp("matching")) as store:
+def embedded(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

@@ -77,9 +77,9 @@ def anyio_backend():
 
 
 @pytest.fixture(scope="module")
-def store(tmp_path_factory, embedded_stores):
+def store(open_shared_store):
     """One embedded store for all tests of a module, which see each other's data."""
-    with embedded_stores.open(tmp_path_factory.mktemp("engine")) as store:
+    with open_shared_store() as store:
         yield store
 
 

@@ -37,8 +37,8 @@ GROUP BY client, server ORDER BY client, server
 
 
 @pytest.fixture
-def store(tmp_path, embedded_stores):
-    with embedded_stores.open(tmp_path / "engine") as store:
+def store(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

@@ -33,8 +33,8 @@ DEFAULT_CONFIG = RollupConfig()
 
 
 @pytest.fixture
-def store(tmp_path, embedded_stores):
-    with embedded_stores.open(tmp_path / "engine") as store:
+def store(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

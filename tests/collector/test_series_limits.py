@@ -19,8 +19,8 @@ MAX_SERIES = 10
 
 
 @pytest.fixture
-def store(tmp_path, embedded_stores):
-    with embedded_stores.open(tmp_path / "engine") as store:
+def store(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

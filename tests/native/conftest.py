@@ -9,6 +9,6 @@ def native_module():
 
 
 @pytest.fixture(scope="module")
-def embedded(embedded_stores, tmp_path_factory):
-    with embedded_stores.open(tmp_path_factory.mktemp("engine")) as store:
+def embedded(open_shared_store):
+    with open_shared_store() as store:
         yield store

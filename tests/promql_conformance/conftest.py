@@ -18,9 +18,9 @@ RETENTION = Retention(minutes=TWENTY_YEARS, hours=TWENTY_YEARS)
 
 
 @pytest.fixture(scope="module")
-def client(tmp_path_factory, embedded_stores):
+def client(tmp_path_factory, open_shared_store):
     folder = tmp_path_factory.mktemp("promql")
-    with embedded_stores.open(folder / "engine") as store:
+    with open_shared_store() as store:
         apply_retention(store, RETENTION)
         segment = folder / "segment"
         segment.write_bytes(metrics_segment(requests(metrics()), received_at=(MIDNIGHT + 60 * MINUTE) * 1_000_000))

@@ -9,11 +9,11 @@ from tests.query.service import Service, fresh_tenant
 
 
 @pytest.fixture(scope="module")
-def service(tmp_path_factory, embedded_stores):
+def service(tmp_path_factory, open_shared_store):
     """Run the query service on an embedded store. Tests of a module share it, each with its own tenant."""
     folder = tmp_path_factory.mktemp("query")
     with (
-        embedded_stores.open(folder / "engine") as store,
+        open_shared_store() as store,
         TestClient(create_app(store, registry=CollectorRegistry())) as client,
     ):
         yield Service(store, client, folder)

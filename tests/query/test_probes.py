@@ -14,9 +14,9 @@ RUNNING_SQL = "SELECT count() AS n FROM system.processes WHERE startsWith(query,
 
 
 @pytest.fixture
-def small_store(tmp_path, embedded_stores):
+def small_store(open_shared_store):
     """Open a store that runs one query at a time."""
-    with embedded_stores.open(tmp_path / "engine", query_clients=1) as store:
+    with open_shared_store(query_clients=1) as store:
         yield store
 
 

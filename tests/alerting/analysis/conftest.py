@@ -9,8 +9,8 @@ def anyio_backend():
 
 
 @pytest.fixture(scope="module")
-def store(embedded_stores, tmp_path_factory):
-    with embedded_stores.open(tmp_path_factory.mktemp("store") / "engine") as store:
+def store(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

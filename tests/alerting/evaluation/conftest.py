@@ -12,9 +12,9 @@ def anyio_backend():
 
 
 @pytest.fixture(scope="module")
-def store(embedded_stores, tmp_path_factory):
+def store(open_shared_store):
     # A shared query that times out on a busy machine would be split, which changes the number of queries.
-    with embedded_stores.open(tmp_path_factory.mktemp("store") / "engine", limits=QueryLimits(seconds=600)) as store:
+    with open_shared_store(limits=QueryLimits(seconds=600)) as store:
         yield store
 
 

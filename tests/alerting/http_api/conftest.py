@@ -8,10 +8,10 @@ from tests.query.service import fresh_tenant
 
 
 @pytest.fixture(scope="module")
-def shared_api(request, tmp_path_factory, embedded_stores):
+def shared_api(request, tmp_path_factory, open_shared_store):
     """Run the API with the keys in a module's SETTINGS. The receiver `hook` refuses connections."""
     folder = tmp_path_factory.mktemp("alerting")
-    with socket.socket() as not_listening, embedded_stores.open(folder / "engine") as store:
+    with socket.socket() as not_listening, open_shared_store() as store:
         not_listening.bind(("127.0.0.1", 0))
         settings = getattr(request.module, "SETTINGS", "")
         with running_api(store, folder, settings=settings, hook_port=not_listening.getsockname()[1]) as api:

@@ -21,7 +21,7 @@ def recipient():
 
 
 @pytest.fixture(scope="module")
-def shared_api(tmp_path_factory, embedded_stores, recipient):
+def shared_api(tmp_path_factory, open_shared_store, recipient):
     """Run an instance that sends the alert `Forwarded` to the instances `east` and `west`, and others to a webhook."""
     folder = tmp_path_factory.mktemp("delivery")
     instances = [{"url": f"{recipient.url}/{name}/alertmanager"} for name in ("east", "west")]
@@ -29,7 +29,7 @@ def shared_api(tmp_path_factory, embedded_stores, recipient):
     route = {"receiver": "team", "group_by": ["alertname", "service"], "group_wait": "0s"}
     route["routes"] = [{"receiver": "instances", "matchers": ["alertname=Forwarded"]}]
     routes = {"route": route, "receivers": [{"name": "instances", "alertmanager_configs": instances}, *webhooks]}
-    with embedded_stores.open(folder / "engine") as store, running_api(store, folder) as api:
+    with open_shared_store() as store, running_api(store, folder) as api:
         (folder / "alertmanager.yml").write_text(json.dumps(routes))
         with (folder / "alerting.yaml").open("a") as file:
             file.write(f"fallback: backup\nexternal_url: {OWN_URL}\n")

@@ -31,8 +31,8 @@ def folder(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def url(folder, embedded_stores):
-    with embedded_stores.open(folder / "engine") as store:
+def url(folder, open_shared_store):
+    with open_shared_store() as store:
         alerting, app = create_alerting(store, folder)
 
         @asynccontextmanager

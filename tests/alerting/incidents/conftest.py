@@ -6,9 +6,9 @@ from tests.query.service import Service, fresh_tenant
 
 
 @pytest.fixture(scope="module")
-def service(tmp_path_factory, embedded_stores):
+def service(tmp_path_factory, open_shared_store):
     folder = tmp_path_factory.mktemp("incidents")
-    with embedded_stores.open(folder / "engine") as store:
+    with open_shared_store() as store:
         yield Service(store, None, folder)
 
 

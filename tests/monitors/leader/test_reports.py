@@ -60,8 +60,8 @@ def anyio_backend():
 
 
 @pytest.fixture(scope="module")
-def shared_store(tmp_path_factory, embedded_stores):
-    with embedded_stores.open(tmp_path_factory.mktemp("leader") / "engine") as store:
+def shared_store(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

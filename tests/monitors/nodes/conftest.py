@@ -4,8 +4,8 @@ from tests.monitors.nodes.reports import Network
 
 
 @pytest.fixture(scope="module")
-def shared_store(tmp_path_factory, embedded_stores):
-    with embedded_stores.open(tmp_path_factory.mktemp("nodes") / "engine") as store:
+def shared_store(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

@@ -15,8 +15,8 @@ def patient_delivery(monkeypatch):
 
 
 @pytest.fixture(scope="module")
-def store(tmp_path_factory, embedded_stores):
-    with embedded_stores.open(tmp_path_factory.mktemp("engine")) as store:
+def store(open_shared_store):
+    with open_shared_store() as store:
         yield store
 
 

@@ -46,8 +46,8 @@ def limits():
 
 
 @pytest.fixture
-def store(tmp_path, embedded_stores, limits):
-    with embedded_stores.open(tmp_path / "engine", limits=limits) as store:
+def store(open_shared_store, limits):
+    with open_shared_store(limits=limits) as store:
         yield store
 
 

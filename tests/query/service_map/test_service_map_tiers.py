@@ -24,9 +24,9 @@ AGES = (0, 5 * HOUR, 26 * HOUR, 50 * HOUR, 53 * HOUR, 75 * HOUR, 100 * HOUR)
 
 
 @pytest.fixture(scope="module")
-def service(tmp_path_factory, embedded_stores):
+def service(tmp_path_factory, open_shared_store):
     folder = tmp_path_factory.mktemp("tiers")
-    with embedded_stores.open(folder / "engine") as store:
+    with open_shared_store() as store:
         app = create_app(store, registry=CollectorRegistry(), settings=QueryConfig(retention=RETENTION))
         with TestClient(app) as client:
             yield Service(store, client, folder)

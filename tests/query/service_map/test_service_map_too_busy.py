@@ -18,10 +18,10 @@ MEMORY = 48 << 20
 
 
 @pytest.fixture(scope="module")
-def service(tmp_path_factory, embedded_stores):
+def service(tmp_path_factory, open_shared_store):
     folder = tmp_path_factory.mktemp("busy")
     with (
-        embedded_stores.open(folder / "engine", limits=QueryLimits(memory=MEMORY)) as store,
+        open_shared_store(limits=QueryLimits(memory=MEMORY)) as store,
         TestClient(create_app(store, registry=CollectorRegistry())) as client,
     ):
         yield Service(store, client, folder)

@@ -24,9 +24,9 @@ MOMENTS = sorted(random.Random(1).sample(range(4 * 1440), 300 if FULL_EFFORT els
 
 
 @pytest.fixture(scope="module")
-def service(tmp_path_factory, embedded_stores):
+def service(tmp_path_factory, open_shared_store):
     folder = tmp_path_factory.mktemp("tiers")
-    with embedded_stores.open(folder / "engine") as store:
+    with open_shared_store() as store:
         app = create_app(store, registry=CollectorRegistry(), settings=QueryConfig(retention=RETENTION))
         with TestClient(app) as client:
             yield Service(store, client, folder)
