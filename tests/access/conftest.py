@@ -2,8 +2,10 @@ from functools import partial
 
 import pytest
 from spanhouse_access import passwords
+from spanhouse_runtime.units import unix_milliseconds
 
-from tests.access.installation import Clock, Process
+from tests.access.installation import Process
+from tests.support.clock import Clock
 
 
 @pytest.fixture(scope="module")
@@ -14,7 +16,7 @@ def shared_store(open_shared_store):
 
 @pytest.fixture
 def clock():
-    return Clock()
+    return Clock(unix_milliseconds())
 
 
 @pytest.fixture

@@ -1,7 +1,5 @@
 """The access control of one process, with a clock that tests move."""
 
-import time
-
 from spanhouse_access.administration import Administration
 from spanhouse_access.authentication import Authentication
 from spanhouse_access.authorization import Authorization
@@ -15,14 +13,6 @@ from starlette.datastructures import Headers
 
 MINUTE, HOUR, DAY = 60_000, 3_600_000, 86_400_000
 PASSWORD = "purple anchor window garlic"
-
-
-class Clock:
-    def __init__(self):
-        self.now = time.time_ns() // 1_000_000
-
-    def __call__(self):
-        return self.now
 
 
 def roles(*texts):

@@ -9,7 +9,7 @@ from spanhouse_collector.export_activity import ExportActivity
 from spanhouse_storage import QueryLimits, StoreUnavailable
 
 from tests.collector.conftest import wait_until
-from tests.collector.manual_clock import ManualClock
+from tests.support.clock import Clock
 
 pytestmark = pytest.mark.anyio
 
@@ -28,7 +28,7 @@ class CountingJob(BackgroundJob):
 
 @pytest.fixture
 def clock():
-    return ManualClock()
+    return Clock()
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from spanhouse_collector.quarantine.entries import QuarantineDirectory
 from spanhouse_storage import StoreUnavailable
 
 from tests.collector.fault_injection import fail_calls
-from tests.collector.manual_clock import ManualClock
+from tests.support.clock import Clock
 from tests.support.spans import request, span
 
 pytestmark = pytest.mark.anyio
@@ -20,7 +20,7 @@ class GaugeReader:
     def __init__(self, store, quarantine):
         self.registry = CollectorRegistry()
         self.metrics = CollectorMetrics(self.registry)
-        self.clock = ManualClock()
+        self.clock = Clock()
         self.gauges = PolledGauges(store, QuarantineDirectory(quarantine), self.metrics, self.clock)
 
     async def update(self, after=10.0):

@@ -4,15 +4,15 @@ import pytest
 from spanhouse_collector import query_activity
 from spanhouse_collector.query_activity import QueryActivity
 
-from tests.collector.manual_clock import ManualClock
 from tests.collector.traces import request_body
+from tests.support.clock import Clock
 
 pytestmark = pytest.mark.anyio
 
 
 @pytest.fixture
 def clock():
-    return ManualClock()
+    return Clock()
 
 
 async def do_nothing():

@@ -16,13 +16,13 @@ from spanhouse_collector.admission.rate_limiter import BURST, RateLimiter
 from spanhouse_collector.errors import RateLimitExceeded
 from spanhouse_storage.tenant import OWN_TENANT
 
-from tests.collector.manual_clock import ManualClock
+from tests.support.clock import Clock
 from tests.support.spans import request, span
 
 
 @pytest.fixture
 def clock():
-    return ManualClock()
+    return Clock()
 
 
 def delay_of(limiter, tenant):

@@ -12,9 +12,9 @@ from spanhouse_collector.errors import MalformedRequest, RetryableError
 
 from tests.collector.conftest import EXPORT, wait_until
 from tests.collector.fault_injection import fail_calls
-from tests.collector.manual_clock import ManualClock
 from tests.collector.test_splitting import EMPTY_RESOURCES, EMPTY_SCOPES, EMPTY_SPANS
 from tests.collector.traces import request_body
+from tests.support.clock import Clock
 from tests.support.spans import request, span
 
 MIB = 1 << 20
@@ -37,7 +37,7 @@ def test_single_request_gets_memory_beyond_the_limit():
 
 
 def test_delay_depends_on_the_speed_of_earlier_requests():
-    clock = ManualClock()
+    clock = Clock()
     limiter = RequestLimiter(1000, max_requests=10, clock=clock)
     slots = [limiter.slot() for _ in range(10)]
     for slot in slots:
@@ -55,7 +55,7 @@ def test_delay_depends_on_the_speed_of_earlier_requests():
 
 
 def test_refused_requests_do_not_shorten_the_delay():
-    clock = ManualClock()
+    clock = Clock()
     limiter = RequestLimiter(1000, max_requests=10, clock=clock)
     slots = [limiter.slot().__enter__() for _ in range(9)]
     for slot in slots:

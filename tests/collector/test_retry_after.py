@@ -1,12 +1,12 @@
 import pytest
 from spanhouse_collector.admission.retry_after import MAX_DELAY, MIN_DELAY, DrainRate, Outage, retry_delay
 
-from tests.collector.manual_clock import ManualClock
+from tests.support.clock import Clock
 
 
 @pytest.fixture
 def clock():
-    return ManualClock()
+    return Clock()
 
 
 @pytest.mark.parametrize(("seconds", "min_delay"), [(0.0, MIN_DELAY), (5.0, 5.0), (1e9, MAX_DELAY)])

@@ -19,8 +19,8 @@ from spanhouse_collector.write_ahead_log.writer import max_busy_size
 
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
-from tests.collector.manual_clock import ManualClock
 from tests.collector.traces import request_body
+from tests.support.clock import Clock
 from tests.support.spans import frame
 
 pytestmark = pytest.mark.anyio
@@ -179,7 +179,7 @@ async def test_single_frame_is_accepted_beyond_all_limits(tmp_path):
 
 async def test_failed_writes_do_not_shorten_the_delay(tmp_path, monkeypatch):
     may_fail = threading.Semaphore(0)
-    clock = ManualClock()
+    clock = Clock()
 
     def writev(*_):
         may_fail.acquire()

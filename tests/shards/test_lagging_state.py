@@ -5,11 +5,13 @@ from functools import partial
 import pytest
 from spanhouse_access.audit.records import Event
 from spanhouse_query.dashboards.documents import Documents
+from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import StoreUnavailable
 from spanhouse_storage.cluster.current_reads import from_current_replica
 from spanhouse_storage.cluster.layout import SINGLE_SERVER, Layout
 
-from tests.access.installation import Clock, Process
+from tests.access.installation import Process
+from tests.support.clock import Clock
 from tests.support.replicas import Replica
 
 pytestmark = pytest.mark.anyio
@@ -40,7 +42,7 @@ async def test_revision_that_is_not_visible_yet_is_neither_confirmed_nor_a_confl
 
 
 async def test_audit_records_that_a_replica_lacks_are_not_reported_as_deleted(shards, store, monkeypatch):
-    process, query = Process(store, Clock()), partial(shards.query, 0)
+    process, query = Process(store, Clock(unix_milliseconds())), partial(shards.query, 0)
     for target in "abc":
         await process.audit.record(Event("ada", "password", "", "add_user", "", target, "allowed"))
     ((row_text,),) = query("SELECT hex(formatRow('RowBinary', *)) FROM spanhouse.audit_log WHERE number = 2")

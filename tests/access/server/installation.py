@@ -7,8 +7,10 @@ import anyio
 import httpx2
 import pytest
 from spanhouse_access import passwords
+from spanhouse_runtime.units import unix_milliseconds
 
-from tests.access.installation import Clock, Process, roles
+from tests.access.installation import Process, roles
+from tests.support.clock import Clock
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import MAX_SECONDS
 from tests.support.schema import copy_schema
@@ -45,7 +47,7 @@ def running_installation(data_dir, *flags):
 
 
 async def _add_clients(store):
-    process = Process(store, Clock())
+    process = Process(store, Clock(unix_milliseconds()))
     for name, role in USERS.items():
         await process.add_signed_in_user(name, role)
     tokens = {role: await process.owner.add_token(role, roles(role)) for role in TOKEN_ROLES}

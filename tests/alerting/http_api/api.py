@@ -17,6 +17,7 @@ from starlette.testclient import TestClient
 
 from tests.alerting.clock import NOON
 from tests.query.http_api.test_openapi import strict
+from tests.support.clock import Clock
 
 MINUTE = 60_000
 HOUR = 60 * MINUTE
@@ -59,14 +60,6 @@ class SharedConfiguration(Configuration):
 
     def of(self, tenant):
         return super().of("default")
-
-
-@dataclass
-class Clock:
-    now: int
-
-    def __call__(self):
-        return self.now
 
 
 @dataclass

@@ -2,13 +2,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_instrumentation.export.circuit_breaker import FAILURE_THRESHOLD, MAX_PAUSE, BreakerState, CircuitBreaker
 
-
-class Clock:
-    def __init__(self):
-        self.now = 1000.0
-
-    def __call__(self):
-        return self.now
+from tests.support.clock import Clock
 
 
 def record_failures(breaker, times):

@@ -11,6 +11,7 @@ from spanhouse_instrumentation.privacy.rules_parser import parse_rules
 from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import SPANHOUSE_RUN, environment
 from tests.support.children import Child
+from tests.support.clock import Clock
 from tests.support.polling import eventually
 
 BROKEN = "- drop: shop.card\n-\tmask: shop.mail\n"
@@ -24,14 +25,6 @@ for line in sys.stdin:
     trace.get_tracer("shop").start_span("sale", attributes=attributes).end()
     count("sales", **attributes)
 """
-
-
-class Clock:
-    def __init__(self):
-        self.seconds = 0.0
-
-    def __call__(self):
-        return self.seconds
 
 
 @pytest.fixture
@@ -79,7 +72,7 @@ def test_broken_rules_mask_everything_until_corrected(tmp_path, program):
 
 @pytest.mark.parametrize("content", [None, "", BROKEN], ids=["missing", "empty", "broken"])
 def test_previous_rules_apply_while_file_is_unreadable(tmp_path, content, caplog):
-    file, clock = tmp_path / "rules.yaml", Clock()
+    file, clock = tmp_path / "rules.yaml", Clock(0)
     file.write_text("- mask: a\n")
     censor = RulesFile(str(file), lambda: Rules(parse_rules(str(file), bytes)), OpenCensor(), clock=clock)
     if content is None:
@@ -87,20 +80,20 @@ def test_previous_rules_apply_while_file_is_unreadable(tmp_path, content, caplog
     else:
         file.write_text(content)
     for _ in range(3):
-        clock.seconds += 2
+        clock.now += 2
         assert censor_attributes(censor, {"a": 1, "b": 2}) == {"a": "***", "b": 2}
     (message,) = caplog.messages
     assert message.endswith("; the previous rules apply until the file is corrected")
 
 
 def test_file_is_read_after_it_stops_changing(tmp_path):
-    file, clock = tmp_path / "rules.yaml", Clock()
+    file, clock = tmp_path / "rules.yaml", Clock(0)
     file.write_text("- mask: [a, b]\n")
     censor = RulesFile(str(file), lambda: Rules(parse_rules(str(file), bytes)), OpenCensor(), clock=clock)
     for second, text in enumerate(("- mask: a\n", "- mask: a\n- mask: b\n- mask: c\n")):
         file.write_text(text)
         os.utime(file, (second, second))
-        clock.seconds += 2
+        clock.now += 2
         assert censor_attributes(censor, {"a": 1, "b": 2, "c": 3}) == {"a": "***", "b": "***", "c": 3}
-    clock.seconds += 2
+    clock.now += 2
     assert censor_attributes(censor, {"a": 1, "b": 2, "c": 3}) == {"a": "***", "b": "***", "c": "***"}
