@@ -213,7 +213,7 @@ class QueryPool:
         token: if given, a table that deduplicates ignores all further inserts with the same token.
         is_essential: whether to use the spare space if the disk is full.
 
-        On a cluster, this waits briefly for the other replicas. Queries of `STATE_TABLES` avoid those that still lag.
+        On a cluster, this waits briefly for the other replicas. Queries of state tables avoid those that still lag.
         """
 
         def run(client: Client, limit_settings: dict[str, Any]) -> None:

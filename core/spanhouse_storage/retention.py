@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-
-from spanhouse_runtime.units import DAY_S
+from collections.abc import Callable, Mapping
 
 from spanhouse_storage.cluster.exclusive import exclusively
 from spanhouse_storage.config import Retention
 from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.store import Store
-
-# Versions of rollups outlive the rollups, which would otherwise seem to be missing.
-_VERSION_MARGIN = 2 * DAY_S
+from spanhouse_storage.tables import TTLS, Ttl
 
 TABLE_TTL = "extract(engine_full, ' TTL (.*?)( SETTINGS|$)')"
 """SQL for the time at which the rows of a table in `system.tables` expire; empty for never."""
@@ -24,10 +20,7 @@ FROM system.tables WHERE database IN (currentDatabase(), {{shard_database:String
 
 def apply_retention(store: Store, retention: Retention) -> list[str]:
     """Set how long ClickHouse stores the rows of each table, and return the names of changed tables."""
-    ttls = {
-        table: "" if seconds is None else f"{age} + toIntervalSecond({seconds})"
-        for table, age, seconds in _rules(retention)
-    }
+    ttls = {table: _ttl_sql(ttl, retention) for table, ttl in TTLS.items()}
     if not (store.layout.is_cluster and _outdated_tables(store, ttls)):
         return _set_ttls(store, ttls)
     # If collectors change a replicated table at the same time, the queue of changes can stall.
@@ -37,7 +30,7 @@ def apply_retention(store: Store, retention: Retention) -> list[str]:
 
 def copy_retention(source: Store, target: Store) -> None:
     ttls = _read_ttls(source)
-    _set_ttls(target, {table: ttls[table] for table, _, _ in _rules(Retention())})
+    _set_ttls(target, {table: ttls[table] for table in TTLS})
 
 
 def _read_ttls(store: Store) -> dict[str, str]:
@@ -60,44 +53,9 @@ def _set_ttls(store: Store, ttls: Mapping[str, str], before_change: Callable[[],
     return tables
 
 
-def _rules(retention: Retention) -> Iterator[tuple[str, str, int | None]]:
-    """Yield each table with the SQL expression for the time of a row, and how many seconds rows are stored."""
-    yield "spans", "toDateTime(ts)", retention.spans
-    yield "spans_v2", "toDateTime(ts)", retention.spans
-    yield "arrivals", "minute", retention.spans
-    yield "long_spans", "minute", retention.spans
-    yield "displaced_spans", "minute", retention.spans
-    yield "trace_index", "toDateTime(last)", retention.spans
-    yield "attribute_keys", "last_seen", retention.spans
-    yield "call_halves", "minute", retention.spans
-    yield "red_1m", "minute", retention.minutes
-    yield "service_edges_1m", "minute", retention.minutes
-    yield "edge_minutes", "minute", retention.minutes + _VERSION_MARGIN
-    yield "resources", "toDateTime(last_seen)", retention.days
-    yield "database_names", "toDateTime(day)", retention.days
-    yield "service_addresses", "toDateTime(day)", retention.days
-    yield "service_claims", "renewed", retention.days
-    for points in ("numbers", "histograms", "exponential_histograms", "summaries"):
-        yield f"metric_{points}", "toDateTime(ts)", retention.minutes
-    yield "metric_numbers_1m", "until", retention.minutes
-    for tier, seconds in (("5m", retention.minutes), ("1h", retention.hours), ("1d", retention.days)):
-        yield f"metric_numbers_{tier}", "until", seconds
-        yield f"metric_histograms_{tier}", "toDateTime(ts)", seconds
-        yield f"metric_exponential_histograms_{tier}", "toDateTime(ts)", seconds
-    yield "metric_arrivals", "until", retention.minutes
-    yield "metric_rolled", "until", retention.days
-    yield "metric_series", "toDateTime(last_seen)", retention.days
-    yield "metric_refused", "hour", retention.hours
-    yield "red_1h", "hour", retention.hours
-    yield "service_edges_1h", "hour", retention.hours
-    yield "edge_hours", "hour", retention.hours + _VERSION_MARGIN
-    yield "red_1d", "day", retention.days
-    yield "service_edges_1d", "day", retention.days
-    yield "edge_days", "day", None if retention.days is None else retention.days + _VERSION_MARGIN
-    yield "rollups_sent", "minute", retention.minutes + _VERSION_MARGIN
-    yield "alert_changes", "retired", retention.alerts
-    yield "alert_acts", "retired", retention.alerts
-    yield "audit_log", "toDateTime(intDiv(at, 1000))", retention.audit
+def _ttl_sql(ttl: Ttl, retention: Retention) -> str:
+    seconds = getattr(retention, ttl.period)
+    return "" if seconds is None else f"{ttl.time} + toIntervalSecond({seconds + ttl.margin})"
 
 
 def _without_spaces(expression: str) -> str:

@@ -1,4 +1,5 @@
-from spanhouse_storage.cluster.placement import PLACEMENTS, is_sharded
+from spanhouse_storage.cluster.placement import is_sharded
+from spanhouse_storage.tables import PLACEMENTS
 
 from tests.cluster.cluster import DATABASE, SHARD_DATABASE
 

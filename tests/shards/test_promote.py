@@ -15,11 +15,11 @@ from spanhouse_storage import (
     StoreUnavailable,
     open_store,
 )
-from spanhouse_storage.cluster.placement import PLACEMENTS, Placement, sharding_key
+from spanhouse_storage.cluster.placement import sharding_key
 from spanhouse_storage.promotion import blocks, move, plan, switch
 from spanhouse_storage.promotion.files import PromotionFiles
-from spanhouse_storage.promotion.rules import HISTORY, NOT_COPIED, STATE
 from spanhouse_storage.promotion.tables import read_tables
+from spanhouse_storage.tables import HISTORY, PLACEMENTS, STATE, Placement
 
 from tests.support.native import require_native
 from tests.support.schema import copy_schema
@@ -82,7 +82,7 @@ async def read_contents(store):
     """Return a summary of each table that depends neither on merges nor on shards."""
     contents = {}
     for name, table in (await read_tables(store.queries)).items():
-        if name not in (*NOT_COPIED, "shards"):
+        if name not in ("schema_migrations", "shards"):
             measure = HISTORY[name].measure if name in HISTORY else ""
             summary = (
                 f"sumDistinct(cityHash64({', '.join(table.key)})), {measure if measure.startswith('sum') else 0}"

@@ -6,8 +6,9 @@ import pytest
 from spanhouse_storage import SchemaError, known_migrations
 from spanhouse_storage.cluster.ddl import translate
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.cluster.placement import PLACEMENTS, is_sharded
+from spanhouse_storage.cluster.placement import is_sharded
 from spanhouse_storage.sql import statements
+from spanhouse_storage.tables import PLACEMENTS
 
 LAYOUT = Layout("db", is_cluster=True)
 ORIGINALS = [statement for migration in known_migrations() for statement in statements(migration.script)]

@@ -1,4 +1,4 @@
-"""Each table of the schema has a rule for `spanhouse promote`, and the rule fits the table."""
+"""Each table of the schema has an entry in `TABLES`, and its rule for `spanhouse promote` fits the table."""
 
 import re
 
@@ -7,8 +7,8 @@ from spanhouse_storage import QueryLimits
 from spanhouse_storage.cluster.placement import is_sharded
 from spanhouse_storage.promotion.blocks import BlockReader
 from spanhouse_storage.promotion.plan import Step
-from spanhouse_storage.promotion.rules import HISTORY, NOT_COPIED, STATE
 from spanhouse_storage.promotion.tables import read_tables
+from spanhouse_storage.tables import HISTORY, STATE, TABLES, TTLS
 
 _TABLES = """
 SELECT name, engine, engine_full, sorting_key, partition_key FROM system.tables
@@ -27,8 +27,20 @@ def tables(store):
     return {row["name"]: row for row in store.rows(_TABLES)}
 
 
+def test_every_table_and_view_has_an_entry(store):
+    names = {row["name"] for row in store.rows("SELECT name FROM system.tables WHERE database = currentDatabase()")}
+    unlisted = [name for name in names - TABLES.keys() if not name.endswith("_mv")]
+    assert unlisted == [], "add an entry to spanhouse_storage/tables.py"
+    assert TABLES.keys() - names == {"shards"}, "only clusters have this table"
+
+
+def test_history_expires(tables):
+    unlimited = [name for name in HISTORY if name not in TTLS and " TTL " not in tables[name]["engine_full"]]
+    assert unlimited == ["metric_limits"]
+
+
 def test_every_table_has_one_rule(tables):
-    assert sorted(tables) == sorted((*NOT_COPIED, *STATE, *HISTORY))
+    assert sorted(tables) == sorted(("schema_migrations", *STATE, *HISTORY))
     assert not any(map(is_sharded, STATE))
 
 

@@ -48,15 +48,15 @@ def test_only_changed_tables_are_altered(empty_store):
     assert apply_retention(empty_store, SHORT) == []
     assert apply_retention(empty_store, Retention(spans=DAY, minutes=2 * DAY, hours=3 * DAY)) == [
         "resources",
+        "metric_series",
         "database_names",
         "service_addresses",
         "service_claims",
+        "red_1d",
+        "service_edges_1d",
+        "edge_days",
         "metric_numbers_1d",
         "metric_histograms_1d",
         "metric_exponential_histograms_1d",
         "metric_rolled",
-        "metric_series",
-        "red_1d",
-        "service_edges_1d",
-        "edge_days",
     ]

@@ -11,9 +11,10 @@ from typing import Any
 from urllib.parse import urlsplit, urlunsplit
 
 from spanhouse_storage import ServerConfig, Store, StoreConfig
-from spanhouse_storage.cluster.placement import PLACEMENTS, is_sharded
+from spanhouse_storage.cluster.placement import is_sharded
 from spanhouse_storage.server import ServerEngine, receive_timeout
 from spanhouse_storage.sql import identifier
+from spanhouse_storage.tables import PLACEMENTS
 
 from tests.support.clickhouse import ClickHouse
 from tests.support.shard_servers import ShardServers

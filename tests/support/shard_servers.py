@@ -16,7 +16,7 @@ from pathlib import Path
 
 import httpx2
 from spanhouse_storage import ServerConfig, Store, StoreConfig, migrate, open_store
-from spanhouse_storage.cluster.placement import PLACEMENTS, Placement
+from spanhouse_storage.tables import PLACEMENTS, Placement
 
 from tests.support.polling import eventually
 from tests.support.ports import free_ports

@@ -9,10 +9,11 @@ from __future__ import annotations
 import re
 
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.cluster.placement import STATE_TABLES
 from spanhouse_storage.sql import literal
+from spanhouse_storage.tables import STATE, State
 
-_SOURCE = re.compile(rf"\bFROM ({'|'.join(STATE_TABLES)})\b")
+_TABLES = [name for name, state in STATE.items() if state is not State.PROGRESS]
+_SOURCE = re.compile(rf"\bFROM ({'|'.join(_TABLES)})\b")
 _SETTINGS = {"max_replica_delay_for_distributed_queries": 1, "fallback_to_stale_replicas_for_distributed_queries": 1}
 
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.cluster.placement import PLACEMENTS, is_sharded, sharding_key
+from spanhouse_storage.cluster.placement import is_sharded, sharding_key
 from spanhouse_storage.errors import SchemaError
 from spanhouse_storage.sql import identifier, literal
+from spanhouse_storage.tables import PLACEMENTS
 
 _COMMENT = re.compile(r"^ *--.*\n", re.MULTILINE)
 _SUBJECT = re.compile(r"(CREATE|ALTER) (?:OR REPLACE )?(?:TABLE|VIEW|MATERIALIZED VIEW) (?:IF NOT EXISTS )?(\w+)")

@@ -5,10 +5,11 @@ from __future__ import annotations
 from spanhouse_storage.cluster import shards
 from spanhouse_storage.cluster.ddl import distributed_table
 from spanhouse_storage.cluster.overview import describe_servers
-from spanhouse_storage.cluster.placement import PLACEMENTS, Placement, sharding_key
+from spanhouse_storage.cluster.placement import sharding_key
 from spanhouse_storage.errors import SchemaError, StoreError
 from spanhouse_storage.schema_changes import change_schema, wait_for_table
 from spanhouse_storage.store import Store
+from spanhouse_storage.tables import HISTORY, PLACEMENTS, Placement
 
 _KEYED = (Placement.TRACE, Placement.SERIES, Placement.WINDOW)
 # Rollups compute a window five minutes after its end, at the earliest. So all servers have a new key before it applies.
@@ -59,6 +60,6 @@ def _change_key(store: Store, table: str, key: str) -> None:
     if key in current["key"]:
         return
     if PLACEMENTS[table] is Placement.WINDOW:
-        time = "until" if table.startswith("metric_numbers") else "ts"
+        time = HISTORY[table].time
         key = f"if(toUnixTimestamp({time}) < {current['now'] + _KEY_DELAY_SECONDS}, {current['key']}, {key})"
     change_schema(store, f"CREATE OR REPLACE TABLE {distributed_table(table, store.layout, key)}")

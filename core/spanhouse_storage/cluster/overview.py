@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from spanhouse_storage.cluster.layout import RESPONDING_SERVERS
-from spanhouse_storage.cluster.placement import PLACEMENTS, is_sharded
+from spanhouse_storage.cluster.placement import is_sharded
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.store import Store
+from spanhouse_storage.tables import PLACEMENTS
 
 _STATES = """
 SELECT * FROM clusterAllReplicas({shard_database:String}, view(

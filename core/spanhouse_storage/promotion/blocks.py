@@ -12,16 +12,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from spanhouse_storage.cluster.layout import Layout
-from spanhouse_storage.cluster.placement import Placement, is_sharded, placement_of, sharding_key
+from spanhouse_storage.cluster.placement import is_sharded, placement_of, sharding_key
 from spanhouse_storage.cluster.shards import Shard
 from spanhouse_storage.config import MIB
 from spanhouse_storage.engine import LOAD_SETTINGS, Settings
 from spanhouse_storage.errors import StoreError, is_out_of_memory
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.promotion.plan import Step
-from spanhouse_storage.promotion.rules import ON_EVERY_SHARD
 from spanhouse_storage.promotion.tables import Key, Table, key_literal
 from spanhouse_storage.sql import literal
+from spanhouse_storage.tables import Placement
 
 BLOCK_BYTES = 16 * MIB
 """The usual size. A block may be twice as large, as the inserts of collectors."""
@@ -68,7 +68,7 @@ class BlockReader:
         self._rows = FIRST_ROWS
         self._shard_conditions = ["true"]
         if shards > 1 and placement_of(table.name) not in _PLACED_BY_TARGET:
-            key, is_shared = sharding_key(table.name, shards), table.name in ON_EVERY_SHARD
+            key, is_shared = sharding_key(table.name, shards), step.rule.to_every_shard
             self._shard_conditions = ["true" if is_shared else f"{key} = {number}" for number in range(shards)]
 
     async def read(self, after: Key | None) -> Block:

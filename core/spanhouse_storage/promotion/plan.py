@@ -13,8 +13,8 @@ from typing import NamedTuple
 from spanhouse_runtime.units import DAY_S
 
 from spanhouse_storage.pool import QueryPool
-from spanhouse_storage.promotion.rules import HISTORY, RECENT_SPANS, RECENT_SUMMARIES, Rule
 from spanhouse_storage.promotion.tables import read_tables
+from spanhouse_storage.tables import HISTORY, RECENT_SPANS, RECENT_SUMMARIES, History
 
 _MIN_PERIOD_ROWS = 200_000  # days with fewer rows are copied together, because each step costs several queries
 _PRECISE_TIMES = ("ts", "received_at")
@@ -30,8 +30,8 @@ class Step(NamedTuple):
     is_awaited: bool = False
 
     @property
-    def rule(self) -> Rule:
-        return HISTORY.get(self.table, Rule())
+    def rule(self) -> History:
+        return HISTORY.get(self.table, History())
 
     @property
     def condition(self) -> str:
@@ -79,7 +79,7 @@ async def make_plan(source: QueryPool, shards: int, now: int) -> Plan:
     return Plan(secrets.token_hex(6), now, shards, [step for step in steps if step.rows])
 
 
-async def _count_rows(source: QueryPool, table: str, rule: Rule, recent: list[int]) -> Counter[int]:
+async def _count_rows(source: QueryPool, table: str, rule: History, recent: list[int]) -> Counter[int]:
     """Return the number of rows by the start of their day or recent period."""
     time = f"toUnixTimestamp({rule.time})"
     start = f"multiIf({''.join(f'{time} >= {since}, {since}, ' for since in recent)}intDiv({time}, {DAY_S}) * {DAY_S})"

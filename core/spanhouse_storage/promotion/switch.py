@@ -10,8 +10,8 @@ from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.promotion.blocks import BlockReader, insert_block
 from spanhouse_storage.promotion.comparison import compare
 from spanhouse_storage.promotion.plan import Step
-from spanhouse_storage.promotion.rules import STATE
 from spanhouse_storage.promotion.tables import read_tables
+from spanhouse_storage.tables import STATE
 
 
 async def copy_state(source: QueryPool, target: QueryPool) -> None:

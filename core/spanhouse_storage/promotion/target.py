@@ -14,10 +14,10 @@ from spanhouse_storage.config import ServerConfig, StoreConfig
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import migrate
 from spanhouse_storage.promotion.blocks import without_views
-from spanhouse_storage.promotion.rules import HISTORY, STATE
 from spanhouse_storage.schema_changes import change_schema, wait_for_table
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.store import Store, open_store
+from spanhouse_storage.tables import HISTORY, STATE
 
 _TABLES = "SELECT name FROM system.tables WHERE database = currentDatabase() AND name IN {names:Array(String)}"
 # The table stores nothing, but a view would count the point of the series 0 as refused.

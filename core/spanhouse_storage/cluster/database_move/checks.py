@@ -6,10 +6,10 @@ import time
 from collections.abc import Callable
 
 from spanhouse_storage.cluster.database_move.partitions import STAGING_PREFIX
-from spanhouse_storage.cluster.placement import PLACEMENTS
 from spanhouse_storage.errors import SchemaError, StoreError
 from spanhouse_storage.sql import identifier
 from spanhouse_storage.store import Store
+from spanhouse_storage.tables import PLACEMENTS
 
 QUIET_SECONDS = 10
 """Time without inserts after which no process uses the old database. Running ones renew a lease more often."""

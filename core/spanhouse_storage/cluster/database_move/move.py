@@ -13,18 +13,14 @@ from spanhouse_storage.cluster.database_move import checks
 from spanhouse_storage.cluster.database_move.leadership import Leadership
 from spanhouse_storage.cluster.database_move.partitions import TableMove, create_records
 from spanhouse_storage.cluster.growth import count_used_shards
-from spanhouse_storage.cluster.placement import PLACEMENTS, Placement
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import check_schema
 from spanhouse_storage.store import Store
+from spanhouse_storage.tables import HISTORY, PLACEMENTS, STATE, Placement, State
 
-# These describe the new database, or are written by a step of their own.
-_NOT_MOVED = ("schema_migrations", "leases", "edge_progress")
-# The rows of these belong to the epochs of a lease or are numbered, so those of two databases cannot be mixed.
-_JOURNALS = ("alert_changes", "rollups_sent", "rollups_accepted")
-_USER_DATA = ("access_users", "access_tokens", "audit_log", "documents", "check_definitions", "alert_acts")
-# These tell rollups and queries that other rows exist.
-_ANNOUNCEMENTS = ("call_halves", "arrivals", "metric_arrivals", "metric_rolled")
+_JOURNALS = [name for name, state in STATE.items() if state is State.JOURNAL]
+_USER_DATA = [name for name, state in STATE.items() if state is State.USER_DATA]
+_ANNOUNCEMENTS = [name for name, history in HISTORY.items() if history.announces]
 _POLL_SECONDS, _WAIT_SECONDS = 1.0, 4.0
 
 _TABLES = "SELECT name FROM system.tables WHERE database = {old:String} AND engine LIKE '%MergeTree' ORDER BY name"
@@ -84,7 +80,7 @@ class _Move:
         self._move_journals()
         self._move(_USER_DATA)
         self._report("Users, tokens, dashboards and alerts are in the new database. All processes may start on it now.")
-        self._move(name for name in self._tables if name not in (*_NOT_MOVED, *_JOURNALS, *_USER_DATA, *_ANNOUNCEMENTS))
+        self._move(name for name in self._tables if name in HISTORY and name not in _ANNOUNCEMENTS)
         self._move(_ANNOUNCEMENTS)
         self._rewind_rollups()
         if changed := [table.source for table in self._tables.values() if table.has_newer_rows()]:
