@@ -11,9 +11,9 @@ from dataclasses import asdict, dataclass, field, fields, replace
 from typing import Any, Literal, TypeAlias
 
 from spanhouse_storage import QueryPool
+from spanhouse_storage.rows import insert_rows, select_rows
 
 from spanhouse_access.roles import Grants
-from spanhouse_access.rows import insert_rows, select_rows
 
 Kind: TypeAlias = Literal["api", "session", "provider_session", "invitation"]
 
@@ -89,7 +89,7 @@ class Tokens:
         secret = create_secret()
         row = asdict(replace(token, hash=hash_secret(secret), created_at=self._clock()))
         row |= {"grants": " ".join(token.grants.texts), "groups": json.dumps(token.groups)}
-        await insert_rows(self._pool, "access_tokens", [row])
+        await insert_rows(self._pool, "access_tokens", [row], is_essential=True)
         return secret
 
     async def get(self, token_hash: str) -> Token | None:
@@ -114,9 +114,7 @@ class Tokens:
 
     async def _set_time(self, column: str, tokens: Collection[Token]) -> None:
         # With the same expiry, the TTL of the table deletes this row no earlier than the token's own.
-        rows: list[dict[str, str | int]] = [
-            {"hash": token.hash, "expires_at": token.expires_at, column: self._clock()} for token in tokens
-        ]
+        rows = [{"hash": token.hash, "expires_at": token.expires_at, column: self._clock()} for token in tokens]
         if rows:
             await insert_rows(self._pool, "access_tokens", rows, is_essential=column == "revoked_at")
 

@@ -9,10 +9,10 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, TypeAlias
 
 from spanhouse_storage import QueryPool
+from spanhouse_storage.rows import insert_rows, select_rows
 
 from spanhouse_access.errors import InvalidValue
 from spanhouse_access.roles import Grants
-from spanhouse_access.rows import insert_rows, select_rows
 
 State: TypeAlias = Literal["active", "disabled", "deleted"]
 
@@ -82,12 +82,12 @@ class Users:
         version = max(self._clock(), user.changed_at + 1)
         roles = None if grants is None else " ".join(grants.texts)
         properties = {"state": state, "roles": roles, "password": password_hash}
-        rows: list[dict[str, str | int]] = [
+        rows = [
             {"name": user.name, "property": name, "value": value, "version": version}
             for name, value in properties.items()
             if value is not None
         ]
-        await insert_rows(self._pool, "access_users", rows)
+        await insert_rows(self._pool, "access_users", rows, is_essential=True)
         return version
 
 

@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 import numpy as np
 from spanhouse_runtime.units import DAY_S
-from spanhouse_storage.columns import Flags, native, native_text
+from spanhouse_storage.columns import Flags
+from spanhouse_storage.rows import encode_rows
 
 from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_calls.nested_clients import MAX_LEVELS, nested_clients
@@ -70,11 +71,8 @@ def find_addresses(pairs: Pairs, unanswered: CallSpans, names: Sequence[str]) ->
 
 def encode_addresses(addresses: Collection[ServiceAddress], tenant: str) -> bytes:
     """Encode rows of the table `service_addresses` as one block with ADDRESS_COLUMNS."""
-    hosts, clients, services, days, is_messaging = zip(*addresses, strict=True)
-    texts = {"tenant": [tenant] * len(addresses), "address": hosts, "client": clients, "service": services}
-    columns = {name: ("String", b"".join(map(native_text, values))) for name, values in texts.items()}
-    columns |= {"day": ("Date", np.array(days, "<u2").tobytes()), "is_messaging": ("Bool", bytes(is_messaging))}
-    return native(len(addresses), columns)
+    rows = [{"tenant": tenant, **address._asdict()} for address in addresses]
+    return encode_rows(rows, {"day": "Date", "is_messaging": "Bool"})
 
 
 def _with_addresses(pairs: Pairs, rows: Integers) -> tuple[Integers, Integers]:

@@ -6,7 +6,7 @@ from base64 import b64encode
 from collections.abc import Sequence
 from dataclasses import replace
 
-from spanhouse_storage.columns import native
+from spanhouse_storage.rows import native
 from spanhouse_storage.sql import literal
 
 from spanhouse_calls.edges import NO_EDGES, EdgeTable

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_storage.columns import native, native_text
+from spanhouse_storage.rows import native, native_text
 
 from spanhouse_calls.calls import CONNECTIONS
 from spanhouse_calls.edges import COUNTS, EDGE, EXEMPLARS, LATENCIES, EdgeTable

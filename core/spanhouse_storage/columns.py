@@ -1,16 +1,16 @@
-"""Reading and writing of ClickHouse's binary format `Native` as numpy arrays, without a Python object per value."""
+"""Reading of ClickHouse's binary format `Native` as numpy arrays, without a Python object per value."""
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, fields
 from typing import Any, Self
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_runtime.varint import decode_varint, encode_varint
+from spanhouse_runtime.varint import decode_varint
 
 Columns = dict[str, NDArray[Any]]
 Flags = NDArray[np.bool_]
@@ -104,18 +104,6 @@ def blocks_of(answer: bytes, names: Names) -> Iterator[Columns]:
                 block |= reading.column(name, kind, height, names)
         if height:
             yield block
-
-
-def native(rows: int, columns: Mapping[str, tuple[str, bytes]]) -> bytes:
-    """Encode rows as a block in ClickHouse's format `Native`. columns: type and encoded values by name."""
-    encoded_columns = (native_text(name) + native_text(kind) + values for name, (kind, values) in columns.items())
-    return encode_varint(len(columns)) + encode_varint(rows) + b"".join(encoded_columns)
-
-
-def native_text(text: str) -> bytes:
-    """Encode a text as a ClickHouse String in the format `Native`."""
-    encoded = text.encode()
-    return encode_varint(len(encoded)) + encoded
 
 
 def _member_types(kind: str) -> list[str]:

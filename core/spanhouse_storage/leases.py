@@ -23,6 +23,7 @@ from spanhouse_runtime.units import unix_milliseconds
 
 from spanhouse_storage.errors import StoreUnavailable
 from spanhouse_storage.pool import QueryPool
+from spanhouse_storage.rows import select_row
 
 logger = logging.getLogger(__name__)
 
@@ -141,7 +142,7 @@ class Lease:
         """
         after = self.latest.number if after is None else after
         started = self._clock()
-        (row,) = (await self._pool.rows(_READ, {"name": self.name, "after": after, "lag": MAX_REPLICA_LAG})).rows
+        row = await select_row(self._pool, _READ, {"name": self.name, "after": after, "lag": MAX_REPLICA_LAG})
         if self._checks_clock:
             self._check_clock(max(started - row["now"], row["now"] - self._clock()))
         epochs = [
@@ -183,7 +184,7 @@ class Lease:
 
     async def delete_old_epochs(self, pool: QueryPool) -> None:
         """Delete the epochs that are older than a week, except for the last of them. pool: for slow statements."""
-        (old,) = (await pool.rows(_OLD_EPOCHS, {"name": self.name})).rows
+        old = await select_row(pool, _OLD_EPOCHS, {"name": self.name})
         if old["first"] < old["last"]:
             await pool.execute(_DELETE, {"name": self.name, "epoch": old["last"]})
 

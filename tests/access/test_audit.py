@@ -6,8 +6,8 @@ from spanhouse_access.audit.records import SELECT_RECORDS, Event, Record
 from spanhouse_access.errors import AccessError
 from spanhouse_access.identity import Identity
 from spanhouse_access.roles import Action
-from spanhouse_access.rows import insert_rows
 from spanhouse_storage import StoreUnavailable
+from spanhouse_storage.rows import insert_rows
 
 from tests.access.installation import DAY, HOUR, roles
 

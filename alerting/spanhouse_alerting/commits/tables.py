@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import struct
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from anyio import to_thread
 from spanhouse_storage import QueryPool
-from spanhouse_storage.columns import native, native_text
 from spanhouse_storage.leases import Epoch
+from spanhouse_storage.rows import encode_rows, select_row, select_rows
 
 from spanhouse_alerting.commits.current import Version
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_key, encode_record
@@ -45,27 +44,28 @@ class Tables:
 
     async def insert(self, versions: Sequence[Version], at: int, epoch: int = 0) -> None:
         """Insert the changes of an epoch, or acts if there is no epoch. at: the present time."""
-        columns = await to_thread.run_sync(_encode_columns, versions, at, epoch)
-        await self._pool.insert(CHANGES if epoch else ACTS, list(columns), native(len(versions), columns))
+        columns, block = await to_thread.run_sync(_encode, versions, at, epoch)
+        await self._pool.insert(CHANGES if epoch else ACTS, columns, block)
 
     async def read_news(self, checksum: int = 0) -> tuple[int, set[int] | None]:
         """Return the latest epoch, and the batches of all acts that are not retired, or None if they are known.
 
         checksum: XOR of the known batches, whose ids are random.
         """
-        (row,) = (await self._pool.rows(_NEWS, {"checksum": checksum})).rows
+        row = await select_row(self._pool, _NEWS, {"checksum": checksum})
         return row["last_epoch"], None if row["is_known"] else set(row["batches"])
 
     async def read_acts(self, batches: Collection[int]) -> tuple[set[int], list[Version]]:
         """Return those of the batches that the replica has, and their versions."""
         ids, rows = list(batches), []
         for start in range(0, len(ids), _BATCHES_PER_QUERY):
-            rows += (await self._pool.rows(_ACTS, {"batches": ids[start : start + _BATCHES_PER_QUERY]})).rows
+            parameters = {"batches": ids[start : start + _BATCHES_PER_QUERY]}
+            rows += await select_rows(self._pool, _ACTS, parameters, may_be_large=True)
         return {row["batch"] for row in rows}, await self._decode(rows)
 
     async def read_settled(self, last: int) -> list[Version]:
         """Return the latest committed version of each record, as of an epoch that all replicas have."""
-        return await self._decode((await self._pool.rows(_SETTLED, {"last": last})).rows)
+        return await self._decode(await select_rows(self._pool, _SETTLED, {"last": last}, may_be_large=True))
 
     async def read_commits(self, previous: Epoch, epochs: Sequence[Epoch]) -> tuple[Epoch, list[Version]]:
         """Return the last epoch up to which no epoch and no announced row is missing, and the changes up to it."""
@@ -89,22 +89,20 @@ class Tables:
         return await to_thread.run_sync(decode) if rows else []
 
 
-def _encode_columns(versions: Sequence[Version], at: int, epoch: int) -> dict[str, tuple[str, bytes]]:
-    def texts(values: Iterable[str]) -> tuple[str, bytes]:
-        return "String", b"".join(map(native_text, values))
-
-    def numbers(column_type: str, values: list[int]) -> tuple[str, bytes]:
-        return column_type, struct.pack(f"<{len(values)}q", *values)
-
-    return {
-        "tenant": texts(version.tenant for version in versions),
-        "kind": texts(version.record.kind for version in versions),
-        "key": texts(encode_key(version.record.key) for version in versions),
-        "body": texts(encode_record(version.record) for version in versions),
-        "at": numbers("Int64", [min(version.number, at) for version in versions]),
-        "expires_at": numbers("Int64", [version.expires_at for version in versions]),
-        "version": numbers("Int64", [version.number for version in versions]),
-        "batch": numbers("UInt64", [version.batch for version in versions]),
-        "epoch": numbers("UInt64", [epoch] * len(versions)),
-        "is_confirmed": ("Bool", bytes([epoch == 0]) * len(versions)),
-    }
+def _encode(versions: Sequence[Version], at: int, epoch: int) -> tuple[list[str], bytes]:
+    rows = [
+        {
+            "tenant": version.tenant,
+            "kind": version.record.kind,
+            "key": encode_key(version.record.key),
+            "body": encode_record(version.record),
+            "at": min(version.number, at),
+            "expires_at": version.expires_at,
+            "version": version.number,
+            "batch": version.batch,
+            "epoch": epoch,
+            "is_confirmed": epoch == 0,
+        }
+        for version in versions
+    ]
+    return list(rows[0]), encode_rows(rows, {"batch": "UInt64", "epoch": "UInt64", "is_confirmed": "Bool"})

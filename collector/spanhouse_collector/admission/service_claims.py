@@ -9,9 +9,8 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
 import anyio
-import numpy as np
 from spanhouse_storage import QueryLimits, QueryTimeout, QueryTooLarge, Store
-from spanhouse_storage.columns import native, native_text
+from spanhouse_storage.rows import encode_rows
 
 from spanhouse_collector.background_job import BackgroundJob
 
@@ -140,9 +139,9 @@ class ClaimExchange(BackgroundJob):
             await anyio.to_thread.run_sync(self._claims.merge, _parse(await self._rows(_CLAIMS)))
             self._loaded_at = time.monotonic()
         if unsaved := self._claims.list_unsaved():
-            columns = _encode(unsaved)
-            block = native(len(unsaved), columns)
-            await self._store.queries.insert("service_claims", list(columns), block, limits=self._limits)
+            rows = [{"tenant": tenant, "name": name, **claim._asdict()} for (tenant, name), claim in unsaved.items()]
+            block = encode_rows(rows, {"renewed": "UInt32"})
+            await self._store.queries.insert("service_claims", list(rows[0]), block, limits=self._limits)
             self._claims.mark_saved(unsaved)
 
     async def _adopt_stored_services(self) -> None:
@@ -158,14 +157,3 @@ class ClaimExchange(BackgroundJob):
 
 def _parse(rows: Iterable[Mapping[str, Any]]) -> Iterable[tuple[Key, Claim]]:
     return (((row["tenant"], row["name"]), Claim(row["since"], row["namespace"], row["last_seen"])) for row in rows)
-
-
-def _encode(claims: Mapping[Key, Claim]) -> dict[str, tuple[str, bytes]]:
-    tenants, names = zip(*claims, strict=True)
-    since, namespaces, renewed = zip(*claims.values(), strict=True)
-    texts = {"tenant": tenants, "name": names, "namespace": namespaces}
-    return {
-        **{column: ("String", b"".join(map(native_text, values))) for column, values in texts.items()},
-        "since": ("Int64", np.array(since, "<i8").tobytes()),
-        "renewed": ("UInt32", np.array(renewed, "<u4").tobytes()),
-    }

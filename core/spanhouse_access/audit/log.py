@@ -13,9 +13,9 @@ import anyio
 from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import HOUR_MS
 from spanhouse_storage import QueryPool, StoreError
+from spanhouse_storage.rows import insert_rows, select_rows
 
 from spanhouse_access.audit.records import CHECKPOINT, Event, Head, Record
-from spanhouse_access.rows import insert_rows, select_rows
 
 logger = logging.getLogger("spanhouse")
 

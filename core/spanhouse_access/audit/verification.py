@@ -7,9 +7,9 @@ from collections.abc import AsyncIterator, Collection, Iterator
 from dataclasses import dataclass, field
 
 from spanhouse_storage import QueryPool, StoreUnavailable
+from spanhouse_storage.rows import select_rows
 
 from spanhouse_access.audit.records import CHECKPOINT, SELECT_RECORDS, Head, Record
-from spanhouse_access.rows import select_rows
 
 _PAGE = 5000
 _REPLICA_WAIT_SECONDS = 5.0

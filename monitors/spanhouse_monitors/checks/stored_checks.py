@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import logging
-import struct
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from anyio import to_thread
 from pydantic import ValidationError
 from spanhouse_storage import QueryPool
-from spanhouse_storage.columns import native, native_text
+from spanhouse_storage.rows import insert_rows, select_row, select_rows
 
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.definition import StoredDefinition
@@ -36,10 +35,10 @@ class StoredChecks:
 
     async def read(self) -> set[str]:
         """Read what other processes have written, and return the tenants whose checks have changed."""
-        (row,) = (await self._pool.rows(_DIGEST)).rows
+        row = await select_row(self._pool, _DIGEST)
         if row["digest"] == self._digest:
             return set()
-        rows = (await self._pool.rows(_DEFINITIONS)).rows if row["digest"] else []
+        rows = await select_rows(self._pool, _DEFINITIONS, may_be_large=True) if row["digest"] else []
         tenants = self._apply(await to_thread.run_sync(self._parse_news, rows))
         self._digest = row["digest"]
         return tenants
@@ -48,11 +47,10 @@ class StoredChecks:
         """Store a check, or delete it if there is no definition."""
         # The previous version may come from a process whose clock is ahead.
         version = max(self._clock(), self._versions.get((tenant, name), (0,))[0] + 1)
-        texts = {"tenant": tenant, "name": name, "definition": definition.to_json() if definition else ""}
-        columns = {column: ("String", native_text(text)) for column, text in texts.items()}
-        columns["version"] = ("UInt64", struct.pack("<Q", version))
-        await self._pool.insert("check_definitions", list(columns), native(1, columns))
-        self._apply(self._parse_news([{**texts, "version": version}]))
+        content = definition.to_json() if definition else ""
+        row = {"tenant": tenant, "name": name, "definition": content, "version": version}
+        await insert_rows(self._pool, "check_definitions", [row], {"version": "UInt64"})
+        self._apply(self._parse_news([row]))
 
     def _parse_news(self, rows: Iterable[Mapping[str, Any]]) -> list[tuple[Mapping[str, Any], Check | None]]:
         """Return the rows that are new, each with its check. A replica that lags behind may still have older ones."""

@@ -4,22 +4,21 @@ from __future__ import annotations
 
 import base64
 import secrets
-import struct
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 import orjson
-from spanhouse_runtime.varint import encode_varint
 from spanhouse_storage import QueryPool
-from spanhouse_storage.columns import native, native_text
+from spanhouse_storage.rows import ColumnTypes, insert_rows, select_rows
 
 from spanhouse_monitors.upstream.places import Place
 
 SNAPSHOTS = "fleet"
 """The source that has a row for each minute in which this store was sending."""
 
+_TYPES: ColumnTypes = {"batch": "UInt64", "minute": "DateTime('UTC')", "revision": "UInt32", "inputs": "UInt64"}
 _OWN = "FROM rollups_sent WHERE tenant = {tenant:String}"
 _END = "toInt64(toUnixTimestamp(minute)) * 1000"
 _ACCEPTED = "(SELECT max(batch) FROM rollups_accepted WHERE tenant = {tenant:String})"
@@ -95,22 +94,22 @@ class Ledger:
 
     async def append(self, head: Head, revisions: Sequence[Revision]) -> None:
         """Store revisions as the batch after the head, all or none, and advance the head. Raises Overtaken."""
-        batch, writer, rows = head.batch + 1, secrets.token_hex(8), len(revisions)
-        places = (orjson.dumps(list(revision.places.items()), default=list).decode() for revision in revisions)
-        columns = {
-            "tenant": ("String", native_text(self._tenant) * rows),
-            "batch": ("UInt64", struct.pack("<Q", batch) * rows),
-            "writer": ("String", native_text(writer) * rows),
-            "sender": ("String", native_text(head.sender) * rows),
-            "source": ("String", b"".join(native_text(revision.source) for revision in revisions)),
-            "minute": ("DateTime('UTC')", struct.pack(f"<{rows}I", *(r.minute // 1000 for r in revisions))),
-            "revision": ("UInt32", struct.pack(f"<{rows}I", *(revision.number for revision in revisions))),
-            "inputs": ("UInt64", struct.pack(f"<{rows}Q", *(revision.inputs for revision in revisions))),
-            "places": ("String", b"".join(map(native_text, places))),
-            "checked": ("Int64", struct.pack("<q", head.checked) * rows),
-            "body": ("String", b"".join(encode_varint(len(revision.body)) + revision.body for revision in revisions)),
-        }
-        await self._pool.insert("rollups_sent", list(columns), native(rows, columns), token=f"{self._tenant}/{batch}")
+        batch, writer = head.batch + 1, secrets.token_hex(8)
+        origin = {"tenant": self._tenant, "batch": batch, "writer": writer, "sender": head.sender}
+        rows = [
+            {
+                **origin,
+                "source": revision.source,
+                "minute": revision.minute // 1000,
+                "revision": revision.number,
+                "inputs": revision.inputs,
+                "places": orjson.dumps(list(revision.places.items()), default=list),
+                "checked": head.checked,
+                "body": revision.body,
+            }
+            for revision in revisions
+        ]
+        await insert_rows(self._pool, "rollups_sent", rows, _TYPES, token=f"{self._tenant}/{batch}")
         if (await self._rows(_WRITER, batch=batch))[0]["winner"] != writer:
             raise Overtaken
         head.batch = batch
@@ -128,4 +127,4 @@ class Ledger:
         await self._pool.execute(_ACCEPT, {"tenant": self._tenant, "batch": batch})
 
     async def _rows(self, sql: str, **parameters: Any) -> list[dict[str, Any]]:
-        return (await self._pool.rows(sql, {"tenant": self._tenant, **parameters})).rows
+        return await select_rows(self._pool, sql, {"tenant": self._tenant, **parameters}, may_be_large=True)

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import secrets
-import struct
 import time
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Annotated, Any
 
 from pydantic import Field
 from spanhouse_storage import QueryPool, StoreUnavailable
-from spanhouse_storage.columns import native, native_text
+from spanhouse_storage.rows import insert_rows, select_rows
 
 from spanhouse_query.http_api.problems import Problem, conflict, not_found
 
@@ -45,9 +44,9 @@ class Documents:
         self._kind = kind
 
     async def select(self, tenant: str, columns: str) -> list[dict[str, Any]]:
-        """Return a row for each document. columns: SQL expressions, which must not come from a request."""
+        """Return a row for each document. columns: named SQL expressions, which must not come from a request."""
         sql = f"SELECT {columns} FROM {_OF_TENANT} AND content != ''"
-        return (await self._pool.rows(sql, {"tenant": tenant, "kind": self._kind})).rows
+        return await select_rows(self._pool, sql, {"tenant": tenant, "kind": self._kind})
 
     async def get(self, tenant: str, document_id: str) -> Document:
         document = await self._latest(tenant, document_id)
@@ -71,18 +70,16 @@ class Documents:
         await self._append(tenant, await self.get(tenant, document_id), "")
 
     async def _latest(self, tenant: str, document_id: str) -> Document:
-        rows = (await self._pool.rows(_LATEST, {"tenant": tenant, "kind": self._kind, "id": document_id})).rows
+        rows = await select_rows(self._pool, _LATEST, {"tenant": tenant, "kind": self._kind, "id": document_id})
         return Document(**rows[0]) if rows else Document(document_id, 0, "", 0, "")
 
     async def _append(self, tenant: str, previous: Document, content: str) -> Document:
         """Store the next revision. ClickHouse silently drops the insert if another writer was first."""
         revision, writer = previous.revision + 1, secrets.token_hex(8)
-        texts = {"tenant": tenant, "kind": self._kind, "id": previous.id, "writer": writer, "content": content}
-        numbers = {"revision": revision, "updated": time.time_ns()}
-        columns = {name: ("String", native_text(text)) for name, text in texts.items()}
-        columns |= {name: ("UInt64", struct.pack("<Q", number)) for name, number in numbers.items()}
+        document = Document(previous.id, revision, writer, time.time_ns(), content)
+        row = {"tenant": tenant, "kind": self._kind, **asdict(document)}
         token = f"{tenant}/{self._kind}/{previous.id}/{revision}"
-        await self._pool.insert("documents", list(columns), native(1, columns), token=token)
+        await insert_rows(self._pool, "documents", [row], {"revision": "UInt64", "updated": "UInt64"}, token=token)
         latest = await self._latest(tenant, previous.id)
         if latest.revision < revision:  # only a replica that is down has it, from this writer or another
             raise StoreUnavailable(f"revision {revision} of the {self._kind} is not visible yet; a replica may lag")
