@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import logging
 import time
-from contextlib import suppress
 
 import anyio
 from prometheus_client import Gauge
-from spanhouse_storage import QueryLimits, Store, StoreError
-from spanhouse_storage.leases import HOLD_SECONDS, Lease
+from spanhouse_storage import Store
+from spanhouse_storage.lease_keepers import LEASE_LIMITS, LeaseKeeper
+from spanhouse_storage.leases import HOLD_SECONDS
 
 from spanhouse_collector.background_job import BackgroundJob
 
@@ -19,7 +19,6 @@ _INTERVAL = 1.5
 _RENEWAL_SECONDS = 4.0
 _RELEASE_SECONDS = 2.0
 _CLEAN_UP_SECONDS = 86_400.0
-_LIMITS = QueryLimits(seconds=30, threads=1)
 
 
 class RollupLease(BackgroundJob):
@@ -29,15 +28,15 @@ class RollupLease(BackgroundJob):
     """
 
     def __init__(self, store: Store, leading: Gauge) -> None:
-        super().__init__("renew the lease of rollups", _INTERVAL, store, _LIMITS)
+        super().__init__("renew the lease of rollups", _INTERVAL, store, LEASE_LIMITS)
         # Rollups only use the clock of ClickHouse.
-        self._lease = Lease(store.open_pool(1, _LIMITS), "rollup", checks_clock=False)
+        self._lease = LeaseKeeper(store.open_pool(1, LEASE_LIMITS), "rollup", checks_clock=False)
         self._next_clean_up = 0.0
         leading.set_function(lambda: self.is_leading)
 
     @property
     def is_leading(self) -> bool:
-        return self._store.is_embedded or self._lease.seconds_left > 0
+        return self._store.is_embedded or self._lease.is_leading
 
     @property
     def has_leader(self) -> bool:
@@ -46,18 +45,13 @@ class RollupLease(BackgroundJob):
     async def step(self) -> None:
         if self._store.is_embedded or self._lease.seconds_left > HOLD_SECONDS - _RENEWAL_SECONDS:
             return
-        was_leading = self.is_leading
-        if not was_leading:
-            await self._lease.read()
-        if not await self._lease.acquire():
-            return
-        if not was_leading:
+        if await self._lease.keep():
             logger.info("this collector computes the rollups")
-        elif time.monotonic() >= self._next_clean_up:
+        elif self.is_leading and time.monotonic() >= self._next_clean_up:
             self._next_clean_up = time.monotonic() + _CLEAN_UP_SECONDS
             await self._lease.delete_old_epochs(self._store.queries)
 
     async def release(self) -> None:
         """Let another collector lead at once. Call this after `run` has ended."""
-        with suppress(StoreError), anyio.move_on_after(_RELEASE_SECONDS):
-            await self._lease.release()
+        with anyio.move_on_after(_RELEASE_SECONDS):
+            await self._lease.step_down()

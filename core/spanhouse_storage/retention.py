@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from spanhouse_storage.cluster.exclusive import exclusively
 from spanhouse_storage.config import Retention
+from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import TTLS, Ttl
@@ -24,8 +24,9 @@ def apply_retention(store: Store, retention: Retention) -> list[str]:
     if not (store.layout.is_cluster and _outdated_tables(store, ttls)):
         return _set_ttls(store, ttls)
     # If collectors change a replicated table at the same time, the queue of changes can stall.
-    with exclusively(store, "retention") as hold:
-        return _set_ttls(store, ttls, hold)
+    with BlockingLeaseKeeper(store, "retention") as keeper:
+        keeper.hold()
+        return _set_ttls(store, ttls, keeper.hold)
 
 
 def copy_retention(source: Store, target: Store) -> None:

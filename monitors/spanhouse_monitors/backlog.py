@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from spanhouse_runtime.periodic import Job
-from spanhouse_storage import QueryLimits, Store
+from spanhouse_storage import Store
+from spanhouse_storage.lease_keepers import LEASE_LIMITS
 from spanhouse_storage.leases import Lease
 
 MAX_BACKLOG_SECONDS = 20.0
@@ -19,7 +20,7 @@ class BacklogAnnouncer:
     """Announces the backlog of a collector. backlog: function that returns for how many seconds its data has waited."""
 
     def __init__(self, store: Store, backlog: Callable[[], float]) -> None:
-        self._lease = Lease(store.open_pool(1, QueryLimits(seconds=30, threads=1)), BACKLOG_LEASE)
+        self._lease = Lease(store.open_pool(1, LEASE_LIMITS), BACKLOG_LEASE)
         self._backlog = backlog
 
     async def run(self) -> None:

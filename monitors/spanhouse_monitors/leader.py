@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable
-from contextlib import suppress
 from functools import partial
 
 from spanhouse_alerting.alert import Labels
@@ -13,7 +12,7 @@ from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.service import Alerting
 from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import unix_milliseconds
-from spanhouse_storage import QueryLimits, StoreError
+from spanhouse_storage.lease_keepers import LEASE_LIMITS, LeaseKeeper
 from spanhouse_storage.leases import Lease
 
 from spanhouse_monitors.agreement.conditions import PARTIAL_ALERT, UNKNOWN_ALERT
@@ -55,8 +54,8 @@ class Leader:
         self._catch_up = catch_up
         self._backlog = backlog
         self._clock = clock
-        pool = monitors.store.open_pool(1, QueryLimits(seconds=30, threads=1))
-        self._lease = Lease(
+        pool = monitors.store.open_pool(1, LEASE_LIMITS)
+        self._lease = LeaseKeeper(
             pool, "monitors", is_only_process=monitors.is_only_process, clock=clock, monotonic=monotonic
         )
         self._backlog_lease = Lease(pool, BACKLOG_LEASE)
@@ -64,7 +63,7 @@ class Leader:
 
     @property
     def is_leading(self) -> bool:
-        return self._lease.seconds_left > 0
+        return self._lease.is_leading
 
     async def run(self, upstream: Upstream | None = None) -> None:
         """Work until the task is cancelled. upstream: the sender of histograms, if there is a next tier."""
@@ -80,16 +79,12 @@ class Leader:
 
     async def step_down(self) -> None:
         """Let another process lead at once. Call this after `run` has ended."""
-        with suppress(StoreError):
-            await self._lease.release()
+        await self._lease.step_down()
 
     async def take_lease(self) -> None:
         """Acquire or renew the lease, if no other process has it."""
         self._notice_pause()
-        was_leading = self.is_leading
-        if not self._monitors.is_only_process and not was_leading:
-            await self._lease.read()
-        if await self._lease.acquire() and not was_leading:
+        if await self._lease.keep():
             self._begin_work()
         if self.is_leading and not self._monitors.is_only_process and await self._backlog_lease.read():
             self._working_since = self._clock()

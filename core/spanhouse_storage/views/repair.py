@@ -10,8 +10,8 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Collection
 
-from spanhouse_storage.cluster.exclusive import exclusively
 from spanhouse_storage.errors import StoreError, StoreUnavailable
+from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.sql import literal
 from spanhouse_storage.store import Store
 from spanhouse_storage.views.connections import connect, find_disconnected
@@ -52,10 +52,11 @@ def repair_views(store: Store, views: Collection[str], *, checks_series: bool = 
     final_states = {_COMPLETE} if checks_series else {_COMPLETE, _UNKNOWN_SERIES}
     if _read_state(store) in final_states and not find_disconnected(store, views):
         return None
-    with exclusively(store, "views") as hold:
+    with BlockingLeaseKeeper(store, "views") as keeper:
+        keeper.hold()
         connect_views(store, {*views, *_listed_views(_read_state(store))})  # an interruption may leave one detached
         try:
-            _rebuild(store, hold)
+            _rebuild(store, keeper.hold)
         except StoreUnavailable:
             raise
         except StoreError as error:

@@ -14,6 +14,7 @@ from spanhouse_storage.cluster.database_move.leadership import Leadership
 from spanhouse_storage.cluster.database_move.partitions import TableMove, create_records
 from spanhouse_storage.cluster.growth import count_used_shards
 from spanhouse_storage.errors import StoreError
+from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.migrations import check_schema
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import HISTORY, PLACEMENTS, STATE, Placement, State
@@ -59,7 +60,9 @@ def move_database(store: Store, old: str, report: Callable[[str], None] = lambda
     check_schema(store)
     checks.require_source(store, old)
     checks.require_no_writers(store, old)
-    with Leadership(store, report) as leadership:
+    with BlockingLeaseKeeper(store, "promote") as move, BlockingLeaseKeeper(store, "rollup") as rollup:
+        leadership = Leadership(move, rollup)
+        leadership.acquire(report)
         checks.wait_for_earlier_statements(store, old, leadership.renew)
         create_records(store, old)
         _Move(store, old, leadership, report).run()
