@@ -18,7 +18,7 @@ from spanhouse_collector.exporter.quarantine_retries import QuarantineRetries
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics, SignalMetrics
 from spanhouse_collector.quarantine import Quarantine
 from spanhouse_collector.query_activity import QueryActivity
-from spanhouse_collector.signals import METRICS, OtlpSignal, ValidationResult
+from spanhouse_collector.signals import OtlpSignal, ValidationResult
 from spanhouse_collector.write_ahead_log import LogCapacity, WriteAheadLog
 
 Write = asyncio.Future[None]
@@ -51,7 +51,7 @@ class Pipeline:
         self._capacity = capacity
         state_directory = data.log / f"{signal.name}.state"
         quarantine = Quarantine(data.quarantine / signal.name, metrics.count_quarantined)
-        configured_age = config.metrics_segment_age if signal is METRICS else config.segment_age
+        configured_age = getattr(config, signal.segment_age_field)
 
         def segment_age() -> float:
             has_backlog = store.layout.is_cluster and self.log.waiting_segments >= _BACKLOG_SEGMENTS

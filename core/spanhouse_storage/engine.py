@@ -20,16 +20,22 @@ OTLP_PROTO = Path(__file__).parent / "schema" / "otlp.proto"
 class Signal:
     """A kind of OTLP data, traces or metrics.
 
-    message: protobuf message in otlp.proto, of which files with this data consist. table: ClickHouse table for inserts.
+    name: spanhouse-native converts the data with its function `convert_NAME`.
+    message: protobuf message in otlp.proto, of which files with this data consist.
+    table: ClickHouse table for inserts.
+    has_series_limits: whether inserts drop the new series of a metric beyond `max_series`.
+    has_two_span_tables: whether the views write to `spans`, while blocks go to `spans_v2`.
     """
 
     name: str
     message: str
     table: str
+    has_series_limits: bool = False
+    has_two_span_tables: bool = False
 
 
-TRACES = Signal("traces", "Frame", "otlp_traces_in")
-METRICS = Signal("metrics", "MetricsFrame", "otlp_metrics_in")
+TRACES = Signal("traces", "Frame", "otlp_traces_in", has_two_span_tables=True)
+METRICS = Signal("metrics", "MetricsFrame", "otlp_metrics_in", has_series_limits=True)
 
 CLIENT_SETTINGS: Settings = {
     # Statements can contain megabytes of matched calls.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from clickhouse_connect.driver.client import Client
 
-from spanhouse_storage.engine import TRACES, Signal
+from spanhouse_storage.engine import Signal
 from spanhouse_storage.errors import DataRefused
 
 if TYPE_CHECKING:
@@ -39,8 +39,6 @@ class SeriesLimits(NamedTuple):
     known_series: bytes
     inserter: str
 
-
-NO_LIMITS = SeriesLimits([], b"", "")
 
 Blocks = list[tuple[str, bytes]]
 """Tables and their blocks in the format `Native`, in the order of their inserts."""
@@ -96,15 +94,12 @@ def read_series_limits(client: Client, inserter: str) -> SeriesLimits:
     return SeriesLimits(full_metrics, known_series, inserter)
 
 
-def convert(signal: Signal, segment: bytes, limits: SeriesLimits = NO_LIMITS, shards: int = 1) -> list[Blocks]:
-    """Return the blocks of a log segment for each shard. Raises DataRefused."""
+def convert(signal: Signal, segment: bytes, limits: SeriesLimits | None = None, shards: int = 1) -> list[Blocks]:
+    """Return the blocks of a log segment for each shard. limits: if the signal has them. Raises DataRefused."""
     import spanhouse_native
 
     try:
-        if signal is TRACES:
-            blocks = spanhouse_native.convert_traces(segment, shards)
-        else:
-            blocks = spanhouse_native.convert_metrics(segment, *limits, shards)
+        blocks: list[Blocks] = getattr(spanhouse_native, f"convert_{signal.name}")(segment, *(limits or ()), shards)
     except (ValueError, MemoryError, RuntimeError) as error:
         raise DataRefused(f"cannot convert the {signal.name} to rows: {error}") from error
     if not any(blocks):  # callers delete inserted segments, so this must not look like success

@@ -115,7 +115,7 @@ class Store:
         if use_views or not native.is_available():
             with self._loader(signal, self.inserter, shards[0]) as client:
                 self._engine.insert(client, signal, segment, token)
-            if signal is TRACES:
+            if signal.has_two_span_tables:
                 self._span_source.include_views()
             return
         for shard, blocks in zip(shards, self.convert(segment, signal, len(shards)), strict=True):
@@ -124,8 +124,8 @@ class Store:
 
     def convert(self, segment: Path, signal: Signal, shards: int) -> list[native.Blocks]:
         """Return the blocks of a file of received OTLP data for each shard. See `insert_segment`."""
-        limits = native.NO_LIMITS
-        if signal is METRICS:
+        limits = None
+        if signal.has_series_limits:
             with self._loader(signal, self.inserter, _FIRST_SHARD) as client:
                 limits = native.read_series_limits(client, self.inserter)
         return native.convert(signal, segment.read_bytes(), limits, shards)

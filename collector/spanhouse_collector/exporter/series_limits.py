@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from spanhouse_storage import METRICS, QueryLimits, Store, StoreError
+from spanhouse_storage import QueryLimits, Store, StoreError
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.signals import OtlpSignal
@@ -54,7 +54,7 @@ class RefusedPoints:
     """Counts points of this process that inserts dropped because their metric had too many series."""
 
     def __init__(self, signal: OtlpSignal, store: Store) -> None:
-        self._is_limited = signal.storage_signal is METRICS
+        self._is_limited = signal.storage_signal.has_series_limits
         self._store = store
         self._total_refused = 0
 

@@ -219,4 +219,5 @@ METRICS = OtlpSignal(
     validate=validate_points,
     validate_natively=validate_points_natively,
     is_idempotent=True,
+    segment_age_field="metrics_segment_age",
 )

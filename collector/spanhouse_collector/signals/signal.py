@@ -95,6 +95,7 @@ class OtlpSignal:
     validate: Callable[[Any, bytes, Arrival], ValidationResult] = field(repr=False)  # gets the request parsed and raw
     validate_natively: Callable[[bytes, Arrival], NativeValidation | None] = field(repr=False)  # None: use `validate`
     is_idempotent: bool  # whether queries count an item once that is stored twice
+    segment_age_field: str = "segment_age"  # of `CollectorConfig`
 
     @property
     def http_path(self) -> str:
