@@ -7,6 +7,7 @@ import errno
 import logging
 import random
 import time
+from collections.abc import Callable
 
 from anyio import CapacityLimiter, to_thread
 from spanhouse_storage import Store, StoreError, native
@@ -31,6 +32,9 @@ logger = logging.getLogger(__name__)
 
 _INITIAL_DELAY = 0.5
 _MAX_DELAY = 10.0
+
+_Replacements = list[Segment] | None
+"""The segments to insert instead of one, or None if it is stored."""
 
 
 class Exporter:
@@ -112,28 +116,8 @@ class Exporter:
             segment.truncate_to_size()
             if is_ahead and not self._window.record_overtaking(segment):
                 return [segment]
-            uses_shards = self._store.layout.is_cluster and native.is_available() and not segment.uses_views
-            if uses_shards and segment.shards is None:
-                total = len(self._store.shards.current())
-                return [rename_for_shards(segment, SegmentShards(total, frozenset(range(total))))]
-            if self._may_be_forgotten(segment):
-                is_quarantined = self._isolation.quarantine_if_stored(segment)
-                self._window.discard(segment)
-                if is_quarantined:
-                    self._metrics.count_segment("forgotten")
-                    return []
-                self._window.record_attempt(segment)  # nothing is stored, so this counts as the first
-            attributes: dict[str, str | int] = {"spanhouse.segment": segment.token, "spanhouse.bytes": segment.size}
-            with trace_if_slow("load segment", attributes, is_failing=self.error is not None):
-                if uses_shards:
-                    if remainder := self._insert_into_shards(segment):
-                        return [remainder]
-                elif segment.uses_views or self._signal.is_idempotent or native.is_available():
-                    signal = self._signal.storage_signal
-                    self._store.insert_segment(segment.path, segment.token, signal, use_views=segment.uses_views)
-                elif (replacements := self._insert_without_native(segment)) is not None:
-                    self._window.discard(segment)
-                    return replacements
+            if (replacements := self._route(segment)) is not None:
+                return replacements
         except (StoreError, OSError) as error:
             self._window.sync()
             if read_error := find_read_error(segment.path):
@@ -145,6 +129,30 @@ class Exporter:
         self._isolation.record_success(segment)
         self._record_success(segment, time.perf_counter() - start, age)
         return []
+
+    def _route(self, segment: Segment) -> _Replacements:
+        """Take the insert path that fits the segment, the store and the installation."""
+        if self._store.layout.is_cluster and native.is_available() and not segment.uses_views:
+            if segment.shards is None:
+                total = len(self._store.shards.current())
+                return [rename_for_shards(segment, SegmentShards(total, frozenset(range(total))))]
+            return self._attempt(segment, self._insert_into_shards)
+        if segment.uses_views or self._signal.is_idempotent or native.is_available():
+            return self._attempt(segment, self._insert_whole)
+        return self._attempt(segment, self._insert_without_native)
+
+    def _attempt(self, segment: Segment, insert: Callable[[Segment], _Replacements]) -> _Replacements:
+        """Record an attempt and run it, unless ClickHouse could store a part of the segment twice."""
+        if self._may_be_forgotten(segment):
+            is_quarantined = self._isolation.quarantine_if_stored(segment)
+            self._window.discard(segment)
+            if is_quarantined:
+                self._metrics.count_segment("forgotten")
+                return []
+            self._window.record_attempt(segment)  # nothing is stored, so this counts as the first
+        attributes: dict[str, str | int] = {"spanhouse.segment": segment.token, "spanhouse.bytes": segment.size}
+        with trace_if_slow("load segment", attributes, is_failing=self.error is not None):
+            return insert(segment)
 
     def _may_be_forgotten(self, segment: Segment) -> bool:
         """Record an attempt, and return whether ClickHouse may no longer know the token of an earlier one."""
@@ -159,7 +167,11 @@ class Exporter:
                 raise
             return False  # the insert into that shard checks it again
 
-    def _insert_into_shards(self, segment: Segment) -> Segment | None:
+    def _insert_whole(self, segment: Segment) -> None:
+        signal = self._signal.storage_signal
+        self._store.insert_segment(segment.path, segment.token, signal, use_views=segment.uses_views)
+
+    def _insert_into_shards(self, segment: Segment) -> _Replacements:
         """Store a segment on the shards that are ready. If others lack it, return the segment to insert instead."""
         missing = self._shards.insert(segment, self._window.seconds_since_attempt(segment))
         if not missing:
@@ -171,19 +183,22 @@ class Exporter:
             self._window.sync()
         else:  # no shard has a part of it
             self._window.discard(segment)
-        return segment
+        return [segment]
 
-    def _insert_without_native(self, segment: Segment) -> list[Segment] | None:
+    def _insert_without_native(self, segment: Segment) -> _Replacements:
         """Store traces that were logged for spanhouse-native, or return the segments to insert instead."""
         data, frames, _ = read_segment(segment.path)
         stored_spans = count_stored_spans(self._store, frames) if frames else 0
         if not stored_spans:
-            return [rename_for_views(segment)]
-        if stored_spans < count_valid_spans(data, frames):  # ClickHouse stores each day of a block separately
+            replacements = [rename_for_views(segment)]
+        elif stored_spans < count_valid_spans(data, frames):  # ClickHouse stores each day of a block separately
             self._isolation.quarantine_partial(segment, frames, "partly stored by spanhouse-native, which is missing")
-            return []
-        insert_other_tables(self._store, segment.token, data, frames)
-        return None
+            replacements = []
+        else:
+            insert_other_tables(self._store, segment.token, data, frames)
+            return None
+        self._window.discard(segment)
+        return replacements
 
     def _record_success(self, segment: Segment, seconds: float, age: float) -> None:
         self._metrics.load_seconds.observe(seconds)
