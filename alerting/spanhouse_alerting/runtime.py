@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from spanhouse_query import QueryConfig
 from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryPool, Store
 
@@ -17,7 +18,6 @@ from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.metrics import AlertingMetrics
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.standby.member import GroupMember
 
 _EVALUATING_TENANTS = 2

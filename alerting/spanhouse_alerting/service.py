@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from prometheus_client import CollectorRegistry
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.config_file import format_duration
 from spanhouse_storage import ShardUnavailable, Store, StoreError
 from spanhouse_storage.cluster.health import find_shard_error
@@ -30,7 +31,6 @@ from spanhouse_alerting.leader.term import Term
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.notices import MissingPrimary, StoreOutage, create_alert, create_notice, resolve
 from spanhouse_alerting.notification import Attempt, Notification
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing import dispatch
 from spanhouse_alerting.runtime import AlertingOptions, Runtime

@@ -14,10 +14,10 @@ import time
 from contextlib import closing
 from pathlib import Path
 
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_monitors.upstream.options import UpstreamOptions
 from spanhouse_monitors.upstream.points import PointSource
 from spanhouse_monitors.upstream.revisions import revise
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, migrate, open_store
 

@@ -2,7 +2,7 @@
 
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
-from spanhouse_alerting.queries import TenantQueries
+from spanhouse_query.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.rule_results import results_of
 from tests.alerting.incidents.system import NOW, SECOND, System, firing

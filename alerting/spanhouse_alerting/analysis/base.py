@@ -13,13 +13,13 @@ from pydantic import AfterValidator, Field, ValidationError, model_validator
 from spanhouse_query.metrics.promql import BadExpression, parse
 from spanhouse_query.metrics.promql.parser import selectors_in, strip_parentheses
 from spanhouse_query.metrics.series import METRIC_NAME
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.config_file import Section
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.files.rule_file import RuleGroup, suggest_underscores
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 

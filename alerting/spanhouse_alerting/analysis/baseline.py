@@ -15,6 +15,7 @@ from anyio import to_thread
 from pydantic import field_validator
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.arrays import Integers
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
 
@@ -31,7 +32,6 @@ from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 

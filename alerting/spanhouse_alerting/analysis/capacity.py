@@ -12,6 +12,7 @@ from pydantic import FiniteFloat, model_validator
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.arrays import Floats
 from spanhouse_query.metrics.trends import fit_trend
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.config_file import Duration, format_duration
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 
@@ -21,7 +22,6 @@ from spanhouse_alerting.analysis.insight import Finding, Insight
 from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState
 
 MIN_HORIZON, MAX_HORIZON = 15 * MINUTE_MS, 366 * DAY_MS

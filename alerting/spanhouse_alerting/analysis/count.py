@@ -13,6 +13,7 @@ from spanhouse_query.metrics.series import METRIC_NAME
 from spanhouse_query.metrics.series.prometheus_names import label_name
 from spanhouse_query.store_access.span_filter import build_span_filter
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.config_file import Duration
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS
 from spanhouse_storage.span_columns import START_NS
@@ -20,7 +21,6 @@ from spanhouse_storage.span_columns import START_NS
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import DELAY, ConfiguredAnalysis, Result, Sample, SeriesName
 from spanhouse_alerting.analysis.insight import Finding
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 

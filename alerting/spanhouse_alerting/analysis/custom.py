@@ -17,12 +17,12 @@ from typing import Protocol
 from pydantic import TypeAdapter
 from spanhouse_query.metrics.from_spans import metrics_of
 from spanhouse_query.metrics.series import Matrix, Steps
+from spanhouse_query.tenant_queries import TenantQueries
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import STEP, Result, Sample, check_series_name, latest_step, step_samples
 from spanhouse_alerting.analysis.insight import Finding, Insight
 from spanhouse_alerting.evaluation.promql import evaluate_expression
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState
 
 _MAX_FINDINGS = 1000

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from typing import ClassVar
 
 import anyio
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 
 from spanhouse_alerting.analysis.base import DELAY, STEP, Analysis, Result, latest_step
@@ -19,7 +20,6 @@ from spanhouse_alerting.analysis.custom import installed_analyses
 from spanhouse_alerting.analysis.insight import Finding, Insight
 from spanhouse_alerting.analysis.slo import Slo
 from spanhouse_alerting.evaluation.recording import store_series
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 

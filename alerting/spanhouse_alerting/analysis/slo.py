@@ -13,6 +13,7 @@ import promql_parser as nodes
 from pydantic import field_validator, model_validator
 from spanhouse_query.metrics.promql.parser import strip_parentheses
 from spanhouse_query.metrics.series import Steps
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.config_file import Duration, format_duration
 from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.units import DAY_MS
@@ -21,7 +22,6 @@ from spanhouse_alerting.analysis.base import AlertingAnalysis, Result, latest_st
 from spanhouse_alerting.analysis.insight import Finding
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState
 
 # The burn rate that both a long and a short window must exceed. The short one ends the alert soon after the failures.

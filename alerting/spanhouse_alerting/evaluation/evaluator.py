@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 from anyio import to_thread
 from spanhouse_query.metrics.series import Selector, Steps
+from spanhouse_query.tenant_queries import TenantQueries
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
@@ -19,7 +20,6 @@ from spanhouse_alerting.evaluation.round import Round
 from spanhouse_alerting.evaluation.rule_set import PreparedGroup, RuleSet
 from spanhouse_alerting.evaluation.status import GroupStatus, RuleStatus
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 

@@ -11,9 +11,8 @@ from spanhouse_query.metrics.promql.values import Scalar, String, Value
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.relabel import DuplicateLabels
 from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_storage import StoreError
-
-from spanhouse_alerting.queries import TenantQueries
 
 QUERY_ERRORS = (QueryError, DuplicateLabels, ComputationTooLarge, TooManyComputations, StoreError, TimeoutError)
 """The errors of expressions that are invalid, too large or too slow, and those of the store."""

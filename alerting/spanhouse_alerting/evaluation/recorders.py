@@ -8,13 +8,13 @@ from collections.abc import Iterator, Mapping, Sequence
 import numpy as np
 from spanhouse_query.metrics.series import Matrix, Steps, WindowQuery, identity
 from spanhouse_query.metrics.series.relabel import merge_duplicates
+from spanhouse_query.tenant_queries import TenantQueries
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.memory_series import apply_to_series
 from spanhouse_alerting.evaluation.recording import Sample, store_series
 from spanhouse_alerting.evaluation.results import FALSE, RuleResult
-from spanhouse_alerting.queries import TenantQueries
 
 
 class StoreRecorder:

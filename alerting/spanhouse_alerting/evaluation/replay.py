@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from anyio import to_thread
 from spanhouse_query.metrics.promql import BadExpression
 from spanhouse_query.metrics.series import Steps
+from spanhouse_query.tenant_queries import TenantQueries
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
@@ -17,7 +18,6 @@ from spanhouse_alerting.evaluation.round import Round
 from spanhouse_alerting.evaluation.rule_set import PreparedRule, RuleSet
 from spanhouse_alerting.evaluation.status import RuleStatus
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.queries import TenantQueries
 
 MAX_INSTANTS = 100_000
 

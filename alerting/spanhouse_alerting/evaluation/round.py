@@ -16,6 +16,7 @@ from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, Worker
 from spanhouse_query.metrics.series import Matrix, Selector, Steps
 from spanhouse_query.store_access import compute_budget
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_storage import QueryTimeout, StoreError, StoreUnavailable
 
 from spanhouse_alerting.alert import Labels
@@ -31,7 +32,6 @@ from spanhouse_alerting.evaluation.recorders import MemoryRecorder, StoreRecorde
 from spanhouse_alerting.evaluation.results import Inputs, RuleResult
 from spanhouse_alerting.evaluation.rule_set import ALERTS, RuleSet, selected_alert_name
 from spanhouse_alerting.evaluation.shared_reads import Read, SharedReader
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.templates import TemplateError, expand_rule_template
 
 logger = logging.getLogger("spanhouse.alerts")

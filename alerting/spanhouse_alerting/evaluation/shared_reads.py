@@ -17,12 +17,12 @@ from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, run_in
 from spanhouse_query.metrics.series import Grouping, Matrix, Selection, Selector, WindowQuery
 from spanhouse_query.metrics.series.resource_labels import named_labels, with_labels
 from spanhouse_query.metrics.series.selector import POINT_LABELS
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.concurrently import run_all
 from spanhouse_storage import StoreUnavailable
 
 from spanhouse_alerting.evaluation.catalogue import Catalogue
 from spanhouse_alerting.evaluation.label_index import FilterValues, LabelIndex, filter_in_worker
-from spanhouse_alerting.queries import TenantQueries
 
 _CONCURRENT_QUERIES = 2
 _MAX_SELECTORS = 1000

@@ -7,6 +7,7 @@ from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, model_validator
 from pydantic_core import PydanticCustomError
+from spanhouse_query.http_api.answers import Limit, list_meta
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Instant
 from spanhouse_runtime.units import MILLISECOND_NS
@@ -14,7 +15,7 @@ from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement
 from spanhouse_alerting.alert import SEVERITIES, Alert
 from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, AlertAnswer, AlertsAnswer, Status
-from spanhouse_alerting.http_api.listing import MAX_VERSIONS, Limit, ListParameters, list_meta, list_records
+from spanhouse_alerting.http_api.listing import MAX_VERSIONS, ListParameters, list_records
 from spanhouse_alerting.incidents.incident import nodes_of
 from spanhouse_alerting.routing.matchers import matches, parse_matchers
 from spanhouse_alerting.service import Alerting

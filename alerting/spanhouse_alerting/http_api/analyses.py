@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pydantic import Field, field_validator
+from spanhouse_query.http_api.answers import ListMeta
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, NoParameters, Parameters
 from spanhouse_runtime.units import MILLISECOND_NS
@@ -10,7 +11,7 @@ from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_alerting.analysis import Finding, Insight, forecast_capacity, read_budget
 from spanhouse_alerting.analysis.capacity import MAX_HORIZON, MIN_HORIZON
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
-from spanhouse_alerting.http_api.answers import InsightAnswer, InsightsAnswer, ListMeta, SloAnswer, SlosAnswer
+from spanhouse_alerting.http_api.answers import InsightAnswer, InsightsAnswer, SloAnswer, SlosAnswer
 from spanhouse_alerting.http_api.listing import ListParameters, list_records
 from spanhouse_alerting.service import Alerting
 

@@ -2,33 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal, TypeAlias
+from typing import Literal, TypeAlias
 
-from pydantic import BaseModel, ConfigDict, Field, PlainSerializer
-from spanhouse_runtime.units import MILLISECOND_NS
+from pydantic import Field
+from spanhouse_query.http_api.answers import Answer, ListMeta, Time
 
 from spanhouse_alerting.alert import Resolution, Severity
 from spanhouse_alerting.incidents.incident import Basis, Verdict
 from spanhouse_alerting.notification import Outcome, Reason
 
-Time = Annotated[int, PlainSerializer(lambda milliseconds: str(milliseconds * MILLISECOND_NS), return_type=str)]
-"""Unix milliseconds in Python, a string of nanoseconds in JSON."""
 Status: TypeAlias = Literal["pending", "firing", "acknowledged", "resolved"]
 Health: TypeAlias = Literal["ok", "no data", "error", "unknown"]
-
-
-class Answer(BaseModel):
-    """Base of the response models. Numbers that are not finite become null."""
-
-    # Built with the first request, as the models of parameters are.
-    model_config = ConfigDict(defer_build=True, from_attributes=True, json_schema_serialization_defaults_required=True)
-
-
-class ListMeta(Answer):
-    """How complete a list is."""
-
-    total: int = Field(description="Number of matching items before the limit.")
-    truncated: bool = Field(description="Whether a limit left out results.")
 
 
 class AcknowledgementAnswer(Answer):

@@ -6,11 +6,13 @@ import math
 
 import numpy as np
 from pydantic import Field
+from spanhouse_query.http_api.answers import Limit, list_meta
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.metrics.clickhouse.catalogue import named_parts, read_catalogue
 from spanhouse_query.metrics.promql.parser import selectors_in
 from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Steps
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import fingerprint
@@ -19,8 +21,6 @@ from spanhouse_alerting.analysis.baseline import Baseline
 from spanhouse_alerting.analysis.series_analysis import split_series
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error, evaluate_expression
 from spanhouse_alerting.http_api.answers import BaselineAnswer, BaselinesAnswer, BaselineSeries
-from spanhouse_alerting.http_api.listing import Limit, list_meta
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.service import Alerting
 
 _MAX_STEPS = 300

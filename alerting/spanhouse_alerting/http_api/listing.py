@@ -1,17 +1,17 @@
-"""What the lists of the native API share: a limit, and records from memory or from the history."""
+"""What the lists of the native API share: a time range, and records from memory or from the history."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable
 from operator import attrgetter
-from typing import Annotated, Self, TypeVar
+from typing import Self, TypeVar
 
 from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
+from spanhouse_query.http_api.answers import Limit, ListMeta, list_meta
 from spanhouse_query.http_api.parameters import Instant, Parameters
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_alerting.http_api.answers import ListMeta
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.service import Alerting
 
@@ -19,7 +19,6 @@ MAX_VERSIONS = 20_000
 """The most versions of records that one query reads from the history."""
 
 R = TypeVar("R", bound=Record)
-Limit = Annotated[int, Field(ge=1, le=10_000, description="Maximum number of results.")]
 
 
 class ListParameters(Parameters):
@@ -69,7 +68,3 @@ async def list_records(
     selected = sorted((item for item in latest if parameters.overlaps(*period(item)) and includes(item)), key=order)
     meta = list_meta(selected, parameters.limit, is_incomplete=len(versions) >= MAX_VERSIONS)
     return selected[: parameters.limit], meta
-
-
-def list_meta(items: Sequence[object], limit: int, *, is_incomplete: bool = False) -> ListMeta:
-    return ListMeta(total=len(items), truncated=is_incomplete or len(items) > limit)

@@ -8,6 +8,7 @@ from typing import Self
 
 from anyio import to_thread
 from pydantic import Field, model_validator
+from spanhouse_query.http_api.answers import Limit, list_meta
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters, RangeParameters
 from spanhouse_query.http_api.problems import invalid_body, not_found
@@ -21,7 +22,6 @@ from spanhouse_alerting.evaluation.transitions import QUIET_PERIOD, begin, calm_
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.http_api.alerts import alert_answer
 from spanhouse_alerting.http_api.answers import ReplayAnswer
-from spanhouse_alerting.http_api.listing import Limit, list_meta
 from spanhouse_alerting.http_api.notifications import notification_answer
 from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.routing.dispatch import dispatch, next_dispatch

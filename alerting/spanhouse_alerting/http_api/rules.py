@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from pydantic import Field, model_validator
+from spanhouse_query.http_api.answers import Limit, ListMeta
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import conflict, invalid_body, not_found
@@ -18,14 +19,7 @@ from spanhouse_alerting.evaluation.rule_set import identify_rule
 from spanhouse_alerting.evaluation.status import GroupStatus, RuleStatus
 from spanhouse_alerting.files.rule_file import Rule, RuleGroup
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
-from spanhouse_alerting.http_api.answers import (
-    ConfiguredGroupAnswer,
-    ListMeta,
-    RuleAnswer,
-    RuleGroupAnswer,
-    RulesAnswer,
-)
-from spanhouse_alerting.http_api.listing import Limit
+from spanhouse_alerting.http_api.answers import ConfiguredGroupAnswer, RuleAnswer, RuleGroupAnswer, RulesAnswer
 from spanhouse_alerting.service import Alerting
 
 MAX_GROUPS = 1000

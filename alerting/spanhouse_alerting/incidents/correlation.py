@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 
 import anyio
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.tenant_queries import TenantQueries
 
 from spanhouse_alerting.alert import SEVERITIES, Alert, fingerprint
 from spanhouse_alerting.incidents.call_graph import CallGraph, Period, read_call_graph
@@ -16,7 +17,6 @@ from spanhouse_alerting.incidents.cause import find_cause, guess_cause
 from spanhouse_alerting.incidents.description import rate_severity, write_title
 from spanhouse_alerting.incidents.grouping import connect, nodes_of_alerts
 from spanhouse_alerting.incidents.incident import Incident
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 

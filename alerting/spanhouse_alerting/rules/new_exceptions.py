@@ -5,10 +5,10 @@ from __future__ import annotations
 from spanhouse_query.metrics.series import METRIC_NAME
 from spanhouse_query.services.releases import read_releases
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
 
 from spanhouse_alerting.evaluation.recording import Sample, store_series
-from spanhouse_alerting.queries import TenantQueries
 
 _INTERVAL = 60_000
 _WATCH_NS = 30 * MINUTE_NS

@@ -11,7 +11,7 @@ from typing import TypeAlias, get_args
 import numpy as np
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_alerting.http_api.listing import Limit
+from spanhouse_query.http_api.answers import Limit
 from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Instant, Parameters, RangeParameters, align_to_step

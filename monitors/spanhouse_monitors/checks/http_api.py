@@ -8,7 +8,7 @@ from typing import Any
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_alerting.http_api.answers import Answer
+from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters

@@ -7,7 +7,7 @@ from functools import partial
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_alerting.http_api.listing import Limit, list_meta
+from spanhouse_query.http_api.answers import Limit, list_meta
 from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters

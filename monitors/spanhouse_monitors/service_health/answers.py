@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pydantic import Field
-from spanhouse_alerting.http_api.answers import Answer
+from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.service_map.answer import NodeType
 from spanhouse_query.service_map.topology.answer import Status
 from spanhouse_query.services.percentiles import Latency

@@ -4,8 +4,8 @@ from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvaluator
 from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.state import TenantState
+from spanhouse_query.tenant_queries import TenantQueries
 
 from tests.alerting.clock import NOON
 

@@ -5,7 +5,7 @@ import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.correlation import next_correlation
 from spanhouse_alerting.incidents.incident import Incident, nodes_of
-from spanhouse_alerting.queries import TenantQueries
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_storage import StoreUnavailable
 
 from tests.alerting.incidents.system import MINUTE, NOW, System, firing, resolved

@@ -10,11 +10,11 @@ from opentelemetry.sdk.metrics.export import InMemoryMetricReader
 from spanhouse_alerting.evaluation.catalogue import Catalogue
 from spanhouse_alerting.evaluation.expression import Expression
 from spanhouse_alerting.evaluation.promql import evaluate_expression
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
 from spanhouse_alerting.templates import expand_rule_template
 from spanhouse_instrumentation import peers
 from spanhouse_query.metrics.series import Steps
+from spanhouse_query.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.rule_results import RULES, results_of
 from tests.alerting.incidents.system import HOUR, MINUTE, NOW, SECOND, System

@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.leader import worker
-from spanhouse_alerting.queries import TenantQueries
+from spanhouse_query.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.system import MINUTE, SECOND, SHOP, System, Traffic
 from tests.alerting.service.files import write_files

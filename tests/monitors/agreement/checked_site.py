@@ -7,7 +7,6 @@ from functools import partial
 from jsonschema import Draft202012Validator
 from opentelemetry.proto.metrics.v1.metrics_pb2 import Exemplar
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_monitors.agreement.agreement import Agreement
 from spanhouse_monitors.agreement.http_api import check_endpoints
 from spanhouse_monitors.checks.catalogue import Catalogue
@@ -15,6 +14,7 @@ from spanhouse_monitors.nodes.registry import Registry
 from spanhouse_monitors.service_health.http_api import health_endpoints
 from spanhouse_query import create_app
 from spanhouse_query.http_api.endpoint import EndpointAdapter
+from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_storage import Store
 from starlette.testclient import TestClient
 

@@ -3,9 +3,9 @@
 from functools import partial
 
 import anyio
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
+from spanhouse_query.tenant_queries import TenantQueries
 
 from tests.alerting.clock import NOON
 from tests.query.service import fresh_tenant

@@ -2,7 +2,6 @@ from functools import partial
 
 import pytest
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.queries import TenantQueries
 from spanhouse_monitors.agreement.state import CheckState, Vote
 from spanhouse_monitors.fleet.http_api import FleetParameters, fleet_endpoints, get_fleet
 from spanhouse_monitors.fleet.snapshot import build_snapshot, read_snapshot
@@ -13,6 +12,7 @@ from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
 from spanhouse_query import create_app
 from spanhouse_query.http_api.endpoint import EndpointAdapter
+from spanhouse_query.tenant_queries import TenantQueries
 from starlette.testclient import TestClient
 
 from tests.monitors.upstream.tiers import CPU, MINUTE, START, Tier, point, report

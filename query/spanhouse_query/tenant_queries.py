@@ -7,13 +7,14 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from opentelemetry import trace
-from spanhouse_query import QueryConfig
+from spanhouse_storage import QueryPool, Store
+
+from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.compute_budget import limit_computation
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import points_retention_start
-from spanhouse_storage import QueryPool, Store
 
 # As a parent, it keeps the queries of rules out of Spanhouse's own traces, in which they would bury those of users.
 _UNSAMPLED = trace.NonRecordingSpan(trace.SpanContext(trace_id=1, span_id=1, is_remote=False))
