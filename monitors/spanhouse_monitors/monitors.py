@@ -6,23 +6,23 @@ from collections.abc import Callable
 from pathlib import Path
 
 from spanhouse_query import QueryConfig
-from spanhouse_query.http_api.endpoint import Endpoint
+from spanhouse_query.http_api.endpoint import Endpoint, bind
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import Store
 
+from spanhouse_monitors.agreement import http_api as agreement_api
 from spanhouse_monitors.agreement.agreement import Agreement
-from spanhouse_monitors.agreement.http_api import Primary, check_endpoints
+from spanhouse_monitors.checks import http_api as checks_api
 from spanhouse_monitors.checks.assignment import Assignments
 from spanhouse_monitors.checks.catalogue import Catalogue
-from spanhouse_monitors.checks.http_api import editing_endpoints
-from spanhouse_monitors.fleet.http_api import fleet_endpoints
-from spanhouse_monitors.nodes.http_api import node_endpoints
+from spanhouse_monitors.fleet import http_api as fleet_api
+from spanhouse_monitors.nodes import http_api as nodes_api
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
-from spanhouse_monitors.service_health.http_api import health_endpoints
+from spanhouse_monitors.service_health import http_api as health_api
 
 _REFRESH_SECONDS = 2.0
 
@@ -56,13 +56,13 @@ class Monitors:
     def queries(self, tenant: str) -> TenantQueries:
         return TenantQueries(self.store, tenant, self._config, self._cache)
 
-    def endpoints(self, primary: Primary) -> list[Endpoint]:
+    def endpoints(self, primary: agreement_api.Primary) -> list[Endpoint]:
         return [
-            *editing_endpoints(self.catalogue),
-            *check_endpoints(self.agreement, primary),
-            *node_endpoints(self.nodes),
-            *fleet_endpoints(self.nodes, self.agreement),
-            *health_endpoints(self.agreement),
+            *bind(checks_api.ENDPOINTS, self.catalogue),
+            *bind(agreement_api.ENDPOINTS, agreement_api.ChecksApi(self.agreement, primary)),
+            *bind(nodes_api.ENDPOINTS, self.nodes),
+            *bind(fleet_api.ENDPOINTS, self.nodes, self.agreement),
+            *bind(health_api.ENDPOINTS, health_api.HealthApi(self.agreement)),
         ]
 
     async def follow_checks(self) -> None:

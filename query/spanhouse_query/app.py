@@ -1,8 +1,9 @@
-"""The query service as a Starlette application."""
+"""The features of the query service, and the Starlette application that serves operations."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -17,75 +18,36 @@ from starlette.middleware import Middleware
 from starlette.middleware.gzip import GZipMiddleware
 from starlette.requests import Request
 from starlette.responses import Response
-from starlette.routing import BaseRoute, Route
+from starlette.routing import Route
 
-from spanhouse_query.access import audit, me, sign_in, tokens, users
-from spanhouse_query.access.provider import ProviderAdapter, provider_endpoints
+from spanhouse_query.access import endpoints as accounts
+from spanhouse_query.access import provider
 from spanhouse_query.alerts_source import AlertsSource
 from spanhouse_query.compat import jaeger, prometheus, tempo
-from spanhouse_query.compat.jaeger import JaegerAdapter
-from spanhouse_query.compat.prometheus import PrometheusAdapter
-from spanhouse_query.compat.tempo import TempoAdapter
 from spanhouse_query.config import QueryConfig
+from spanhouse_query.dashboards import http_api as dashboards
+from spanhouse_query.dashboards import saved_views
 from spanhouse_query.dashboards.documents import Documents
-from spanhouse_query.dashboards.http_api import Dashboards, dashboard_endpoints
-from spanhouse_query.dashboards.saved_views import view_endpoints
 from spanhouse_query.dashboards.shipped.catalogue import shipped_dashboards
-from spanhouse_query.databases import databases, statements
-from spanhouse_query.http_api.endpoint import Endpoint, EndpointAdapter
+from spanhouse_query.databases import endpoints as databases
+from spanhouse_query.http_api import openapi
+from spanhouse_query.http_api.adapter import EndpointAdapter
+from spanhouse_query.http_api.endpoint import Endpoint, bind
 from spanhouse_query.http_api.middleware import DisconnectMiddleware, ResponseHeadersMiddleware
-from spanhouse_query.http_api.openapi import openapi_endpoint
 from spanhouse_query.http_api.problems import handle_http_exception
-from spanhouse_query.internal_telemetry.endpoints import metrics_endpoint, probe_endpoints, status_endpoint
+from spanhouse_query.internal_telemetry import endpoints as status
 from spanhouse_query.internal_telemetry.metrics import QueryMetrics
 from spanhouse_query.internal_telemetry.tracing import RequestHandler, instrument
-from spanhouse_query.metrics.queries import attributes, catalogue, query, query_range, trend
-from spanhouse_query.queues import queues
-from spanhouse_query.service_map import diff, edge_series, service_map
-from spanhouse_query.service_map.topology import topology
-from spanhouse_query.services import heatmap, latency, releases, services, versions
-from spanhouse_query.store_access.query_cache import QueryCache
-from spanhouse_query.traces import attributes as span_attributes
-from spanhouse_query.traces import errors, first_errors, search
-from spanhouse_query.traces import trace as trace_by_id
-from spanhouse_query.traces.analysis import comparison, path_analysis, selection, trace_analysis
-from spanhouse_query.web.plain_page import plain_page_endpoint
-from spanhouse_query.web.stream import CountInserts, StopsWithin, runs_on, stream_endpoint
+from spanhouse_query.metrics.queries import endpoints as metric_queries
+from spanhouse_query.operations import Operations
+from spanhouse_query.queues import endpoints as queues
+from spanhouse_query.service_map import endpoints as service_map
+from spanhouse_query.services import endpoints as services
+from spanhouse_query.traces import endpoints as traces
+from spanhouse_query.web import plain_page, stream
+from spanhouse_query.web.stream import CountInserts, StopsWithin, runs_on
 from spanhouse_query.web.web_page import web_page_routes, with_not_found_page
 
-_ENDPOINT_MODULES = (
-    services,
-    service_map,
-    diff,
-    edge_series,
-    topology,
-    databases,
-    statements,
-    queues,
-    latency,
-    heatmap,
-    releases,
-    versions,
-    search,
-    span_attributes,
-    errors,
-    first_errors,
-    comparison,  # before trace_by_id, whose path also matches
-    trace_by_id,
-    trace_analysis,
-    path_analysis,
-    selection,
-    catalogue,
-    attributes,
-    query,
-    query_range,
-    trend,
-    me,
-    sign_in,
-    users,
-    tokens,
-    audit,
-)
 _DEFAULT = QueryConfig()
 
 
@@ -123,48 +85,43 @@ def create_app(
     alerts: the state of alerting, for /api/v1/status and /api/v1/stream.
     access: the access control of the process. By default everybody can read, and local requests can write.
     """
-    access = access or AccessControl(store, AccessConfig(), registry)
-    web_page = web_page_routes()
-    endpoints = [endpoint for module in _ENDPOINT_MODULES for endpoint in module.ENDPOINTS]
-    documents_pool = store.open_pool(2, store.queries.limits)  # saving must not wait for the queries of panels
-    endpoints += [
-        *dashboard_endpoints(Dashboards(Documents(documents_pool, "dashboard"), shipped_dashboards)),
-        *view_endpoints(Documents(documents_pool, "view")),
-        status_endpoint(ingest, settings, alerts),
-        stream_endpoint(store, stops_within, count_inserts, alerts),
-        *probe_endpoints(ingest),
-        metrics_endpoint(registry),
-        plain_page_endpoint(settings, "/plain"),
-    ]
-    apis: list[tuple[type[EndpointAdapter], Sequence[Endpoint]]] = [
-        (EndpointAdapter, endpoints),
-        (PrometheusAdapter, prometheus.ENDPOINTS),
-        (JaegerAdapter, jaeger.ENDPOINTS),
-        (TempoAdapter, tempo.ENDPOINTS),
-        (ProviderAdapter, provider_endpoints(access)),
-        *(more_endpoints or {}).items(),
-    ]
-    endpoints.append(
-        openapi_endpoint([endpoint for _, api in apis for endpoint in api], is_open=not access.config.is_required)
-    )
+    operations = Operations(store, settings, access or AccessControl(store, AccessConfig(), registry))
+    add_query_endpoints(operations, status.Process(registry, ingest, alerts), stops_within, count_inserts)
+    for adapter, endpoints in (more_endpoints or {}).items():
+        operations.add(replace(endpoint, adapter=endpoint.adapter or adapter, replaces=True) for endpoint in endpoints)
+    return http_app(operations, metrics or QueryMetrics(registry, store))
+
+
+def add_query_endpoints(
+    operations: Operations, process: status.Process, stops_within: StopsWithin, count_inserts: CountInserts | None
+) -> None:
+    """Register the features of this package. `create_app` describes the arguments."""
+    store, access = operations.store, operations.access
+    for feature in (services, service_map, databases, queues, traces, metric_queries, accounts, plain_page):
+        operations.add(feature.ENDPOINTS)
+    pool = store.open_pool(2, store.queries.limits)  # saving must not wait for the queries of panels
+    operations.add(bind(dashboards.ENDPOINTS, dashboards.Dashboards(Documents(pool, "dashboard"), shipped_dashboards)))
+    operations.add(bind(saved_views.ENDPOINTS, Documents(pool, "view")))
+    operations.add(bind(status.ENDPOINTS, process))
+    operations.add(bind(stream.ENDPOINTS, stream.FreshnessCache(store, count_inserts), process.alerts, stops_within))
+    operations.add(bind(openapi.ENDPOINTS, openapi.OpenApi(operations)))
+    operations.add([*prometheus.ENDPOINTS, *jaeger.ENDPOINTS, *tempo.ENDPOINTS])
+    if access.config.provider is not None:
+        operations.add(bind(provider.ENDPOINTS, provider.ProviderSignIn(access, access.config.provider)))
+
+
+def http_app(operations: Operations, metrics: QueryMetrics) -> Starlette:
+    """Return an application that serves the web page and the operations that are registered now."""
+    endpoints, web_page, settings = operations.in_routing_order(), web_page_routes(), operations.settings
     if not web_page:
-        endpoints.append(plain_page_endpoint(settings, "/"))
-    metrics = metrics or QueryMetrics(registry, store)
-    cache = QueryCache()
+        endpoints.append(replace(plain_page.ENDPOINTS[0], method_and_path="GET /"))
     handlers: dict[str, dict[str, RequestHandler]] = {}
-    for adapter_type, api in apis:
-        for endpoint in api:
-            adapter = adapter_type(endpoint, store, settings, cache, access, metrics.count_failure)
-            handler = instrument(adapter.handle, endpoint.route, metrics) if endpoint.is_query else adapter.handle
-            handlers.setdefault(endpoint.path, {}).update(dict.fromkeys(endpoint.methods, handler))
-
-    return _serve([*(_route(path, by_method) for path, by_method in handlers.items()), *web_page], settings)
-
-
-def _serve(routes: Sequence[BaseRoute], settings: QueryConfig) -> Starlette:
-    """Return an application with these routes, the middleware, and responses for unknown paths and methods."""
+    for endpoint in endpoints:
+        adapter = (endpoint.adapter or EndpointAdapter)(endpoint, operations, metrics.count_failure)
+        handler = instrument(adapter.handle, endpoint.route, metrics) if endpoint.is_query else adapter.handle
+        handlers.setdefault(endpoint.path, {}).update(dict.fromkeys(endpoint.methods, handler))
     application = Starlette(
-        routes=routes,
+        routes=[*(_route(path, by_method) for path, by_method in handlers.items()), *web_page],
         middleware=[
             Middleware(ResponseHeadersMiddleware),
             Middleware(DisconnectMiddleware),

@@ -1,4 +1,4 @@
-"""Access to the traces and metrics of a tenant, outside of HTTP requests."""
+"""Access to the traces and metrics of a tenant, for requests and for background work such as rules."""
 
 from __future__ import annotations
 
@@ -7,9 +7,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from opentelemetry import trace
+from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage import QueryPool, Store
 
 from spanhouse_query.config import QueryConfig
+from spanhouse_query.http_api.admission import Admission
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.compute_budget import limit_computation
 from spanhouse_query.store_access.query_cache import QueryCache
@@ -32,9 +34,16 @@ class TenantQueries:
 
     @contextmanager
     def context(self, now: int, *, seconds: float | None = None) -> Iterator[RequestContext]:
-        """Provide what the functions of the query service need for one request. seconds: replaces `query_timeout`."""
-        now_ns = now * 1_000_000
+        """Provide the context for work that no client has requested. now: Unix milliseconds."""
+        with trace.use_span(_UNSAMPLED), self.request_context(now * MILLISECOND_NS, None, seconds) as context:
+            yield context
+
+    @contextmanager
+    def request_context(
+        self, now_ns: int, admission: Admission | None, seconds: float | None = None
+    ) -> Iterator[RequestContext]:
+        """Create the context of a handler, and limit its computation. seconds: replaces `query_timeout`."""
         points_start = points_retention_start(self.config.retention, now_ns)
-        with trace.use_span(_UNSAMPLED), limit_computation(self.tenant, seconds or self.store.queries.limits.seconds):
-            reader = Reader(self.store, self.tenant, now_ns, points_start=points_start, pool=self.pool)
-            yield RequestContext(reader, self.config, self.cache)
+        reader = Reader(self.store, self.tenant, now_ns, points_start=points_start, pool=self.pool)
+        with limit_computation(self.tenant, seconds or self.store.queries.limits.seconds):
+            yield RequestContext(reader, self.config, self.cache, admission)

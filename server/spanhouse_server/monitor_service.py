@@ -12,11 +12,11 @@ from spanhouse_collector import Collector
 from spanhouse_monitors.backlog import BacklogAnnouncer
 from spanhouse_monitors.leader import Leader
 from spanhouse_monitors.monitors import Monitors
+from spanhouse_monitors.primary import http_api as primary_api
 from spanhouse_monitors.primary.connection import PATH as VOTE_PATH
 from spanhouse_monitors.primary.group import Group
-from spanhouse_monitors.primary.http_api import primary_endpoints
 from spanhouse_query import QueryConfig
-from spanhouse_query.http_api.endpoint import Endpoint
+from spanhouse_query.http_api.endpoint import Endpoint, bind
 from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.tenant import DEFAULT_TENANT
@@ -60,7 +60,7 @@ class MonitorService:
 
     def endpoints(self) -> list[Endpoint]:
         primary = self._group.primary_with_epoch if self._group else lambda: None
-        return [*self._monitors.endpoints(primary), *primary_endpoints(self._group)]
+        return [*self._monitors.endpoints(primary), *bind(primary_api.ENDPOINTS, primary_api.PrimaryApi(self._group))]
 
     def add_routes(self, collector: Collector) -> ASGIApp:
         """Return the web application of a collector, with the routes for agents and other members."""

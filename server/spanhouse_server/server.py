@@ -14,17 +14,20 @@ from urllib.parse import urlsplit
 from prometheus_client import CollectorRegistry
 from spanhouse_access.control import AccessControl
 from spanhouse_alerting.configuration import Configuration
-from spanhouse_alerting.http_api.app import alerting_endpoints
+from spanhouse_alerting.http_api import endpoints as alerting_api
 from spanhouse_alerting.http_api.summary import AlertingSource
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
 from spanhouse_collector.signals import METRICS, TRACES
 from spanhouse_monitors.primary.group import Group
-from spanhouse_query import QueryConfig, QueryMetrics, create_app
+from spanhouse_query import QueryConfig, QueryMetrics
+from spanhouse_query.app import add_query_endpoints, http_app
 from spanhouse_query.http_api.admission import may_read
-from spanhouse_query.http_api.endpoint import EndpointAdapter
+from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.http_api.middleware import ResponseHeadersMiddleware
+from spanhouse_query.internal_telemetry.endpoints import Process
+from spanhouse_query.operations import Operations
 from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_storage import DataDirectory, Store, StoreError, check_schema
 from starlette.types import ASGIApp
@@ -36,11 +39,11 @@ from spanhouse_server.configuration.address import Address
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ConfigurationError, ServerError
 from spanhouse_server.exposure import exposure_warnings
+from spanhouse_server.http import test_trace
 from spanhouse_server.http.foreign_pages import DATA_PATHS, ForeignPageMiddleware, reject_export, reject_query
 from spanhouse_server.http.host_names import HostNames
 from spanhouse_server.http.middleware import ClientCertificateMiddleware, OperatorsMiddleware, ReadinessMiddleware
 from spanhouse_server.http.server import HttpServers, bound_address, closer, listen, require_available
-from spanhouse_server.http.test_trace import example_trace_endpoint
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from spanhouse_server.internal_telemetry.self_metrics import SelfMetrics
 from spanhouse_server.internal_telemetry.self_tracing import SelfTracing
@@ -279,26 +282,10 @@ class Server:
         """Start the HTTP server for queries and health checks, and Jaeger's gRPC API if it has an address."""
         app: ASGIApp
         if self._role.answers:
-            config = self._query_config()
-            metrics = QueryMetrics(self._registry, self._store)
+            operations, metrics = self._register_operations(), QueryMetrics(self._registry, self._store)
             if self._settings.jaeger_grpc:
-                await self._start_jaeger(str(self._settings.jaeger_grpc), config, metrics)
-            endpoints = alerting_endpoints(self._alerting) if self._alerting else {}
-            endpoints.setdefault(EndpointAdapter, []).extend(self._monitors.endpoints())
-            if self._collector is not None:
-                endpoints[EndpointAdapter].append(example_trace_endpoint(self._collector))
-            app = create_app(
-                self._store,
-                registry=self._registry,
-                ingest=self._collector.status if self._collector else None,
-                settings=config,
-                metrics=metrics,
-                stops_within=self._shutdown.wait_for,
-                count_inserts=self._collector.count_inserts if self._collector and self._settings.embedded else None,
-                more_endpoints=endpoints,
-                alerts=AlertingSource(self._alerting) if self._alerting else None,
-                access=self._access,
-            )
+                await self._start_jaeger(str(self._settings.jaeger_grpc), operations, metrics)
+            app = http_app(operations, metrics)
             if collector := self._collector:
                 is_reader = partial(may_read, self._access)
                 app = QueryActivityMiddleware(app, collector.track_query, collector.track_page, is_reader)
@@ -312,12 +299,25 @@ class Server:
         context = self._files.tls.http_context(require_certificate=False) if self._files.tls else None
         await self._http_servers.start(app, self._listeners["http"], context)
 
-    async def _start_jaeger(self, address: str, config: QueryConfig, metrics: QueryMetrics) -> None:
+    def _register_operations(self) -> Operations:
+        collector, alerts = self._collector, AlertingSource(self._alerting) if self._alerting else None
+        process = Process(self._registry, collector.status if collector else None, alerts)
+        count_inserts = collector.count_inserts if collector and self._settings.embedded else None
+        operations = Operations(self._store, self._query_config(), self._access)
+        add_query_endpoints(operations, process, self._shutdown.wait_for, count_inserts)
+        if self._alerting is not None:
+            operations.add(bind(alerting_api.ENDPOINTS, self._alerting))
+        operations.add(self._monitors.endpoints())
+        if collector is not None:
+            operations.add(bind(test_trace.ENDPOINTS, test_trace.ExampleTraces(collector)))
+        return operations
+
+    async def _start_jaeger(self, address: str, operations: Operations, metrics: QueryMetrics) -> None:
         from spanhouse_query.compat.jaeger.grpc_server import JaegerGrpc
 
         credentials = self._files.tls.grpc_credentials() if self._files.tls else None
         track_query = self._collector.track_query if self._collector else nullcontext
-        server = JaegerGrpc(address, self._store, config, metrics, credentials, self._access, track_query)
+        server = JaegerGrpc(address, operations, metrics, credentials, track_query)
         self._stack.push_async_callback(server.stop)
         await server.start()
         self._addresses["jaeger_grpc"] = server.address

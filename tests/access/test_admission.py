@@ -10,7 +10,7 @@ from spanhouse_access.control import AccessControl
 from spanhouse_access.roles import Action
 from spanhouse_collector.operations import operations_app
 from spanhouse_query import create_app
-from spanhouse_query.http_api.admission import admit, may_read
+from spanhouse_query.http_api.admission import Call, admit, may_read
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.internal_telemetry.endpoints import healthz
 from spanhouse_query.web.web_page import web_page_routes
@@ -60,7 +60,7 @@ def fail(monkeypatch, access, method):
 @pytest.mark.parametrize("options", [{}, {"permission": None}, {"permission": "read"}])
 def test_endpoint_without_a_permission_cannot_be_declared(options):
     with pytest.raises(TypeError, match="permission"):
-        Endpoint("/new", healthz, "A new endpoint", **options)
+        Endpoint("GET /new", healthz, "A new endpoint", **options)
 
 
 def test_only_files_of_the_page_are_missing_in_the_openapi_document(shared_store, access):
@@ -76,7 +76,7 @@ def test_store_that_is_away_gives_503_and_signs_nobody_out(shared_store, access,
         request = Request({"type": "http", "method": "GET", "path": "/", "headers": [
             (b"authorization", tokens["viewer@shop"]["Authorization"].encode())
         ]})  # fmt: skip
-        stream = client.portal.call(admit, access, request, Action.READ)
+        stream = client.portal.call(admit, access, Call.from_request(access, request), Action.READ)
         with monkeypatch.context() as outage:
             fail(outage, access, "rows")
             responses = [client.get(path) for path in ("/api/v1/me", "/api/v1/views", "/prometheus/api/v1/labels")]

@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from functools import partial
 from typing import TypeAlias, get_args
 
 import numpy as np
 from pydantic import Field
 from spanhouse_access.roles import Action
 from spanhouse_query.http_api.answers import Limit
-from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Instant, Parameters, RangeParameters, align_to_step
 from spanhouse_query.http_api.problems import not_found
@@ -71,10 +69,10 @@ class CheckParameters(RangeParameters):
 
 
 @dataclass(slots=True)
-class _Api:
+class ChecksApi:
     agreement: Agreement
     primary: Primary
-    clock: Callable[[], int]
+    clock: Callable[[], int] = unix_milliseconds
     overviews: dict[str, history.Overview] = field(default_factory=dict)
 
     async def list_checks(self, context: RequestContext, parameters: ChecksParameters) -> ChecksAnswer:
@@ -184,13 +182,11 @@ def _divide(sums: history.Values, counts: history.Values) -> list[float | None]:
     return [total / count if count else None for total, count in zip(sums.tolist(), counts.tolist(), strict=True)]
 
 
-def check_endpoints(
-    agreement: Agreement, primary: Primary = lambda: None, *, clock: Callable[[], int] = unix_milliseconds
-) -> list[Endpoint]:
-    endpoint = partial(declare_endpoint, _Api(agreement, primary, clock), "/api/v1")
-    return [
-        endpoint("GET /checks", _Api.list_checks, "Checks with their state in each location, worst first", Action.READ),
-        endpoint(
-            "GET /checks/{name}", _Api.show_check, "A check with its history, durations and failures", Action.READ
-        ),
-    ]
+ENDPOINTS = [
+    Endpoint(
+        "GET /checks", ChecksApi.list_checks, "Checks with their state in each location, worst first", Action.READ
+    ),
+    Endpoint(
+        "GET /checks/{name}", ChecksApi.show_check, "A check with its history, durations and failures", Action.READ
+    ),
+]

@@ -9,7 +9,6 @@ from typing import Any
 from pydantic import Field
 from spanhouse_access.roles import Action
 from spanhouse_query.http_api.answers import Answer
-from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import conflict, invalid_body, not_found
@@ -37,17 +36,6 @@ class CheckDefinitionAnswer(Answer):
     definition: dict[str, Any] | None = Field(
         description=f"The keys of the checks file, with {MASK} for secrets. Null if the check was deleted."
     )
-
-
-def editing_endpoints(catalogue: Catalogue) -> list[Endpoint]:
-    declare = partial(declare_endpoint, catalogue, "/api/v1/checks", is_query=False)
-    return [
-        declare("GET /{name}/definition", get_definition, "The definition of a check, without secrets", Action.READ),
-        declare("PUT /{name}", put_check, "Create or replace a check", Action.CHANGE_CHECKS),
-        declare("DELETE /{name}", delete_check, "Delete a check", Action.CHANGE_CHECKS),
-        declare("POST /{name}/pause", pause_check, "Stop running a check", Action.PAUSE_CHECKS),
-        declare("POST /{name}/resume", resume_check, "Run a paused check again", Action.PAUSE_CHECKS),
-    ]
 
 
 async def get_definition(
@@ -113,3 +101,15 @@ def _existing(name: str, check: Check | None) -> Check:
 
 def _answer(check: Check) -> CheckDefinitionAnswer:
     return CheckDefinitionAnswer(name=check.name, source=check.source, definition=mask_secrets(check.definition))
+
+
+_endpoint = partial(Endpoint, is_query=False)
+ENDPOINTS = [
+    _endpoint(
+        "GET /checks/{name}/definition", get_definition, "The definition of a check, without secrets", Action.READ
+    ),
+    _endpoint("PUT /checks/{name}", put_check, "Create or replace a check", Action.CHANGE_CHECKS),
+    _endpoint("DELETE /checks/{name}", delete_check, "Delete a check", Action.CHANGE_CHECKS),
+    _endpoint("POST /checks/{name}/pause", pause_check, "Stop running a check", Action.PAUSE_CHECKS),
+    _endpoint("POST /checks/{name}/resume", resume_check, "Run a paused check again", Action.PAUSE_CHECKS),
+]

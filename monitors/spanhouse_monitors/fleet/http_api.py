@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_runtime.units import MILLISECOND_NS
@@ -21,14 +20,14 @@ class FleetParameters(Parameters):
     level: Level = Field("region", description="Whether the groups are regions or zones.")
 
 
-def fleet_endpoints(nodes: Nodes, agreement: Agreement) -> list[Endpoint]:
-    description = "Nodes and checks by region or zone, of this instance and of the tiers below it"
-    return [declare_endpoint((nodes, agreement), "/api/v1", "GET /fleet", get_fleet, description, Action.READ)]
-
-
 async def get_fleet(
-    local: tuple[Nodes, Agreement], context: RequestContext, parameters: FleetParameters
+    nodes: Nodes, agreement: Agreement, context: RequestContext, parameters: FleetParameters
 ) -> FleetAnswer:
     now = context.reader.now // MILLISECOND_NS
-    own, received = await read_snapshot(*local, context.reader, 1), await read_lower_tiers(context.reader, now)
+    own = await read_snapshot(nodes, agreement, context.reader, 1)
+    received = await read_lower_tiers(context.reader, now)
     return summarize([*own.items(), *received.items()], parameters.level, now)
+
+
+_SUMMARY = "Nodes and checks by region or zone, of this instance and of the tiers below it"
+ENDPOINTS = [Endpoint("GET /fleet", get_fleet, _SUMMARY, Action.READ)]

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from functools import partial
 
 from pydantic import Field
 from spanhouse_access.roles import Action
 from spanhouse_query.http_api.answers import Limit, list_meta
-from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import not_found
@@ -40,16 +38,6 @@ class NodesParameters(Parameters):
 
 class NodeParameters(Parameters):
     id: str
-
-
-def node_endpoints(nodes: Nodes) -> list[Endpoint]:
-    declare = partial(declare_endpoint, nodes, "/api/v1")
-    return [
-        declare("GET /nodes", list_nodes, "Nodes with their health, worst first", Action.READ),
-        declare(
-            "GET /nodes/{id:path}", get_node, "A node with its watchers and its usage in the last hour", Action.READ
-        ),
-    ]
 
 
 async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesParameters) -> NodesAnswer:
@@ -106,3 +94,9 @@ def describe_node(node: Node) -> NodeAnswer:
             for watcher in node.watchers
         ],
     )
+
+
+ENDPOINTS = [
+    Endpoint("GET /nodes", list_nodes, "Nodes with their health, worst first", Action.READ),
+    Endpoint("GET /nodes/{id:path}", get_node, "A node with its watchers and its usage in the last hour", Action.READ),
+]

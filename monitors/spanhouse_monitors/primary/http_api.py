@@ -6,7 +6,6 @@ from functools import partial
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import conflict, not_found
@@ -25,7 +24,7 @@ class HandoverParameters(Parameters):
     body: HandoverBody
 
 
-class _PrimaryApi:
+class PrimaryApi:
     def __init__(self, group: Group | None) -> None:
         self._group = group
 
@@ -51,15 +50,6 @@ class _PrimaryApi:
             raise conflict(f"fewer than {answer.majority} members vote, so {name} could not be elected")
         self._group.hand_over(name)
         return answer
-
-
-def primary_endpoints(group: Group | None) -> list[Endpoint]:
-    declare = partial(declare_endpoint, _PrimaryApi(group), "/api/v1", is_query=False)
-    handover = "Begin a handover to another member, which takes about seven seconds."
-    return [
-        declare("GET /primary", _PrimaryApi.get_primary, "The primary, and the members that elect it.", Action.READ),
-        declare("POST /primary", _PrimaryApi.hand_over, handover, Action.HAND_OVER),
-    ]
 
 
 def _describe(group: Group) -> PrimaryAnswer:
@@ -92,3 +82,11 @@ def _describe(group: Group) -> PrimaryAnswer:
         majority=election.majority,
         members=[describe_member(name, url) for name, url in group.members.items()],
     )
+
+
+_HANDOVER = "Begin a handover to another member, which takes about seven seconds."
+_endpoint = partial(Endpoint, is_query=False)
+ENDPOINTS = [
+    _endpoint("GET /primary", PrimaryApi.get_primary, "The primary, and the members that elect it.", Action.READ),
+    _endpoint("POST /primary", PrimaryApi.hand_over, _HANDOVER, Action.HAND_OVER),
+]

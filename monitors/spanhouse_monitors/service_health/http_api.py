@@ -8,7 +8,6 @@ from dataclasses import dataclass, replace
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Duration, Parameters
 from spanhouse_query.queues.answer import State
@@ -52,9 +51,9 @@ class HealthParameters(Parameters):
 
 
 @dataclass(frozen=True, slots=True)
-class _Api:
+class HealthApi:
     agreement: Agreement
-    clock: Callable[[], int]
+    clock: Callable[[], int] = unix_milliseconds
 
     async def show_health(self, context: RequestContext, parameters: HealthParameters) -> ServiceHealth:
         reader, now = context.reader, self.clock()
@@ -162,6 +161,5 @@ def _check_problems(checks: Iterable[CheckSummary]) -> Iterator[tuple[Status, st
             yield "degraded", f"check {check.name} fails in {where}"
 
 
-def health_endpoints(agreement: Agreement, *, clock: Callable[[], int] = unix_milliseconds) -> list[Endpoint]:
-    route, summary = "GET /services/{service:path}/health", "Health of a service, its checks and its dependencies"
-    return [declare_endpoint(_Api(agreement, clock), "/api/v1", route, _Api.show_health, summary, Action.READ)]
+_SUMMARY = "Health of a service, its checks and its dependencies"
+ENDPOINTS = [Endpoint("GET /services/{service:path}/health", HealthApi.show_health, _SUMMARY, Action.READ)]

@@ -10,7 +10,7 @@ from pydantic import BaseModel, BeforeValidator, Field
 from spanhouse_access.users import normalize_name
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_query.access.administration import admin_endpoint, administration, format_time
+from spanhouse_query.access.administration import administration, format_time
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Instant, Parameters, RangeParameters
 
@@ -77,9 +77,3 @@ async def list_records(context: RequestContext, parameters: AuditParameters) -> 
 
 async def verify_log(context: RequestContext, parameters: VerificationParameters) -> AuditVerification:
     return AuditVerification(**asdict(await administration(context).verify_audit_log(parameters.head)))
-
-
-ENDPOINTS = [
-    admin_endpoint("GET /audit", list_records, "Records of the audit log"),
-    admin_endpoint("GET /audit/verify", verify_log, "Find edited, missing and moved records of the audit log"),
-]

@@ -9,8 +9,7 @@ from spanhouse_access.identity import Method
 from spanhouse_access.roles import Action
 from spanhouse_storage import StoreError
 
-from spanhouse_query.http_api.admission import Audience
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 
 _TENANTS = "SELECT DISTINCT tenant FROM resources ORDER BY tenant LIMIT 10000"
@@ -68,15 +67,3 @@ async def _has_users(context: RequestContext) -> bool:
         return bool(await context.access.directory.users.all())
     except StoreError:  # the page needs the other fields, also to report that the store is away
         return True
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/me",
-        show_me,
-        "The client with its roles, and the ways to sign in",
-        permission=Audience.ANYBODY,
-        error_statuses=(503,),
-        is_query=False,
-    )
-]

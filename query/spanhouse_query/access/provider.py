@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import hmac
 import logging
+from functools import partial
 from urllib.parse import urlencode, urlsplit
 
 from pydantic import Field
 from spanhouse_access.authentication import cookie_name
+from spanhouse_access.config import ProviderConfig
 from spanhouse_access.control import AccessControl
 from spanhouse_access.errors import ProviderError
 from spanhouse_access.identity import Identity
@@ -20,8 +22,9 @@ from starlette.requests import Request, cookie_parser
 from starlette.responses import RedirectResponse, Response
 
 from spanhouse_query.access.session_cookie import set_session_cookie
+from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.admission import Audience
-from spanhouse_query.http_api.endpoint import Endpoint, EndpointAdapter, RequestContext
+from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 
 logger = logging.getLogger("spanhouse")
@@ -50,69 +53,63 @@ class ProviderAdapter(EndpointAdapter):
         return self._parse_known_parameters(request, request.query_params.multi_items(), now)
 
 
-def provider_endpoints(access: AccessControl) -> list[Endpoint]:
-    """Return the endpoints, or none if no provider is configured."""
-    if (config := access.config.provider) is None:
-        return []
-    public_url = access.config.public_url or ""
-    provider = Provider(config, public_url + _CALLBACK, access.directory.clock)
-    uses_groups = bool(access.config.group_roles.keys() - {EVERYBODY})
+class ProviderSignIn:
+    def __init__(self, access: AccessControl, config: ProviderConfig) -> None:
+        self._access = access
+        self._name = config.name
+        self._public_url = access.config.public_url or ""
+        self._provider = Provider(config, self._public_url + _CALLBACK, access.directory.clock)
+        self._uses_groups = bool(access.config.group_roles.keys() - {EVERYBODY})
 
-    async def start_provider_sign_in(context: RequestContext, parameters: StartParameters) -> Response:
+    async def start_provider_sign_in(self, context: RequestContext, parameters: StartParameters) -> Response:
         origin, attempt = context.origin, Attempt.create(parameters.next)
         # The cookie must belong to the host to which the browser comes back. Only once: a proxy may rewrite `Host`.
-        if origin.host != urlsplit(public_url).netloc and not parameters.moved:
-            return _redirect(f"{public_url}{_START}?{urlencode({'next': attempt.next_path, 'moved': 'true'})}")
+        if origin.host != urlsplit(self._public_url).netloc and not parameters.moved:
+            return _redirect(f"{self._public_url}{_START}?{urlencode({'next': attempt.next_path, 'moved': 'true'})}")
         try:
-            return await send_to_provider(attempt, origin)
+            return await self._send_to_provider(attempt, origin)
         except ProviderError as error:
-            return fail(error, attempt, origin)
+            return self._fail(error, attempt, origin)
 
-    async def finish_provider_sign_in(context: RequestContext, parameters: CallbackParameters) -> Response:
+    async def finish_provider_sign_in(self, context: RequestContext, parameters: CallbackParameters) -> Response:
         origin, attempt = context.origin, _find_attempt(context.origin, parameters.state)
         try:
-            response = await continue_sign_in(attempt, origin, parameters)
+            response = await self._continue_sign_in(attempt, origin, parameters)
         except ProviderError as error:
-            response = fail(error, attempt, origin)
+            response = self._fail(error, attempt, origin)
         except StoreError as error:
-            response = fail(ProviderError("unavailable", f"cannot store the session: {error}"), attempt, origin)
+            response = self._fail(ProviderError("unavailable", f"cannot store the session: {error}"), attempt, origin)
         if attempt:
             _set_cookie(response, origin, _name(origin, attempt), "")
         return response
 
-    async def send_to_provider(attempt: Attempt, origin: Origin) -> Response:
-        response = _redirect(await provider.authorization_url(attempt))
+    async def _send_to_provider(self, attempt: Attempt, origin: Origin) -> Response:
+        response = _redirect(await self._provider.authorization_url(attempt))
         _remember(response, origin, attempt)
         return response
 
-    async def continue_sign_in(attempt: Attempt | None, origin: Origin, parameters: CallbackParameters) -> Response:
+    async def _continue_sign_in(
+        self, attempt: Attempt | None, origin: Origin, parameters: CallbackParameters
+    ) -> Response:
         is_scope_invalid = parameters.error == "invalid_scope"
-        if attempt and is_scope_invalid and (next_attempt := await provider.attempt_after_invalid_scope(attempt)):
-            return await send_to_provider(next_attempt, origin)
+        if attempt and is_scope_invalid and (next_attempt := await self._provider.attempt_after_invalid_scope(attempt)):
+            return await self._send_to_provider(next_attempt, origin)
         if parameters.error:
             raise _reported_error(parameters)
         if attempt is None:
             raise ProviderError("expired", "the browser has not begun this sign-in within the last 7 days")
-        account = await provider.redeem(attempt, parameters.code)
-        session = await access.sessions.sign_in_from_provider(
+        account = await self._provider.redeem(attempt, parameters.code)
+        session = await self._access.sessions.sign_in_from_provider(
             account.name, account.subject, account.groups, origin.address
         )
-        lacks_groups = account.are_groups_withheld and uses_groups
+        lacks_groups = account.are_groups_withheld and self._uses_groups
         path = _sign_in_page("too_many_groups", attempt) if lacks_groups else attempt.next_path
         return set_session_cookie(_redirect(path), origin, session)
 
-    def fail(error: ProviderError, attempt: Attempt | None, origin: Origin) -> Response:
-        logger.warning("cannot sign in at %s: %s", config.name, error)
-        access.sessions.record_failed_sign_in(Identity("", "provider", origin.address))
+    def _fail(self, error: ProviderError, attempt: Attempt | None, origin: Origin) -> Response:
+        logger.warning("cannot sign in at %s: %s", self._name, error)
+        self._access.sessions.record_failed_sign_in(Identity("", "provider", origin.address))
         return _redirect(_sign_in_page(error.code, attempt))
-
-    return [
-        Endpoint(path, handler, summary, permission=Audience.PUBLIC, success_status=303, is_query=False)
-        for path, handler, summary in (
-            (_START, start_provider_sign_in, "Send the browser to the OpenID Connect provider"),
-            (_CALLBACK, finish_provider_sign_in, "Start a session with the provider's code"),
-        )
-    ]
 
 
 def _redirect(url: str) -> Response:
@@ -159,3 +156,14 @@ def _name(origin: Origin, attempt: Attempt) -> str:
 def _set_cookie(response: Response, origin: Origin, name: str, value: str) -> None:
     seconds = _ATTEMPT_SECONDS if value else 0
     response.set_cookie(name, value, seconds, secure=origin.is_https, httponly=True, samesite="lax")
+
+
+_endpoint = partial(
+    Endpoint, permission=Audience.PUBLIC, prefix="", adapter=ProviderAdapter, success_status=303, is_query=False
+)
+ENDPOINTS = [
+    _endpoint(
+        f"GET {_START}", ProviderSignIn.start_provider_sign_in, "Send the browser to the OpenID Connect provider"
+    ),
+    _endpoint(f"GET {_CALLBACK}", ProviderSignIn.finish_provider_sign_in, "Start a session with the provider's code"),
+]

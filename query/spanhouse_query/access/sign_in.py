@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import logging
-from functools import lru_cache, partial
+from functools import lru_cache
 
 from pydantic import BaseModel, Field
 from spanhouse_access.sessions import Session
 from starlette.responses import Response
 
 from spanhouse_query.access.session_cookie import set_session_cookie
-from spanhouse_query.http_api.admission import Audience
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters
 from spanhouse_query.http_api.problems import invalid_body
 
@@ -100,13 +99,3 @@ def _warn_once(address: str) -> None:
         "public_url behind a proxy with https",
         address,
     )
-
-
-_post = partial(Endpoint, methods=("POST",), error_statuses=(401, 403, 413, 415, 503), is_query=False)
-_with_password = partial(_post, success_status=204, error_statuses=(401, 403, 413, 415, 429, 503))
-ENDPOINTS = [
-    _with_password("/api/v1/sign-in", sign_in, "Start a session", permission=Audience.PUBLIC),
-    _post("/api/v1/sign-out", sign_out, "End the session", permission=Audience.ANYBODY, success_status=204),
-    _post("/api/v1/invitation", show_invitation, "The user of an invitation", permission=Audience.PUBLIC),
-    _with_password("/api/v1/password", set_password, "Set a password and sign in", permission=Audience.ANYBODY),
-]

@@ -10,7 +10,7 @@ from spanhouse_access.tokens import NEVER
 from spanhouse_runtime.units import SECOND_NS
 from starlette.responses import Response
 
-from spanhouse_query.access.administration import NameParameters, Roles, admin_endpoint, administration, format_time
+from spanhouse_query.access.administration import NameParameters, Roles, administration, format_time
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, NoParameters, Parameters
 from spanhouse_query.http_api.problems import invalid_body
@@ -86,10 +86,3 @@ async def add_token(context: RequestContext, parameters: NewTokenParameters) -> 
 async def revoke_token(context: RequestContext, parameters: NameParameters) -> Response:
     await administration(context).revoke_token(parameters.name)
     return Response(status_code=204)
-
-
-ENDPOINTS = [
-    admin_endpoint("GET /tokens", list_tokens, "API tokens with their roles"),
-    admin_endpoint("POST /tokens", add_token, "Create an API token"),
-    admin_endpoint("DELETE /tokens/{name}", revoke_token, "Revoke an API token", success_status=204),
-]

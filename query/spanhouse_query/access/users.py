@@ -6,7 +6,7 @@ from pydantic import BaseModel, Field
 from spanhouse_access.roles import Grants
 from starlette.responses import Response
 
-from spanhouse_query.access.administration import NameParameters, Roles, admin_endpoint, administration, format_time
+from spanhouse_query.access.administration import NameParameters, Roles, administration, format_time
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters
 from spanhouse_query.http_api.problems import invalid_body
@@ -109,13 +109,3 @@ async def invite_user(context: RequestContext, parameters: NameParameters) -> In
 
 async def sign_out_user(context: RequestContext, parameters: NameParameters) -> EndedSessions:
     return EndedSessions(sessions=await administration(context).sign_out(parameters.name))
-
-
-ENDPOINTS = [
-    admin_endpoint("GET /users", list_users, "Users with their roles"),
-    admin_endpoint("POST /users", add_user, "Create and invite a user"),
-    admin_endpoint("PATCH /users/{name}", change_user, "Change, disable or enable a user", success_status=204),
-    admin_endpoint("DELETE /users/{name}", delete_user, "Delete a user", success_status=204),
-    admin_endpoint("POST /users/{name}/invitation", invite_user, "Let a user set a new password"),
-    admin_endpoint("POST /users/{name}/sign-out", sign_out_user, "End all sessions of a user"),
-]

@@ -15,7 +15,6 @@ from starlette.responses import Response
 from spanhouse_query.dashboards.documents import Document, DocumentId, Documents
 from spanhouse_query.dashboards.grafana.convert import convert, is_grafana
 from spanhouse_query.dashboards.model import Dashboard, Model
-from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.middleware import MAX_BODY, SPLIT_DASHBOARD
 from spanhouse_query.http_api.parameters import LinkParameters, NoParameters, Parameters
@@ -102,26 +101,6 @@ class ImportAnswer(DashboardAnswer):
     notes: list[str] = Field(description="What was left out or changed.")
 
 
-def dashboard_endpoints(dashboards: Dashboards) -> list[Endpoint]:
-    declare = partial(declare_endpoint, dashboards, "/api/v1", is_query=False)
-    change = Action.CHANGE_DASHBOARDS
-    return [
-        declare("GET /dashboards", list_dashboards, "Dashboards, without their panels", Action.READ),
-        declare("POST /dashboards", create_dashboard, "Create a dashboard", change),
-        declare("POST /dashboards/import", import_dashboard, "Create a dashboard from a file", change),
-        declare("GET /dashboards/{id}", get_dashboard, "A dashboard with its revision", Action.READ),
-        declare("PUT /dashboards/{id}", replace_dashboard, "Replace a dashboard, unless it has changed", change),
-        declare("DELETE /dashboards/{id}", delete_dashboard, "Delete a dashboard", change),
-        declare(
-            "GET /dashboards/{id}/export",
-            export_dashboard,
-            "A dashboard as a file",
-            Action.READ,
-            response_model=Dashboard,
-        ),
-    ]
-
-
 async def list_dashboards(dashboards: Dashboards, context: RequestContext, parameters: NoParameters) -> DashboardList:
     stored = [DashboardSummary(**row) for row in await dashboards.stored.select(context.reader.tenant, _SUMMARY)]
     stored.sort(key=lambda summary: (summary.name.casefold(), summary.id))
@@ -203,3 +182,18 @@ def _answer(document: Document) -> DashboardAnswer:
     return DashboardAnswer(
         id=document.id, revision=document.revision, updated=str(document.updated), dashboard=dashboard
     )
+
+
+_endpoint = partial(Endpoint, is_query=False)
+_change = partial(_endpoint, permission=Action.CHANGE_DASHBOARDS)
+ENDPOINTS = [
+    _endpoint("GET /dashboards", list_dashboards, "Dashboards, without their panels", Action.READ),
+    _change("POST /dashboards", create_dashboard, "Create a dashboard"),
+    _change("POST /dashboards/import", import_dashboard, "Create a dashboard from a file"),
+    _endpoint("GET /dashboards/{id}", get_dashboard, "A dashboard with its revision", Action.READ),
+    _change("PUT /dashboards/{id}", replace_dashboard, "Replace a dashboard, unless it has changed"),
+    _change("DELETE /dashboards/{id}", delete_dashboard, "Delete a dashboard"),
+    _endpoint(
+        "GET /dashboards/{id}/export", export_dashboard, "A dashboard as a file", Action.READ, response_model=Dashboard
+    ),
+]

@@ -11,7 +11,6 @@ from spanhouse_access.roles import Action
 from spanhouse_query.dashboards.documents import Documents
 from spanhouse_query.dashboards.http_api import Deleted, IdParameters
 from spanhouse_query.dashboards.model import Model, Name, Text
-from spanhouse_query.http_api.declaration import declare_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters
 
@@ -50,15 +49,6 @@ class SaveViewParameters(Parameters):
     body: View
 
 
-def view_endpoints(views: Documents) -> list[Endpoint]:
-    declare = partial(declare_endpoint, views, "/api/v1", is_query=False)
-    return [
-        declare("GET /views", list_views, "Saved views", Action.READ),
-        declare("POST /views", save_view, "Save a view", Action.CHANGE_DASHBOARDS),
-        declare("DELETE /views/{id}", delete_view, "Delete a saved view", Action.CHANGE_DASHBOARDS),
-    ]
-
-
 async def list_views(views: Documents, context: RequestContext, parameters: NoParameters) -> SavedViews:
     saved = [SavedView(**row) for row in await views.select(context.reader.tenant, _COLUMNS)]
     return SavedViews(views=sorted(saved, key=lambda view: (view.name.casefold(), view.id)))
@@ -72,3 +62,11 @@ async def save_view(views: Documents, context: RequestContext, parameters: SaveV
 async def delete_view(views: Documents, context: RequestContext, parameters: IdParameters) -> Deleted:
     await views.delete(context.reader.tenant, parameters.id)
     return Deleted(id=parameters.id)
+
+
+_endpoint = partial(Endpoint, is_query=False)
+ENDPOINTS = [
+    _endpoint("GET /views", list_views, "Saved views", Action.READ),
+    _endpoint("POST /views", save_view, "Save a view", Action.CHANGE_DASHBOARDS),
+    _endpoint("DELETE /views/{id}", delete_view, "Delete a saved view", Action.CHANGE_DASHBOARDS),
+]

@@ -6,12 +6,11 @@ from typing import Literal
 
 from anyio import to_thread
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_calls import EdgeTable
 from spanhouse_runtime.concurrently import both
 
 from spanhouse_query.databases.calls import no_calls, read_calls
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.service_map.answer import NO_LATENCY, build_latencies, round_all
 from spanhouse_query.service_map.edges import MapEdges, align_window
@@ -164,17 +163,3 @@ def _build_points(edges: EdgeTable, timeline: Timeline) -> list[DatabasePoint]:
         DatabasePoint(t=str(start), calls=calls, errors=errors, latency_ns=latency)
         for start, calls, errors, latency in rows
     ]
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/databases", list_databases, "Databases with their callers, the worst first", permission=Action.READ
-    ),
-    Endpoint(
-        "/api/v1/databases/{name:path}",
-        get_database,
-        "Calls to one database over time",
-        permission=Action.READ,
-        error_statuses=(404,),
-    ),
-]

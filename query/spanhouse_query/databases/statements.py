@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.databases.calls import no_calls, read_calls
@@ -14,7 +13,7 @@ from spanhouse_query.databases.sample import select_periods
 from spanhouse_query.databases.statement_query import statements_sql
 from spanhouse_query.databases.trace_filter import database_filter, statement_filter
 from spanhouse_query.filters.values import Bindings
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.service_map.edges import align_window
 from spanhouse_query.service_map.nodes import span_count_sql
@@ -128,14 +127,3 @@ def _build_statement(name: str, row: Mapping[str, Any], database: Mapping[str, A
         callers=[StatementCaller(service=service, calls=round(calls * scale)) for service, calls in callers],
         q=statement_filter(name, row),
     )
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/statements",
-        list_statements,
-        "The slowest, most frequent and most time-consuming statements of a database",
-        permission=Action.READ,
-        error_statuses=(404,),
-    )
-]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import TypeAlias
 
@@ -16,6 +16,7 @@ from spanhouse_access.roles import Action
 from spanhouse_storage import StoreError
 from spanhouse_storage.tenant import OWN_TENANT, TENANT_HEADER, tenant_of
 from starlette.requests import Request
+from starlette.types import Scope
 
 from spanhouse_query.http_api.problems import Problem, access_problem
 
@@ -41,6 +42,25 @@ class Audience(Enum):
 Permission: TypeAlias = Action | Audience
 READING = (Action.READ, Audience.OPERATORS)
 """The permissions that everybody has while `access` is `open`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """A request in any transport, before it is allowed.
+
+    tenant: the alternative to the tenant header.
+    scope: receives the key IS_IDENTIFIED.
+    """
+
+    origin: Origin
+    method: str
+    path: str
+    tenant: str = ""
+    scope: Scope = field(default_factory=dict)
+
+    @classmethod
+    def from_request(cls, access: AccessControl, request: Request, tenant: str = "") -> Call:
+        return cls(origin_of(access, request), request.method, request.scope["path"], tenant, request.scope)
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,25 +91,23 @@ class Admission:
         return self.access.authorization.allows(identity, Action.READ, self.tenant)
 
 
-async def admit(
-    access: AccessControl, request: Request, permission: Permission, *, tenant_parameter: str = ""
-) -> Admission:
+async def admit(access: AccessControl, call: Call, permission: Permission) -> Admission:
     """Identify the client of a request, and check its permission. Raises AccessError, Problem and StoreError."""
-    origin, target = origin_of(access, request), f"{request.method} {request.scope['path']}"
+    origin, target = call.origin, f"{call.method} {call.path}"
     try:
         identity = await _identify(access, origin, permission)
     except Unauthenticated:
         access.authorization.record_refusal(access.authentication.nobody(origin), "wrong_credentials", "", "")
         raise
-    request.scope[IS_IDENTIFIED] = identity.is_known
-    tenant = _select_tenant(identity, origin, tenant_parameter)
+    call.scope[IS_IDENTIFIED] = identity.is_known
+    tenant = _select_tenant(identity, origin, call.tenant)
     if permission is Audience.OPERATORS:
         permission, tenant = Action.READ, OWN_TENANT
     if isinstance(permission, Action):
         access.authorization.require(identity, permission, tenant, target)
     # A client without a name has no rights that another page could borrow, but that page could sign it in.
     has_effect = isinstance(permission, Audience) or identity.is_known
-    is_write = request.method not in ("GET", "HEAD") and permission is not Action.READ
+    is_write = call.method not in ("GET", "HEAD") and permission is not Action.READ
     if is_write and has_effect and origin.is_from_foreign_page:
         access.authorization.record_refusal(identity, "foreign_page", tenant, target)
         raise Forbidden(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, Literal
 
@@ -18,12 +19,20 @@ from spanhouse_storage.tenant import OWN_TENANT
 from starlette.responses import Response
 
 from spanhouse_query.alerts_source import AlertsSource
-from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.admission import Audience
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import Problem
 from spanhouse_query.store_access.reader import Reader
+
+
+@dataclass(frozen=True, slots=True)
+class Process:
+    """The parts of this process that report their state. ingest: returns the status of the collector."""
+
+    registry: CollectorRegistry
+    ingest: Callable[[], dict[str, Any]] | None = None
+    alerts: AlertsSource | None = None
 
 
 class Alive(BaseModel):
@@ -32,55 +41,27 @@ class Alive(BaseModel):
     status: Literal["ok"]
 
 
-async def healthz(context: RequestContext, parameters: NoParameters) -> Alive:
+async def healthz(process: Process, context: RequestContext, parameters: NoParameters) -> Alive:
     return Alive(status="ok")
 
 
-def probe_endpoints(ingest: Callable[[], dict[str, Any]] | None) -> list[Endpoint]:
-    """Declare the probes /healthz and /readyz. ingest: returns the status of the collector in the same process."""
-
-    async def readyz(context: RequestContext, parameters: NoParameters) -> Alive:
-        """Check store, schema and receiver, without the clients for queries, which may be busy with slow ones."""
-        try:
-            await to_thread.run_sync(partial(check_schema, context.reader.store, or_newer=True))
-        except SchemaError as error:
-            raise Problem(503, "schema", "The store has another schema", str(error)) from error
-        except StoreError as error:
-            raise Problem(503, "store-unavailable", "The store is unavailable", str(error)) from error
-        state = ingest().get("state", "ready") if ingest else "ready"
-        if state != "ready":
-            raise Problem(
-                503, "not-receiving", "The receiver does not accept data", f"its state is {state!r}, not 'ready'"
-            )
-        return Alive(status="ok")
-
-    return [
-        Endpoint("/healthz", healthz, "Liveness: whether the process runs", permission=Audience.PUBLIC, is_query=False),
-        Endpoint(
-            "/readyz",
-            readyz,
-            "Readiness: whether the store is available with the right schema and the receiver accepts data",
-            permission=Audience.PUBLIC,
-            error_statuses=(503,),
-            is_query=False,
-        ),
-    ]
+async def readyz(process: Process, context: RequestContext, parameters: NoParameters) -> Alive:
+    """Check store, schema and receiver, without the clients for queries, which may be busy with slow ones."""
+    try:
+        await to_thread.run_sync(partial(check_schema, context.reader.store, or_newer=True))
+    except SchemaError as error:
+        raise Problem(503, "schema", "The store has another schema", str(error)) from error
+    except StoreError as error:
+        raise Problem(503, "store-unavailable", "The store is unavailable", str(error)) from error
+    state = process.ingest().get("state", "ready") if process.ingest else "ready"
+    if state != "ready":
+        raise Problem(503, "not-receiving", "The receiver does not accept data", f"its state is {state!r}, not 'ready'")
+    return Alive(status="ok")
 
 
-def metrics_endpoint(registry: CollectorRegistry) -> Endpoint:
-
-    async def metrics(context: RequestContext, parameters: NoParameters) -> Response:
-        encode, media_type = choose_encoder(context.accept)
-        return Response(encode(registry), headers={"Content-Type": media_type})
-
-    return Endpoint(
-        "/metrics",
-        metrics,
-        "Metrics of Spanhouse itself, for Prometheus",
-        permission=Audience.OPERATORS,
-        is_query=False,
-        media_types={"text/plain": {"type": "string"}, "application/openmetrics-text": {"type": "string"}},
-    )
+async def metrics(process: Process, context: RequestContext, parameters: NoParameters) -> Response:
+    encode, media_type = choose_encoder(context.accept)
+    return Response(encode(process.registry), headers={"Content-Type": media_type})
 
 
 class ReplicaStatus(BaseModel, from_attributes=True):
@@ -149,28 +130,21 @@ SELECT
 """
 
 
-def status_endpoint(
-    ingest: Callable[[], dict[str, Any]] | None, settings: QueryConfig, alerts: AlertsSource | None = None
-) -> Endpoint:
-    """Declare the endpoint /api/v1/status. ingest: returns the status of the collector in the same process."""
-
-    async def status(context: RequestContext, parameters: NoParameters) -> Status:
-        (store,) = await context.reader.rows_of_all_tenants(_VERSIONS_SQL)
-        collector = ingest() if ingest else None
-        if context.may(Action.READ, OWN_TENANT):
-            store |= await _read_contents(context.reader)
-        else:
-            collector = collector and _restrict_to_tenant(collector, context.reader.tenant)
-        if since := context.reader.store.history_since:
-            store["history_since"] = str(since * 10**9)
-        return Status(
-            receiving=Receiving(otlp_http=settings.otlp_http, otlp_grpc=settings.otlp_grpc),
-            ingest=collector,
-            store=StoreStatus(**store),
-            alerts=alerts.status(context.reader.tenant) if alerts else None,
-        )
-
-    return Endpoint("/api/v1/status", status, "Status of the collector, the store and alerting", permission=Action.READ)
+async def status(process: Process, context: RequestContext, parameters: NoParameters) -> Status:
+    (store,) = await context.reader.rows_of_all_tenants(_VERSIONS_SQL)
+    collector = process.ingest() if process.ingest else None
+    if context.may(Action.READ, OWN_TENANT):
+        store |= await _read_contents(context.reader)
+    else:
+        collector = collector and _restrict_to_tenant(collector, context.reader.tenant)
+    if since := context.reader.store.history_since:
+        store["history_since"] = str(since * 10**9)
+    return Status(
+        receiving=Receiving(otlp_http=context.settings.otlp_http, otlp_grpc=context.settings.otlp_grpc),
+        ingest=collector,
+        store=StoreStatus(**store),
+        alerts=process.alerts.status(context.reader.tenant) if process.alerts else None,
+    )
 
 
 async def _read_contents(reader: Reader) -> dict[str, Any]:
@@ -197,3 +171,24 @@ def _restrict_to_tenant(ingest: dict[str, Any], tenant: str) -> dict[str, Any]:
                 for outcome in ("accepted", "rejected")
             }
     return visible
+
+
+_operational = partial(Endpoint, prefix="", is_query=False)
+ENDPOINTS = [
+    _operational("GET /healthz", healthz, "Liveness: whether the process runs", Audience.PUBLIC),
+    _operational(
+        "GET /readyz",
+        readyz,
+        "Readiness: whether the store is available with the right schema and the receiver accepts data",
+        Audience.PUBLIC,
+        error_statuses=(503,),
+    ),
+    _operational(
+        "GET /metrics",
+        metrics,
+        "Metrics of Spanhouse itself, for Prometheus",
+        Audience.OPERATORS,
+        media_types={"text/plain": {"type": "string"}, "application/openmetrics-text": {"type": "string"}},
+    ),
+    Endpoint("GET /status", status, "Status of the collector, the store and alerting", Action.READ),
+]

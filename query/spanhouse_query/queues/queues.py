@@ -5,11 +5,10 @@ from __future__ import annotations
 import math
 
 from anyio import to_thread
-from spanhouse_access.roles import Action
 from spanhouse_runtime.concurrently import both
 from spanhouse_runtime.units import MINUTE_NS
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.queues.answer import BacklogSeries, ConsumerSeries, Queue, QueueAnswer, QueuesAnswer, State
@@ -94,20 +93,3 @@ def _severity(queue: Queue) -> tuple[int, int, int, int, str]:
 
 def _rounded(values: Floats) -> list[int | None]:
     return [None if math.isnan(value) else round(value) for value in values.tolist()]
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/queues",
-        list_queues,
-        "Queues with their wait time and backlog, those that are behind first",
-        permission=Action.READ,
-    ),
-    Endpoint(
-        "/api/v1/queues/{name:path}",
-        get_queue,
-        "Messages of one queue over time",
-        permission=Action.READ,
-        error_statuses=(404,),
-    ),
-]

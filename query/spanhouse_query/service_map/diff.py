@@ -9,11 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import BaseModel, Field, model_validator
 from pydantic_core import PydanticCustomError
-from spanhouse_access.roles import Action
 from spanhouse_calls.edges import EdgeKey
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Instant, RangeParameters
 from spanhouse_query.service_map.answer import Edge
 from spanhouse_query.service_map.changes import Change, EdgeSample, find_changes, percentile_intervals
@@ -195,13 +194,3 @@ def _describe(
     minute, trace_id = traces[edge.key]
     versions_then = versions_of(edge, versions, window)
     return SeenEdge(edge=edge, minute=str(minute * SECOND_NS), trace=trace_id.hex(), versions=versions_then)
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/service-map/diff",
-        service_map_diff,
-        "What is new, gone and changed between two windows of time",
-        permission=Action.READ,
-    )
-]

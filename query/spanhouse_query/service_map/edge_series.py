@@ -9,11 +9,10 @@ from typing import Any
 import numpy as np
 from anyio import to_thread
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_calls import EdgeTable
 from spanhouse_runtime.units import SECOND_NS
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, RangeParameters, align_to_step
 from spanhouse_query.service_map.answer import (
     NO_CALLS,
@@ -146,14 +145,3 @@ def _build_series(calls: EdgeTable, window: TimeRange, step: int) -> list[EdgeSe
         for key, values, exemplars in zip(total.edges(), build_numbers(total), build_exemplars(total), strict=True)
     ]
     return sorted(series, key=lambda series: (series.connection, series.client_type, series.server_type))
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/edges/{client:path}/{server:path}",
-        edge,
-        "Calls from one node to another over time",
-        permission=Action.READ,
-        error_statuses=(404,),
-    )
-]

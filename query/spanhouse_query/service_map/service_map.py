@@ -16,16 +16,15 @@ import orjson
 from anyio import to_thread
 from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
-from spanhouse_access.roles import Action
 from spanhouse_calls import EdgeTable
 from spanhouse_runtime.concurrently import both
 from spanhouse_runtime.units import SECOND_NS
 from starlette.responses import Response
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import LinkParameters, WindowParameters
 from spanhouse_query.service_map.answer import Edge, Place, ServiceMap, build_exemplars, build_numbers, label
-from spanhouse_query.service_map.drawing import MEDIA_TYPES, draw_service_map
+from spanhouse_query.service_map.drawing import draw_service_map
 from spanhouse_query.service_map.edges import MapEdges, align_window
 from spanhouse_query.service_map.node_names import check_name
 from spanhouse_query.service_map.nodes import ObservedNode, list_nodes, read_services, summarize_requests
@@ -195,16 +194,3 @@ def _summarize_sampling(calls: EdgeTable, nodes: Iterable[ObservedNode]) -> Samp
     return summarize_sampling(round(stored_calls), all_calls) or summarize_requests(
         node for node in nodes if node.place.type == "service"
     )
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/service-map",
-        service_map,
-        "Which service calls which, how often and how fast",
-        permission=Action.READ,
-        media_types=MEDIA_TYPES,
-        error_statuses=(404,),
-        narrowing_hint="narrow the time range (from, to), or leave out q and group_by, which the rollup cannot answer",
-    )
-]

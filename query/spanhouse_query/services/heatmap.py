@@ -11,10 +11,9 @@ from functools import partial
 from typing import Literal
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_calls.sketches import ZERO_BUCKET
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, align_to_step
 from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.services.span_series import ROLLUP_STEP, SPAN_STEP, SpanParameters, SpanSeries, read_rollups
@@ -173,13 +172,3 @@ def _fill_gaps(buckets: Iterable[int]) -> list[int]:
 def _row(bucket: int, scale: int, n: int, exemplar: str | None) -> HeatmapRow:
     bounds = (0.0, 0.0) if bucket == ZERO_BUCKET else (2 ** (bucket / 2**scale), 2 ** ((bucket + 1) / 2**scale))
     return HeatmapRow(above_ns=bounds[0], up_to_ns=bounds[1], n=n, exemplar=exemplar)
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/latency/heatmap",
-        heatmap,
-        "Latency heat map: numbers of spans by duration and time",
-        permission=Action.READ,
-    )
-]

@@ -14,7 +14,6 @@ from typing import Annotated, Any, Literal
 
 from anyio import to_thread
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
-from spanhouse_access.roles import Action
 from spanhouse_runtime.concurrently import both
 from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage.span_columns import HAS_FAILED
@@ -24,7 +23,7 @@ from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.ast import Field as SpanField
 from spanhouse_query.filters.nested_values import shown_value
 from spanhouse_query.filters.values import Bindings, value_of
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, align_to_step
 from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.services.percentiles import (
@@ -298,6 +297,3 @@ def _build_series(rows: Sequence[dict[str, Any]], parameters: LatencyParameters,
         group = dict(zip(parameters.group_by, row["keys"], strict=True))
         series.append(Series(group=group, n=row["spans"], points=points))
     return series
-
-
-ENDPOINTS = [Endpoint("/api/v1/latency", latency, "Latency percentiles over time", permission=Action.READ)]

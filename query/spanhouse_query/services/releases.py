@@ -13,10 +13,9 @@ from operator import attrgetter
 from typing import Any
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
@@ -154,8 +153,3 @@ async def _correct_starts(reader: Reader, runs: Sequence[VersionRun], time_range
             run.start = min(run.start, *run_starts)
         elif run.service in traced and searched.start < run.start < searched.end:
             run.start = searched.start  # it delivered only older spans
-
-
-ENDPOINTS = [
-    Endpoint("/api/v1/releases", releases, "Times at which services changed their version", permission=Action.READ)
-]

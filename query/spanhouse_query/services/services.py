@@ -7,10 +7,9 @@ from typing import Any, Literal, cast
 
 from anyio import to_thread
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_runtime.concurrently import run_both
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, RangeParameters
 from spanhouse_query.services.listing import Entry, Listing
 from spanhouse_query.services.marks import Mark, Slowdown
@@ -200,14 +199,3 @@ def _service(entry: Entry, listing: Listing, now: int) -> Service:
 def _operation(entry: Entry, listing: Listing, now: int) -> Operation:
     kind = cast(SpanKind, entry.key.kind)
     return Operation(operation=entry.key.name, kind=kind, **_red_metrics(entry, listing, now))
-
-
-ENDPOINTS = [
-    Endpoint("/api/v1/services", services, "Services with requests, errors and latency", permission=Action.READ),
-    Endpoint(
-        "/api/v1/services/{service:path}/operations",
-        operations,
-        "Operations of a service with requests, errors and latency",
-        permission=Action.READ,
-    ),
-]

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.values import Bindings, value_of
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, Latency, build_latency, exact_percentiles_sql
 from spanhouse_query.services.rollups import summarize_red_sampling
@@ -93,14 +92,3 @@ async def versions(context: RequestContext, parameters: VersionsParameters) -> V
             sampling=summarize_red_sampling(rows),
         ),
     )
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/services/{service:path}/versions",
-        versions,
-        "Versions of a service with requests, errors and latency",
-        permission=Action.READ,
-        narrowing_hint="narrow the time range (from, to)",
-    )
-]

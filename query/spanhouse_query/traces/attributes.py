@@ -6,14 +6,13 @@ from collections.abc import Mapping
 from typing import Any, Literal
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 
 from spanhouse_query.filters import FilterError, parse_names
 from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.ast import Field as SpanField
 from spanhouse_query.filters.formatting import ValueType, format_value, value_type
 from spanhouse_query.filters.values import has_value
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.reader import Meta
@@ -142,19 +141,3 @@ def _parse_name(text: str) -> SpanField | Attribute:
     if len(names) != 1 or (isinstance(names[0], SpanField) and not has_value(names[0])):
         raise invalid_parameter("key", "expected one attribute or field")
     return names[0]
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/attributes",
-        span_attributes,
-        "Attributes of spans and resources, as suggestions for filters",
-        permission=Action.READ,
-    ),
-    Endpoint(
-        "/api/v1/attributes/{key:path}/values",
-        attribute_values,
-        "Values of an attribute, as suggestions for filters",
-        permission=Action.READ,
-    ),
-]

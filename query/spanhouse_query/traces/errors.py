@@ -6,10 +6,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 
 from spanhouse_query.filters.related_spans import spans_with
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, RangeParameters, align_to_step
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.span_filter import SpanFilter, build_span_filter
@@ -188,10 +187,3 @@ async def read_groups(context: RequestContext, statement: str, where: SpanFilter
     if all(row["message"] for row in rows):
         return rows
     return await context.reader.rows(statement % exceptions_sql(where, with_callers=True), parameters)
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/errors", error_groups, "Exceptions, grouped by type, message and stack frames", permission=Action.READ
-    )
-]

@@ -12,10 +12,9 @@ from itertools import takewhile
 from typing import NamedTuple
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, SECOND_NS
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.span_filter import build_span_filter
@@ -143,10 +142,3 @@ async def _read_hours(context: RequestContext, hours: Sequence[_Hour], q: str | 
         if row["hour"] in groups:
             groups[row["hour"]].times[row["id"]] = row["first"], row["last"]
     return list(groups.values())
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/errors/first", first_errors, "First occurrences of each group of exceptions", permission=Action.READ
-    )
-]

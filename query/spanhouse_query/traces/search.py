@@ -10,14 +10,13 @@ from typing import Literal
 
 from pydantic import BaseModel, Field, model_validator
 from pydantic_core import PydanticCustomError
-from spanhouse_access.roles import Action
 
 from spanhouse_query.filters import FilterError, parse_names, parse_traces
 from spanhouse_query.filters.ast import Attribute, Compare, InTrace, Node, leaves, names_in
 from spanhouse_query.filters.ast import Field as SpanField
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.literals import PATTERNS
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.reader import Meta, Reader
@@ -252,6 +251,3 @@ async def _missing_attribute_hints(context: RequestContext, node: Node, time_ran
             hint = f"the latest spans have no attribute {attribute.key}"
             hints.append(f"{hint}; similar names: {suggestion}" if similar else hint)
     return hints
-
-
-ENDPOINTS = [Endpoint("/api/v1/traces", search, "Search traces", permission=Action.READ)]

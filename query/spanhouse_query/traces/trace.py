@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Any, Literal
 
 import orjson
 from pydantic import Field
-from spanhouse_access.roles import Action
 from starlette.responses import Response
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import LinkParameters, TraceIdPrefix
 from spanhouse_query.http_api.problems import Problem, not_found
 from spanhouse_query.http_api.streaming import stream_response
@@ -175,31 +174,21 @@ def _span_ids(columns: bytes) -> list[str]:
     return ids
 
 
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/traces/{trace_id}",
-        trace,
-        "A trace as OTLP; the Accept header selects JSON or protobuf",
-        permission=Action.READ,
-        media_types={
-            JSON: {
-                "anyOf": [
-                    {
-                        "type": "object",
-                        "required": ["resourceSpans"],
-                        "properties": {"resourceSpans": {"type": "array", "items": {"type": "object"}}},
-                    },
-                    COLUMNS_SCHEMA,
-                ]
+MEDIA_TYPES: dict[str, dict[str, Any]] = {
+    JSON: {
+        "anyOf": [
+            {
+                "type": "object",
+                "required": ["resourceSpans"],
+                "properties": {"resourceSpans": {"type": "array", "items": {"type": "object"}}},
             },
-            **{media_type: {"type": "string", "format": "binary"} for media_type in PROTOBUF},
-        },
-        response_headers={
-            CORRECTED_HEADER: CORRECTED_SPANS,
-            TRUNCATED_HEADER: TRUNCATED_SPANS,
-            CURSOR_HEADER: "Parameter `cursor` of the next page; missing on the last one.",
-        },
-        narrowing_hint="request it in pages (limit)",
-        error_statuses=(404, 406),
-    ),
-]
+            COLUMNS_SCHEMA,
+        ]
+    },
+    **{media_type: {"type": "string", "format": "binary"} for media_type in PROTOBUF},
+}
+RESPONSE_HEADERS = {
+    CORRECTED_HEADER: CORRECTED_SPANS,
+    TRUNCATED_HEADER: TRUNCATED_SPANS,
+    CURSOR_HEADER: "Parameter `cursor` of the next page; missing on the last one.",
+}

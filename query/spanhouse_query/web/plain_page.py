@@ -23,27 +23,18 @@ from spanhouse_query.store_access.time_range import format_duration
 from spanhouse_query.traces.search import ListParameters, search
 from spanhouse_query.web.map_drawing import draw_map
 
+_TEMPLATE = Template((files(__package__) / "plain_page.html").read_text("utf-8"))
 
-def plain_page_endpoint(settings: QueryConfig, path: str) -> Endpoint:
-    template = Template((files(__package__) / "plain_page.html").read_text("utf-8"))
 
-    async def page(context: RequestContext, parameters: NoParameters) -> Response:
-        validation = {"now": context.reader.now}
-        listing = await services(context, ServicesParameters.model_validate({}, context=validation))
-        body = await _tables(context, listing, validation) if listing.services else _instructions(settings)
-        headers = {
-            "Content-Security-Policy": "default-src 'none'; style-src 'unsafe-inline'",
-            "Cache-Control": "no-store",
-        }
-        return Response(template.substitute(body=body), headers=headers, media_type="text/html")
-
-    return Endpoint(
-        path,
-        page,
-        "Plain page with the services, calls and traces of the last hour",
-        permission=Action.READ,
-        media_types={"text/html": {"type": "string"}},
-    )
+async def page(context: RequestContext, parameters: NoParameters) -> Response:
+    validation = {"now": context.reader.now}
+    listing = await services(context, ServicesParameters.model_validate({}, context=validation))
+    body = await _tables(context, listing, validation) if listing.services else _instructions(context.settings)
+    headers = {
+        "Content-Security-Policy": "default-src 'none'; style-src 'unsafe-inline'",
+        "Cache-Control": "no-store",
+    }
+    return Response(_TEMPLATE.substitute(body=body), headers=headers, media_type="text/html")
 
 
 async def _tables(context: RequestContext, listing: ServicesAnswer, validation: dict[str, Any]) -> str:
@@ -156,3 +147,15 @@ def _instructions(settings: QueryConfig) -> str:
         f"{grpc}, for example:</p><pre>{commands}</pre>"
         "<p>Services appear here about a second after their first spans have arrived.</p></section>"
     )
+
+
+ENDPOINTS = [
+    Endpoint(
+        "GET /plain",
+        page,
+        "Plain page with the services, calls and traces of the last hour",
+        Action.READ,
+        prefix="",
+        media_types={"text/html": {"type": "string"}},
+    ),
+]

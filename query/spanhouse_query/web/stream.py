@@ -106,30 +106,18 @@ class FreshnessCache:
             return content | {"history_since": str(since * 10**9)} if since else content
 
 
-def stream_endpoint(
-    store: Store,
-    stops_within: StopsWithin = runs_on,
-    count_inserts: CountInserts | None = None,
-    alerts: AlertsSource | None = None,
-) -> Endpoint:
-    """Declare the endpoint that notifies web pages of new data. stops_within: tells if the service is stopping."""
-    freshness = FreshnessCache(store, count_inserts)
-
-    async def stream(context: RequestContext, parameters: StreamParameters) -> Response:
-        seconds = min(parameters.lasting / 1e9, 86_400)
-        events = _events(freshness, alerts, context.reader.tenant, stops_within, time.monotonic() + seconds)
-        if context.admission and context.access.config.is_required:
-            return _RevocableStream(events, context.admission)
-        return StreamingResponse(events, media_type="text/event-stream", headers=_HEADERS)
-
-    return Endpoint(
-        "/api/v1/stream",
-        stream,
-        "Notifications of new data and of changes in alerting, as server-sent events",
-        permission=Action.READ,
-        media_types={"text/event-stream": {"type": "string"}},
-        is_query=False,
-    )
+async def stream(
+    freshness: FreshnessCache,
+    alerts: AlertsSource | None,
+    stops_within: StopsWithin,
+    context: RequestContext,
+    parameters: StreamParameters,
+) -> Response:
+    seconds = min(parameters.lasting / 1e9, 86_400)
+    events = _events(freshness, alerts, context.reader.tenant, stops_within, time.monotonic() + seconds)
+    if context.admission and context.access.config.is_required:
+        return _RevocableStream(events, context.admission)
+    return StreamingResponse(events, media_type="text/event-stream", headers=_HEADERS)
 
 
 async def _events(
@@ -149,3 +137,15 @@ async def _events(
         remaining = end - time.monotonic()
         if remaining <= 0 or await stops_within(min(_INTERVAL, remaining)):
             return
+
+
+ENDPOINTS = [
+    Endpoint(
+        "GET /stream",
+        stream,
+        "Notifications of new data and of changes in alerting, as server-sent events",
+        Action.READ,
+        media_types={"text/event-stream": {"type": "string"}},
+        is_query=False,
+    ),
+]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from spanhouse_access.control import AccessControl
-from spanhouse_query.http_api.admission import CLIENT_CERTIFICATE, Audience, admit, origin_of, report_refusals
+from spanhouse_query.http_api.admission import CLIENT_CERTIFICATE, Audience, Call, admit, origin_of, report_refusals
 from spanhouse_query.http_api.problems import Problem, problem_from_error
 from spanhouse_storage import StoreError
 from starlette.requests import Request
@@ -68,7 +68,8 @@ class OperatorsMiddleware:
         if self._access.config.is_required and scope["path"] not in self._open_paths:
             try:
                 with report_refusals(self._access):
-                    await (await admit(self._access, Request(scope), Audience.OPERATORS)).record()
+                    call = Call.from_request(self._access, Request(scope))
+                    await (await admit(self._access, call, Audience.OPERATORS)).record()
             except (Problem, StoreError) as error:
                 app = problem_from_error(error, "try again later").response(scope["path"])
         await app(scope, receive, send)

@@ -21,29 +21,20 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 _SERVER, _CLIENT = 2, 3
 
 
-def example_trace_endpoint(collector: Collector) -> Endpoint:
-    """Declare `POST /api/v1/test-trace`, which sends a generated trace to the receiver, with its usual limits."""
-    issue_key = cache(collector.authenticator.issue_key)
+class ExampleTraces:
+    """Sends generated traces to the receiver, with its usual limits."""
 
-    async def send_test_trace(context: RequestContext, parameters: NoParameters) -> Response:
+    def __init__(self, collector: Collector) -> None:
+        self._collector = collector
+        self._issue_key = cache(collector.authenticator.issue_key)
+
+    async def send_test_trace(self, context: RequestContext, parameters: NoParameters) -> Response:
         tenant, headers = context.reader.tenant, context.origin.headers
         if context.identity.grants.allow(Action.SEND_TEST_TRACE, tenant):
-            credentials = {"Authorization": f"Bearer {issue_key(tenant)}", TENANT_HEADER: tenant}
+            credentials = {"Authorization": f"Bearer {self._issue_key(tenant)}", TENANT_HEADER: tenant}
         else:  # `access` is open, and the receiver decides
             credentials = {name: headers[name] for name in ("Authorization", TENANT_HEADER) if name in headers}
-        return _ReceiverResponse(collector.http_app, credentials)
-
-    return Endpoint(
-        "/api/v1/test-trace",
-        send_test_trace,
-        "Send an example trace to the receiver, whose response and errors are those of OTLP",
-        permission=Action.SEND_TEST_TRACE,
-        methods=("POST",),
-        media_types={"application/json": {"type": "object"}},
-        response_headers={"Location": "The web page of the trace."},
-        error_statuses=(415,),
-        is_query=False,
-    )
+        return _ReceiverResponse(self._collector.http_app, credentials)
 
 
 class _ReceiverResponse(Response):
@@ -90,3 +81,17 @@ def _export_request(trace_id: str, now: int) -> dict[str, Any]:
 def _resource_spans(service: str, spans: list[dict[str, Any]]) -> dict[str, Any]:
     name = {"key": "service.name", "value": {"stringValue": service}}
     return {"resource": {"attributes": [name]}, "scopeSpans": [{"scope": {"name": "spanhouse"}, "spans": spans}]}
+
+
+ENDPOINTS = [
+    Endpoint(
+        "POST /test-trace",
+        ExampleTraces.send_test_trace,
+        "Send an example trace to the receiver, whose response and errors are those of OTLP",
+        Action.SEND_TEST_TRACE,
+        media_types={"application/json": {"type": "object"}},
+        response_headers={"Location": "The web page of the trace."},
+        error_statuses=(415,),
+        is_query=False,
+    ),
+]

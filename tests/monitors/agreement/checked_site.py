@@ -7,13 +7,14 @@ from functools import partial
 from jsonschema import Draft202012Validator
 from opentelemetry.proto.metrics.v1.metrics_pb2 import Exemplar
 from prometheus_client import CollectorRegistry
+from spanhouse_monitors.agreement import http_api as agreement_api
 from spanhouse_monitors.agreement.agreement import Agreement
-from spanhouse_monitors.agreement.http_api import check_endpoints
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.nodes.registry import Registry
-from spanhouse_monitors.service_health.http_api import health_endpoints
+from spanhouse_monitors.service_health import http_api as health_api
 from spanhouse_query import create_app
-from spanhouse_query.http_api.endpoint import EndpointAdapter
+from spanhouse_query.http_api.adapter import EndpointAdapter
+from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_storage import Store
 from starlette.testclient import TestClient
@@ -118,7 +119,8 @@ class Api:
 
     def __init__(self, store):
         options = {"clock": lambda: self.site.now}
-        endpoints = check_endpoints(self, lambda: self.primary, **options) + health_endpoints(self, **options)
+        endpoints = bind(agreement_api.ENDPOINTS, agreement_api.ChecksApi(self, lambda: self.primary, **options))
+        endpoints += bind(health_api.ENDPOINTS, health_api.HealthApi(self, **options))
         app = create_app(store, registry=CollectorRegistry(), more_endpoints={EndpointAdapter: endpoints})
         self.client = TestClient(app, "http://localhost:8080", client=("127.0.0.1", 50000))
         self.document = strict(self.client.get("/openapi.json").json())

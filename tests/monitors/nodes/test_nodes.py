@@ -6,9 +6,10 @@ from spanhouse_alerting.incidents.call_graph import CallGraph
 from spanhouse_alerting.incidents.grouping import connect
 from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.nodes.agent import Agent
-from spanhouse_monitors.nodes.http_api import node_endpoints
+from spanhouse_monitors.nodes.http_api import ENDPOINTS
 from spanhouse_query import create_app
-from spanhouse_query.http_api.endpoint import EndpointAdapter
+from spanhouse_query.http_api.adapter import EndpointAdapter
+from spanhouse_query.http_api.endpoint import bind
 from starlette.testclient import TestClient
 
 from tests.alerting.clock import NOON
@@ -197,9 +198,9 @@ def test_node_stays_down_between_rare_checks_of_its_watchers(network):
 
 @pytest.fixture
 def get(network, monkeypatch):
-    monkeypatch.setattr("spanhouse_query.http_api.endpoint.time", type("Clock", (), {"time_ns": lambda: NOON * 10**6}))
+    monkeypatch.setattr("spanhouse_query.operations.time", type("Clock", (), {"time_ns": lambda: NOON * 10**6}))
     app = create_app(
-        network.store, registry=CollectorRegistry(), more_endpoints={EndpointAdapter: node_endpoints(network.nodes)}
+        network.store, registry=CollectorRegistry(), more_endpoints={EndpointAdapter: bind(ENDPOINTS, network.nodes)}
     )
     with TestClient(app, "http://localhost") as client:
 

@@ -12,7 +12,7 @@ from spanhouse_monitors.primary import connection, group
 from spanhouse_monitors.primary.connection import PATH, Connection, MemberError
 from spanhouse_monitors.primary.epoch_file import EpochFile
 from spanhouse_monitors.primary.group import Group
-from spanhouse_monitors.primary.http_api import HandoverBody, HandoverParameters, primary_endpoints
+from spanhouse_monitors.primary.http_api import HandoverBody, HandoverParameters, PrimaryApi
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import Problem
 from spanhouse_server.http.server import HttpServers
@@ -79,11 +79,11 @@ async def until(condition):
 
 
 async def describe(member):
-    return await primary_endpoints(member)[0].handler(None, Parameters())
+    return await PrimaryApi(member).get_primary(None, Parameters())
 
 
 async def hand_over(member, name):
-    return await primary_endpoints(member)[1].handler(None, HandoverParameters(body=HandoverBody(to=name)))
+    return await PrimaryApi(member).hand_over(None, HandoverParameters(body=HandoverBody(to=name)))
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@ from functools import partial
 import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_monitors.agreement.state import CheckState, Vote
-from spanhouse_monitors.fleet.http_api import FleetParameters, fleet_endpoints, get_fleet
+from spanhouse_monitors.fleet.http_api import ENDPOINTS, FleetParameters, get_fleet
 from spanhouse_monitors.fleet.snapshot import build_snapshot, read_snapshot
 from spanhouse_monitors.fleet.summary import summarize
 from spanhouse_monitors.nodes.agent import Agent
@@ -11,7 +11,8 @@ from spanhouse_monitors.nodes.node import Node, Watcher
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
 from spanhouse_query import create_app
-from spanhouse_query.http_api.endpoint import EndpointAdapter
+from spanhouse_query.http_api.adapter import EndpointAdapter
+from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.tenant_queries import TenantQueries
 from starlette.testclient import TestClient
 
@@ -51,7 +52,7 @@ def agent(name, zone, share, *more):
 
 async def fleet_of(tier, level, now=NOW, **checks):
     with TenantQueries(tier.store, tier.tenant).context(now) as context:
-        return await get_fleet(local_parts(tier, **checks), context, FleetParameters(level=level))
+        return await get_fleet(*local_parts(tier, **checks), context, FleetParameters(level=level))
 
 
 @pytest.mark.parametrize(
@@ -134,7 +135,7 @@ def test_endpoint_responds_without_data_and_rejects_other_levels(region):
     app = create_app(
         region.store,
         registry=CollectorRegistry(),
-        more_endpoints={EndpointAdapter: fleet_endpoints(*local_parts(region))},
+        more_endpoints={EndpointAdapter: bind(ENDPOINTS, *local_parts(region))},
     )
     with TestClient(app, "http://localhost", headers={"X-Scope-OrgID": region.tenant}) as client:
         fleet = client.get("/api/v1/fleet").json()

@@ -1,10 +1,9 @@
 from __future__ import annotations
 
 import pytest
-from spanhouse_query.config import QueryConfig
-from spanhouse_query.internal_telemetry.endpoints import status_endpoint
-from spanhouse_query.services import services
-from spanhouse_query.traces import search, trace
+from spanhouse_query.internal_telemetry import endpoints as process
+from spanhouse_query.services import endpoints as services
+from spanhouse_query.traces import endpoints as traces
 from spanhouse_storage import QueryCancelled
 
 
@@ -123,14 +122,13 @@ def test_unsupported_method_is_rejected_with_supported_ones(service):
 
 
 def test_hints_name_parameters_of_the_endpoint():
-    (trace_endpoint,) = trace.ENDPOINTS
-    status = status_endpoint(None, QueryConfig())
-    hints = [endpoint.hint for endpoint in (*services.ENDPOINTS, *search.ENDPOINTS, trace_endpoint, status)]
+    endpoints = {endpoint.name: endpoint for endpoint in (*services.ENDPOINTS, *traces.ENDPOINTS, *process.ENDPOINTS)}
+    hints = [endpoints[name].hint for name in ("services", "operations", "search", "trace", "status")]
 
     assert hints == [
         "narrow the time range (from, to)",
         "narrow the time range (from, to)",
         "narrow the time range (from, to), or name a service, or add conditions to q",
-        trace_endpoint.narrowing_hint,
+        endpoints["trace"].narrowing_hint,
         "try again later",
     ]

@@ -11,9 +11,9 @@ from prometheus_client import CollectorRegistry
 from pydantic import BaseModel
 from spanhouse_access.roles import Action
 from spanhouse_query import create_app
+from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import NoParameters
-from spanhouse_query.service_map.service_map import ENDPOINTS
 from spanhouse_storage import QueryLimits
 
 from tests.support.polling import MAX_SECONDS, eventually
@@ -31,13 +31,14 @@ class Number(BaseModel):
     n: int
 
 
-def query_endpoint(path, sql):
+def query_endpoint(name, sql):
     """Declare an endpoint that runs a query."""
 
     async def run(context, parameters: NoParameters) -> Number:
         return Number(**(await context.reader.rows(sql))[0])
 
-    return Endpoint(path, run, path, permission=Action.READ)
+    run.__name__ = name
+    return Endpoint(f"GET /{name}", run, name, Action.READ, prefix="")
 
 
 @pytest.fixture
@@ -57,13 +58,11 @@ def registry():
 
 
 @pytest.fixture
-def url(store, registry, monkeypatch):
+def url(store, registry):
     """Serve the application with an additional slow and a large query, and return the URL."""
-    monkeypatch.setattr(
-        "spanhouse_query.service_map.service_map.ENDPOINTS",
-        [*ENDPOINTS, query_endpoint("/slow", SLOW), query_endpoint("/large", LARGE)],
-    )
-    with serving(uvicorn.Config(create_app(store, registry=registry), port=0, log_level="error")) as url:
+    endpoints = {EndpointAdapter: [query_endpoint("slow", SLOW), query_endpoint("large", LARGE)]}
+    app = create_app(store, registry=registry, more_endpoints=endpoints)
+    with serving(uvicorn.Config(app, port=0, log_level="error")) as url:
         yield url
 
 

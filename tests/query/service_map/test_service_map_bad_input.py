@@ -1,7 +1,7 @@
 import time
 
 import pytest
-from spanhouse_query.service_map import service_map
+from spanhouse_query.service_map.endpoints import ENDPOINTS
 
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
@@ -136,7 +136,7 @@ def test_time_without_spans_returns_an_empty_map(service, parameters):
 
 
 def test_hint_names_parameters_that_help():
-    (endpoint,) = service_map.ENDPOINTS
+    (endpoint,) = (endpoint for endpoint in ENDPOINTS if endpoint.name == "service_map")
 
     assert endpoint.hint == (
         "narrow the time range (from, to), or leave out q and group_by, which the rollup cannot answer"

@@ -7,7 +7,7 @@ from typing import Annotated
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, PlainSerializer, RootModel, WithJsonSchema
 from pydantic.alias_generators import to_camel
-from spanhouse_query.http_api.endpoint import EndpointAdapter
+from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import Problem
 from starlette.requests import Request
@@ -56,7 +56,7 @@ class AlertmanagerAdapter(EndpointAdapter):
 
     async def _parse_parameters(self, request: Request, now: int) -> Parameters:
         if self._endpoint.body_model:
-            return self._validate(await self._body_values(request), now)
+            return self._endpoint.validate(await self._body_values(request), now)
         return self._parse_known_parameters(request, request.query_params.multi_items(), now)
 
     def _error_response(self, problem: Problem, request: Request) -> Response:

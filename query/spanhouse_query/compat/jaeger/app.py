@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import re
+from functools import partial
 
 from pydantic import BaseModel
+from spanhouse_access.roles import Action
 from starlette.requests import Request
 from starlette.responses import Response
 
 from spanhouse_query.compat.jaeger.answers import GatewayError, GatewayRefusal, JaegerError, JaegerRefusal
-from spanhouse_query.http_api.endpoint import EndpointAdapter
+from spanhouse_query.http_api.adapter import EndpointAdapter
+from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import Problem
 
@@ -31,6 +34,9 @@ class JaegerAdapter(EndpointAdapter):
         else:
             body = JaegerRefusal(errors=[JaegerError(code=problem.status, msg=problem.detail)])
         return Response(body.model_dump_json(), problem.status, problem.headers, "application/json")
+
+
+jaeger_endpoint = partial(Endpoint, permission=Action.READ, adapter=JaegerAdapter, narrowing_hint=NARROWING_HINT)
 
 
 def _parameter_name(name: str) -> str:

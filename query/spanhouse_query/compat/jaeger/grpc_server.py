@@ -14,20 +14,18 @@ from google.protobuf.message import DecodeError, Message
 from grpc import aio
 from grpc_reflection.v1alpha import reflection
 from spanhouse_access.config import AccessConfig
-from spanhouse_access.control import AccessControl
-from spanhouse_storage import Store, StoreError
-from starlette.requests import Request
+from spanhouse_access.origin import Origin
+from spanhouse_storage import StoreError
+from starlette.datastructures import Headers
 
 from spanhouse_query.compat.jaeger.app import NARROWING_HINT
 from spanhouse_query.compat.jaeger.grpc_methods import METHODS
 from spanhouse_query.compat.jaeger.messages import SERVICE, STREAMING, message_type
-from spanhouse_query.config import QueryConfig
-from spanhouse_query.http_api.admission import CLIENT_CERTIFICATE, admit, report_refusals
+from spanhouse_query.http_api.admission import Admission, Call
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import Problem, problem_from_error
 from spanhouse_query.internal_telemetry.metrics import QueryMetrics
-from spanhouse_query.store_access.query_cache import QueryCache
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.operations import Operations
 
 Context = aio.ServicerContext[Any, Any]
 TrackQuery = Callable[[], AbstractAsyncContextManager[None]]
@@ -52,24 +50,22 @@ _OPTIONS = (
 class JaegerGrpc:
     """gRPC server for Jaeger's API. Like the OpenAPI document, its reflection is public.
 
-    address: HOST:PORT. With the port 0, the system chooses a free port. access: by default, everybody can read.
+    address: HOST:PORT. With the port 0, the system chooses a free port.
     track_query: function whose context manager is entered when a call is allowed.
     """
 
     def __init__(
         self,
         address: str,
-        store: Store,
-        settings: QueryConfig,
+        operations: Operations,
         metrics: QueryMetrics,
         credentials: grpc.ServerCredentials | None = None,
-        access: AccessControl | None = None,
         track_query: TrackQuery = nullcontext,
     ) -> None:
         self.address = address
         self._credentials = credentials
         self._server = aio.server(options=_OPTIONS)
-        service = QueryService(store, settings, metrics, access or AccessControl(store, AccessConfig()), track_query)
+        service = QueryService(operations, metrics, track_query)
         self._server.add_generic_rpc_handlers((service.handler(),))
         reflection.enable_server_reflection((SERVICE, reflection.SERVICE_NAME), self._server)
 
@@ -93,15 +89,10 @@ class JaegerGrpc:
 class QueryService:
     """Jaeger's gRPC service. The metadata of a call has the same meaning as the headers of an HTTP request."""
 
-    def __init__(
-        self, store: Store, settings: QueryConfig, metrics: QueryMetrics, access: AccessControl, track_query: TrackQuery
-    ) -> None:
-        self._store = store
-        self._access = access
+    def __init__(self, operations: Operations, metrics: QueryMetrics, track_query: TrackQuery) -> None:
+        self._operations = operations
         self._track_query = track_query
         self._metrics = metrics
-        self._settings = settings
-        self._cache = QueryCache()
 
     def handler(self) -> grpc.GenericRpcHandler:
         handlers = {name: self._stream(name) if name in STREAMING else self._unary(name) for name in METHODS}
@@ -110,7 +101,7 @@ class QueryService:
     def _unary(self, name: str) -> grpc.RpcMethodHandler[Any, Any]:
         async def method(request: bytes, context: Context) -> bytes:
             async with self._observe(name, context):
-                return b"".join([message async for message in await self._call(name, request, context)])
+                return b"".join([message async for message in self._call(name, request, context)])
             raise AssertionError  # the context manager has aborted the call
 
         return grpc.unary_unary_rpc_method_handler(method)
@@ -118,7 +109,7 @@ class QueryService:
     def _stream(self, name: str) -> grpc.RpcMethodHandler[Any, Any]:
         async def method(request: bytes, context: Context) -> AsyncIterator[bytes]:
             async with self._observe(name, context):
-                async for message in await self._call(name, request, context):
+                async for message in self._call(name, request, context):
                     yield message
 
         return grpc.unary_stream_rpc_method_handler(method)
@@ -144,33 +135,32 @@ class QueryService:
             await context.abort(_CODES.get(problem.status, grpc.StatusCode.INTERNAL), problem.detail)
 
     async def _call(self, name: str, request: bytes, context: Context) -> AsyncIterator[bytes]:
-        """Check the permission for a call, and return the messages of its response."""
+        """Generate the messages of a response. As with HTTP, the limit on computation ends with the first one."""
         permission, method = METHODS[name]
-        with report_refusals(self._access):
-            admission = await admit(self._access, _as_http_request(name, context), permission)
-            message = _parse_request(name, request)
-            await admission.record()
-        async with self._track_query():
-            reader = Reader(self._store, admission.tenant, time.time_ns())
-        return method(RequestContext(reader, self._settings, self._cache, admission=admission), message)
+
+        async def parse(admission: Admission, now: int) -> Message:
+            return _parse_request(name, request)
+
+        async def start(query: RequestContext, message: Message) -> tuple[bytes | None, AsyncIterator[bytes]]:
+            async with self._track_query():
+                messages = method(query, message)
+            return await anext(messages, None), messages
+
+        call = Call(_origin(self._operations.access.config, context), "POST", f"/{SERVICE}/{name}")
+        message, messages = await self._operations.run(call, permission, parse, start)
+        while message is not None:
+            yield message
+            message = await anext(messages, None)
 
 
-def _as_http_request(method: str, context: Context) -> Request:
-    """Return a request with the connection of a call, and with its metadata as headers."""
+def _origin(config: AccessConfig, context: Context) -> Origin:
+    """Return the connection of a call, with its metadata as headers."""
     pairs = [(key, value) for key, value in context.invocation_metadata() or () if isinstance(value, str)]
     # Such as ipv4:127.0.0.1:5000 or ipv6:%5B::1%5D:5000.
     address = unquote(context.peer()).partition(":")[2].rpartition(":")[0].strip("[]")
     names = [name.decode(errors="replace") for name in context.auth_context().get("x509_common_name", ())]
-    return Request(
-        {
-            "type": "http",
-            "method": "POST",
-            "path": f"/{SERVICE}/{method}",
-            "headers": [(key.encode(), value.encode()) for key, value in pairs],
-            "client": (address, 0),
-            "state": {CLIENT_CERTIFICATE: names[0] if names else None},
-        }
-    )
+    headers = Headers(raw=[(key.encode(), value.encode()) for key, value in pairs])
+    return Origin(config, headers, address, certificate=names[0] if names else None)
 
 
 def _parse_request(method: str, request: bytes) -> Message:

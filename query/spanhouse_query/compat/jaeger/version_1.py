@@ -6,11 +6,10 @@ from collections.abc import AsyncIterator, Sequence
 from functools import partial
 
 import orjson
-from spanhouse_access.roles import Action
 from starlette.responses import Response
 
 from spanhouse_query.compat.jaeger.answers import JaegerDependencies, JaegerNames, JaegerOperations, JaegerRefusal
-from spanhouse_query.compat.jaeger.app import NARROWING_HINT
+from spanhouse_query.compat.jaeger.app import jaeger_endpoint
 from spanhouse_query.compat.jaeger.catalogue import service_dependencies, service_names, service_operations
 from spanhouse_query.compat.jaeger.parameters import (
     DependenciesParameters,
@@ -22,7 +21,7 @@ from spanhouse_query.compat.jaeger.parameters import (
 )
 from spanhouse_query.compat.jaeger.search import find_extents
 from spanhouse_query.compat.jaeger.traces import traces_json
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import invalid_parameter, not_found
 from spanhouse_query.http_api.streaming import stream_response
@@ -92,12 +91,17 @@ async def _envelope(context: RequestContext, traces: Sequence[TraceExtent], erro
 
 
 _TRACES = {"application/json": {"type": "object", "required": ["data", "errors"]}}
-_endpoint = partial(Endpoint, permission=Action.READ, error_model=JaegerRefusal, narrowing_hint=NARROWING_HINT)
+_endpoint = partial(jaeger_endpoint, prefix="/api", error_model=JaegerRefusal)
 ENDPOINTS = [
-    _endpoint("/api/services", jaeger_services, "Jaeger: services"),
-    _endpoint("/api/services/{service:path}/operations", jaeger_operation_names, "Jaeger: names of a service's spans"),
-    _endpoint("/api/operations", jaeger_operations, "Jaeger: operations of a service"),
-    _endpoint("/api/dependencies", jaeger_dependencies, "Jaeger: calls between services"),
-    _endpoint("/api/traces", jaeger_traces, "Jaeger: a search, with whole traces", media_types=_TRACES),
-    _endpoint("/api/traces/{trace_id}", jaeger_trace, "Jaeger: one trace", media_types=_TRACES, error_statuses=(404,)),
+    _endpoint("GET /services", jaeger_services, "Jaeger: services"),
+    _endpoint(
+        "GET /services/{service:path}/operations",
+        jaeger_operation_names,
+        "Jaeger: names of a service's spans",
+        error_statuses=(),
+    ),
+    _endpoint("GET /operations", jaeger_operations, "Jaeger: operations of a service"),
+    _endpoint("GET /dependencies", jaeger_dependencies, "Jaeger: calls between services"),
+    _endpoint("GET /traces", jaeger_traces, "Jaeger: a search, with whole traces", media_types=_TRACES),
+    _endpoint("GET /traces/{trace_id}", jaeger_trace, "Jaeger: one trace", media_types=_TRACES),
 ]

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 
-from spanhouse_access.roles import Action
 from starlette.responses import Response
 
 from spanhouse_query.compat.jaeger.answers import (
@@ -17,7 +16,7 @@ from spanhouse_query.compat.jaeger.answers import (
     GetServicesResponse,
     SearchCapabilities,
 )
-from spanhouse_query.compat.jaeger.app import NARROWING_HINT
+from spanhouse_query.compat.jaeger.app import jaeger_endpoint
 from spanhouse_query.compat.jaeger.catalogue import service_dependencies, service_names, service_operations
 from spanhouse_query.compat.jaeger.parameters import (
     FindTracesParameters,
@@ -26,7 +25,7 @@ from spanhouse_query.compat.jaeger.parameters import (
     TraceParameters,
 )
 from spanhouse_query.compat.jaeger.search import find_extents, find_summaries
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.http_api.streaming import stream_response, wrap_in_object
@@ -79,14 +78,14 @@ _TRACES = {
     "required": ["result"],
     "properties": {"result": {"type": "object", "properties": {"resourceSpans": {"type": "array"}}}},
 }
-_endpoint = partial(Endpoint, permission=Action.READ, error_model=GatewayRefusal, narrowing_hint=NARROWING_HINT)
+_endpoint = partial(jaeger_endpoint, prefix="/api/v3", error_model=GatewayRefusal)
 _traces_endpoint = partial(_endpoint, media_types={"application/json": _TRACES}, error_statuses=(404,))
 ENDPOINTS = [
-    _endpoint("/api/v3/services", jaeger_get_services, "Jaeger 3: services"),
-    _endpoint("/api/v3/operations", jaeger_get_operations, "Jaeger 3: operations of a service"),
-    _endpoint("/api/v3/dependencies", jaeger_get_dependencies, "Jaeger 3: calls between services"),
-    _endpoint("/api/v3/capabilities", jaeger_get_capabilities, "Jaeger 3: what it can do"),
-    _traces_endpoint("/api/v3/traces", jaeger_find_traces, "Jaeger 3: a search, with whole traces"),
-    _endpoint("/api/v3/trace-summaries", jaeger_find_trace_summaries, "Jaeger 3: a search, without spans"),
-    _traces_endpoint("/api/v3/traces/{trace_id}", jaeger_get_trace, "Jaeger 3: one trace"),
+    _endpoint("GET /services", jaeger_get_services, "Jaeger 3: services"),
+    _endpoint("GET /operations", jaeger_get_operations, "Jaeger 3: operations of a service"),
+    _endpoint("GET /dependencies", jaeger_get_dependencies, "Jaeger 3: calls between services"),
+    _endpoint("GET /capabilities", jaeger_get_capabilities, "Jaeger 3: what it can do"),
+    _traces_endpoint("GET /traces", jaeger_find_traces, "Jaeger 3: a search, with whole traces"),
+    _endpoint("GET /trace-summaries", jaeger_find_trace_summaries, "Jaeger 3: a search, without spans"),
+    _traces_endpoint("GET /traces/{trace_id}", jaeger_get_trace, "Jaeger 3: one trace"),
 ]

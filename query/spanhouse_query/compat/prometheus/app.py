@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import logging
+from functools import partial
 from typing import Literal, TypeAlias
 from urllib.parse import parse_qsl
 
 import orjson
 from pydantic import BaseModel
+from spanhouse_access.roles import Action
 from spanhouse_storage import QueryTimeout, QueryTooLarge, StoreError
 from starlette.requests import Request
 from starlette.responses import Response
 
-from spanhouse_query.http_api.endpoint import EndpointAdapter
+from spanhouse_query.http_api.adapter import EndpointAdapter
+from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import Problem, store_problem
 from spanhouse_query.metrics.promql import QueryError
@@ -86,6 +89,16 @@ class PrometheusAdapter(EndpointAdapter):
             return _error(503, "unavailable", problem.detail)
         _log.error("query failed", exc_info=error)
         return _error(500, "internal", problem.detail)
+
+
+prometheus_endpoint = partial(
+    Endpoint,
+    permission=Action.READ,
+    prefix="/prometheus/api/v1",
+    adapter=PrometheusAdapter,
+    media_types={"application/json": {"type": "object"}},
+    error_model=PrometheusError,
+)
 
 
 def _error(status: int, error_type: ErrorType, text: str) -> Response:

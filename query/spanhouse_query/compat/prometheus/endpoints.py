@@ -8,16 +8,15 @@ from importlib.metadata import version
 from typing import Any
 
 import orjson
-from spanhouse_access.roles import Action
 from starlette.responses import Response
 
 from spanhouse_query.compat.prometheus import discovery, queries
-from spanhouse_query.compat.prometheus.app import PrometheusError
+from spanhouse_query.compat.prometheus.app import prometheus_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.metrics.series.annotations import collect_annotations
 
-_PATH = "/prometheus/api/v1"
+_NARROWING_HINT = "select fewer series, or a shorter range"
 _PROMETHEUS_VERSION = "3.5.0"
 """The version whose PromQL is supported. Grafana chooses its features by it."""
 
@@ -31,13 +30,7 @@ async def rules(context: RequestContext, nothing: NoParameters) -> dict[str, lis
     return {"groups": []}
 
 
-def _endpoint(
-    path: str,
-    handler: Callable[[RequestContext, Any], Awaitable[Any]],
-    summary: str,
-    *,
-    post: bool = False,
-) -> Endpoint:
+def _endpoint(method_and_path: str, handler: Callable[..., Awaitable[Any]], summary: str) -> Endpoint:
     """Declare an endpoint of Prometheus' API. handler: returns the content of the field `data` in the response."""
 
     @wraps(handler)
@@ -51,27 +44,18 @@ def _endpoint(
             annotations.infos[estimate] = None
         return Response(orjson.dumps(response | annotations.as_lists()), media_type="application/json")
 
-    return Endpoint(
-        _PATH + path,
-        respond,
-        summary,
-        permission=Action.READ,
-        media_types={"application/json": {"type": "object"}},
-        error_model=PrometheusError,
-        methods=("GET", "POST") if post else ("GET",),
-        narrowing_hint="select fewer series, or a shorter range",
-    )
+    return prometheus_endpoint(method_and_path, respond, summary, error_statuses=(), narrowing_hint=_NARROWING_HINT)
 
 
 ENDPOINTS = [
-    _endpoint("/query", queries.query, "PromQL at one time", post=True),
-    _endpoint("/query_range", queries.query_range, "PromQL over a range", post=True),
-    _endpoint("/query_exemplars", discovery.exemplars, "Exemplars of the series in an expression", post=True),
-    _endpoint("/series", discovery.series, "Series of selectors", post=True),
-    _endpoint("/labels", discovery.labels, "Names of labels", post=True),
-    _endpoint("/label/{name}/values", discovery.label_values, "Values of a label"),
-    _endpoint("/metadata", discovery.metadata, "Type, unit and help text of metrics"),
-    _endpoint("/format_query", queries.format_query, "PromQL formatted", post=True),
-    _endpoint("/status/buildinfo", buildinfo, "Supported version of Prometheus"),
-    _endpoint("/rules", rules, "Recording and alerting rules: none"),
+    _endpoint("GET,POST /query", queries.query, "PromQL at one time"),
+    _endpoint("GET,POST /query_range", queries.query_range, "PromQL over a range"),
+    _endpoint("GET,POST /query_exemplars", discovery.exemplars, "Exemplars of the series in an expression"),
+    _endpoint("GET,POST /series", discovery.series, "Series of selectors"),
+    _endpoint("GET,POST /labels", discovery.labels, "Names of labels"),
+    _endpoint("GET /label/{name}/values", discovery.label_values, "Values of a label"),
+    _endpoint("GET /metadata", discovery.metadata, "Type, unit and help text of metrics"),
+    _endpoint("GET,POST /format_query", queries.format_query, "PromQL formatted"),
+    _endpoint("GET /status/buildinfo", buildinfo, "Supported version of Prometheus"),
+    _endpoint("GET /rules", rules, "Recording and alerting rules: none"),
 ]

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from functools import partial
 from importlib.metadata import version
 from typing import ClassVar
 
 from pydantic import BaseModel, Field, RootModel
-from spanhouse_access.roles import Action
 from starlette.requests import Request
 from starlette.responses import Response
 
 from spanhouse_query.filters import FilterError
 from spanhouse_query.filters.traceql import MetricsCalculation, MetricsQuery, SearchQuery, parse
-from spanhouse_query.http_api.endpoint import Endpoint, EndpointAdapter, RequestContext
+from spanhouse_query.http_api.adapter import EndpointAdapter
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters
 from spanhouse_query.http_api.problems import Problem, invalid_parameter
 
@@ -36,14 +35,6 @@ class TempoAdapter(EndpointAdapter):
 
     def _error_response(self, problem: Problem, request: Request) -> Response:
         return Response(problem.detail, problem.status, problem.headers, "text/plain")
-
-
-TempoEndpoint = partial(
-    Endpoint,
-    permission=Action.READ,
-    error_model=TempoRefusal,
-    narrowing_hint="ask for a shorter time or add conditions",
-)
 
 
 def parse_query(text: str) -> SearchQuery | MetricsQuery | MetricsCalculation:
@@ -72,11 +63,3 @@ async def tempo_echo(context: RequestContext, _: NoParameters) -> Response:
 
 async def tempo_buildinfo(context: RequestContext, _: NoParameters) -> BuildInfo:
     return BuildInfo(version=_TEMPO_VERSION, revision=f"spanhouse {version('spanhouse')}")
-
-
-ENDPOINTS = [
-    TempoEndpoint(
-        "/tempo/api/echo", tempo_echo, "Tempo: whether it answers", media_types={"text/plain": {"type": "string"}}
-    ),
-    TempoEndpoint("/tempo/api/status/buildinfo", tempo_buildinfo, "Tempo: versions"),
-]

@@ -12,8 +12,8 @@ import orjson
 from spanhouse_runtime.units import MILLISECOND_NS
 from starlette.responses import Response
 
-from spanhouse_query.compat.tempo.answers import TempoInstantAnswer, TempoSeriesAnswer, any_value
-from spanhouse_query.compat.tempo.app import TempoEndpoint, parse_query
+from spanhouse_query.compat.tempo.answers import any_value
+from spanhouse_query.compat.tempo.app import parse_query
 from spanhouse_query.compat.tempo.parameters import InstantParameters, RangeParameters
 from spanhouse_query.compat.tempo.series import Exemplar, Grid, Series, apply_stages, calculate
 from spanhouse_query.compat.tempo.span_comparison import comparison_series
@@ -135,16 +135,3 @@ def _exemplar(exemplar: Exemplar, point: float) -> dict[str, Any]:
 
 def _labels(labels: dict[str, str]) -> list[dict[str, Any]]:
     return [{"key": name, "value": any_value(value)} for name, value in labels.items()]
-
-
-ENDPOINTS = [
-    TempoEndpoint(
-        "/tempo/api/metrics/query_range",
-        tempo_query_range,
-        "Tempo: metrics of spans over time",
-        response_model=TempoSeriesAnswer,
-    ),
-    TempoEndpoint(
-        "/tempo/api/metrics/query", tempo_query, "Tempo: metrics of spans", response_model=TempoInstantAnswer
-    ),
-]

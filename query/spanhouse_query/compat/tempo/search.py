@@ -19,7 +19,7 @@ from spanhouse_query.compat.tempo.answers import (
     TempoTraces,
     any_value,
 )
-from spanhouse_query.compat.tempo.app import TempoEndpoint, parse_query
+from spanhouse_query.compat.tempo.app import parse_query
 from spanhouse_query.compat.tempo.parameters import MAX_SPANS, SearchParameters
 from spanhouse_query.filters.ast import And, Attribute, Compare, Everything, Field, Node, names_in
 from spanhouse_query.filters.literals import STATUSES
@@ -230,6 +230,3 @@ def _nested_set_numbers(tree: SpanTree) -> dict[str, dict[Numbering, int]]:
         own["nestedSetParent"] = numbers[tree.spans[parent].id]["nestedSetLeft"] if parent >= 0 else -1
         steps += [(place, False), *((child, True) for child in reversed(tree.children[place]))]
     return numbers
-
-
-ENDPOINTS = [TempoEndpoint("/tempo/api/search", tempo_search, "Tempo: a search")]

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from spanhouse_query.compat.tempo.answers import TagNames, TagScope, TagScopes, TagValues, TypedValue, TypedValues
-from spanhouse_query.compat.tempo.app import TempoEndpoint
 from spanhouse_query.compat.tempo.parameters import TagsParameters, ValuesParameters
 from spanhouse_query.filters import FilterError
 from spanhouse_query.filters.ast import IS_ROOT, And, Attribute, Everything, Field, Node
@@ -102,11 +101,3 @@ def _selected_spans(text: str | None) -> Node:
     except FilterError:
         return Everything()
     return query.spans if isinstance(query, SearchQuery) else Everything()
-
-
-ENDPOINTS = [
-    TempoEndpoint("/tempo/api/search/tags", tempo_tags, "Tempo: names of attributes"),
-    TempoEndpoint("/tempo/api/v2/search/tags", tempo_tags_v2, "Tempo: names of attributes by scope"),
-    TempoEndpoint("/tempo/api/search/tag/{tag:path}/values", tempo_tag_values, "Tempo: values"),
-    TempoEndpoint("/tempo/api/v2/search/tag/{tag:path}/values", tempo_tag_values_v2, "Tempo: values with types"),
-]

@@ -7,17 +7,14 @@ from collections.abc import AsyncIterator
 from spanhouse_runtime.varint import encode_varint
 from starlette.responses import Response
 
-from spanhouse_query.compat.tempo.app import TempoEndpoint
 from spanhouse_query.compat.tempo.parameters import TraceParameters
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.http_api.streaming import stream_response, wrap_in_object
 from spanhouse_query.traces.extent import TraceExtent, locate_traces
 from spanhouse_query.traces.otlp import stream_json, stream_protobuf
-from spanhouse_query.traces.trace import JSON, PROTOBUF, negotiate_media_type
+from spanhouse_query.traces.trace import JSON, negotiate_media_type
 
-_BINARY = {media_type: {"type": "string", "format": "binary"} for media_type in PROTOBUF}
-_TRACE = {"type": "object", "required": ["resourceSpans"], "properties": {"resourceSpans": {"type": "array"}}}
 # Field 1 of TraceByIDResponse, a message.
 _TRACE_FIELD = b"\x0a"
 
@@ -50,21 +47,3 @@ async def _trace_by_id_response(parts: AsyncIterator[bytes]) -> AsyncIterator[by
     """Yield a trace as Tempo's message TraceByIDResponse. Readers merge its field `trace`, which is repeated."""
     async for part in parts:
         yield _TRACE_FIELD + encode_varint(len(part)) + part
-
-
-ENDPOINTS = [
-    TempoEndpoint(
-        "/tempo/api/traces/{trace_id}",
-        tempo_trace,
-        "Tempo: a trace in OTLP",
-        media_types={JSON: _TRACE, **_BINARY},
-        error_statuses=(404, 406),
-    ),
-    TempoEndpoint(
-        "/tempo/api/v2/traces/{trace_id}",
-        tempo_trace_v2,
-        "Tempo: a trace in OTLP, in an envelope",
-        media_types={JSON: {"type": "object", "required": ["trace"], "properties": {"trace": _TRACE}}, **_BINARY},
-        error_statuses=(404, 406),
-    ),
-]

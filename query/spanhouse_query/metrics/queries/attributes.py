@@ -5,11 +5,10 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.filters import FilterError
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.metrics.queries.grouping import format_attribute, parse_attribute
@@ -172,14 +171,3 @@ async def _series_condition(context: RequestContext, parameters: AttributesParam
         "metric": parameters.metric or "",
         "service": parameters.service or "",
     }
-
-
-ENDPOINTS = [
-    Endpoint("/api/v1/metrics/attributes", metrics_attributes, "Attributes of series", permission=Action.READ),
-    Endpoint(
-        "/api/v1/metrics/attributes/{key:path}/values",
-        metrics_attribute_values,
-        "Values of an attribute of series",
-        permission=Action.READ,
-    ),
-]

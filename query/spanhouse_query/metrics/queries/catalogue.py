@@ -9,10 +9,9 @@ from typing import Any, Literal
 
 import orjson
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.metrics.series import MetricType
@@ -187,8 +186,3 @@ def decode_cursor(text: str | None, filters: Mapping[str, Any]) -> tuple[TimeRan
         detail = "the cursor belongs to a request with other parameters; repeat them, or omit the cursor"
         raise invalid_parameter("cursor", detail)
     return TimeRange(start, end), offset
-
-
-ENDPOINTS = [
-    Endpoint("/api/v1/metrics", metrics_catalogue, "Metrics with type, unit and cardinality", permission=Action.READ),
-]

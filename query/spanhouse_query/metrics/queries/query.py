@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.queries.evaluation import QueryResult
 from spanhouse_query.metrics.queries.parameters import ComparedParameters, window_ends
 from spanhouse_query.metrics.queries.responses import MetricInfo, Number, metric_info, number_at
@@ -70,14 +69,3 @@ def _group_value(result: QueryResult, row: int, names: Sequence[str], threshold:
         change=relative_change(*both) if both else None,
         verdict=verdict_of_change(*both, threshold) if both else None,
     )
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/metrics/query",
-        metrics_query,
-        "One number for each group of a metric's series",
-        permission=Action.READ,
-        error_statuses=(404,),
-    ),
-]

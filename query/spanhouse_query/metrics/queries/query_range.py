@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.queries.evaluation import QueryResult
 from spanhouse_query.metrics.queries.parameters import ComparedParameters, PointsParameters, window_ends
 from spanhouse_query.metrics.queries.responses import MetricInfo, Number, metric_info, number_at
@@ -78,14 +77,3 @@ def _series(result: QueryResult, row: int, names: Sequence[str], steps: Steps) -
             for place, end in enumerate(steps.instants.tolist())
         ],
     )
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/metrics/query_range",
-        metrics_query_range,
-        "Groups of a metric's series over time",
-        permission=Action.READ,
-        error_statuses=(404,),
-    ),
-]

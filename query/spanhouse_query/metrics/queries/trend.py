@@ -7,10 +7,9 @@ from typing import Literal
 import numpy as np
 from anyio import to_thread
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration
 from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.metrics.queries.parameters import PointsParameters, window_ends
@@ -161,14 +160,3 @@ def _forecast(fit: Fit, start: int, step: int, count: int) -> list[ForecastPoint
         )
         for number, (value, low, high) in enumerate(zip(forecast.value, forecast.low, forecast.high, strict=True))
     ]
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/metrics/trend",
-        metrics_trend,
-        "Line, season, forecast and verdict of a metric's series",
-        permission=Action.READ,
-        error_statuses=(404,),
-    ),
-]

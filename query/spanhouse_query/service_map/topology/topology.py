@@ -12,14 +12,13 @@ from typing import Literal
 import numpy as np
 from anyio import to_thread
 from pydantic import Field
-from spanhouse_access.roles import Action
 from spanhouse_runtime.units import MINUTE_NS
 from starlette.responses import Response
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, WindowParameters
 from spanhouse_query.service_map.answer import Place
-from spanhouse_query.service_map.drawing import MEDIA_TYPES, Drawing, DrawnNode
+from spanhouse_query.service_map.drawing import Drawing, DrawnNode
 from spanhouse_query.service_map.edges import MapEdges, align_window
 from spanhouse_query.service_map.nodes import list_nodes, summarize_requests
 from spanhouse_query.service_map.selection import check_attribute
@@ -239,14 +238,3 @@ def _draw(topology: Topology) -> Drawing:
             for status, color in _COLORS.items()
         ],
     )
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/topology",
-        topology,
-        "Location and health of all peers, and the calls between them",
-        permission=Action.READ,
-        media_types=MEDIA_TYPES,
-    )
-]

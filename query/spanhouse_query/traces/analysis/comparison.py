@@ -9,11 +9,10 @@ from statistics import median
 
 from anyio import to_thread
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 
 from spanhouse_query.filters.ast import IS_ROOT, And, Compare
 from spanhouse_query.filters.ast import Field as SpanField
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters, TraceIdPrefix
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Meta
@@ -170,14 +169,3 @@ def _difference(path: Path, totals: Totals, medians: Totals, present: float) -> 
         present=round(present, 4),
         slower_ns=trace.self_ns - base.self_ns,
     )
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/traces/compare",
-        trace_comparison,
-        "How a trace differs from another one, or from others of its operation",
-        permission=Action.READ,
-        error_statuses=(404,),
-    )
-]

@@ -7,9 +7,8 @@ from collections.abc import Iterable
 
 from anyio import to_thread
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.critical_path import compute_self_times, find_critical_path
@@ -118,13 +117,3 @@ def sum_by_service(operations: Iterable[OperationShare]) -> list[ServiceShare]:
         ServiceShare(service=service, critical_ns=time, share=round(time / total_critical, 4))
         for service, time in sorted(critical.items(), key=lambda item: (-item[1], item[0]))
     ]
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/select/critical-path",
-        critical_paths,
-        "Services and operations on the critical paths of matching traces",
-        permission=Action.READ,
-    )
-]

@@ -8,14 +8,13 @@ from dataclasses import dataclass
 from typing import Any
 
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 
 from spanhouse_query.filters import parse_search
 from spanhouse_query.filters.ast import Attribute, Node, names_in
 from spanhouse_query.filters.ast import Field as SpanField
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.nested_values import shown_value
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.span_filter import SpanFilter, SpanKind, build_span_filter
@@ -219,13 +218,3 @@ def compute_p_value(successes: int, trials: int, other_successes: int, other_tri
     if variance <= 0:
         return 1.0
     return math.erfc(abs(successes / trials - other_successes / other_trials) / math.sqrt(2 * variance))
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/select/compare",
-        selection_comparison,
-        "Attributes in which selected spans differ from the rest",
-        permission=Action.READ,
-    )
-]

@@ -7,9 +7,8 @@ from typing import Any
 
 from anyio import to_thread
 from pydantic import BaseModel, Field
-from spanhouse_access.roles import Action
 
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters, TraceIdPrefix
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.analysis.clock_skew import ClockCorrection, ClockSkew, correct_clocks, list_corrections
@@ -185,14 +184,3 @@ def _missing_parents(tree: SpanTree) -> list[MissingParent]:
         if span.parent_id:
             children[span.parent_id].append(SpanName(**_names(span)))
     return [MissingParent(span_id=parent_id, children=names) for parent_id, names in children.items()]
-
-
-ENDPOINTS = [
-    Endpoint(
-        "/api/v1/traces/{trace_id}/analysis",
-        trace_analysis,
-        "Analysis of a trace: critical path, failures, retries, repeated calls and clock skew",
-        permission=Action.READ,
-        error_statuses=(404,),
-    )
-]

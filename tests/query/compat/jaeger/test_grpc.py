@@ -13,9 +13,12 @@ from grpc import aio
 from grpc_reflection.v1alpha.proto_reflection_descriptor_database import ProtoReflectionDescriptorDatabase
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from prometheus_client import CollectorRegistry
+from spanhouse_access.config import AccessConfig
+from spanhouse_access.control import AccessControl
 from spanhouse_query import QueryConfig, QueryMetrics
 from spanhouse_query.compat.jaeger.grpc_server import JaegerGrpc
 from spanhouse_query.compat.jaeger.messages import SERVICE, message_type
+from spanhouse_query.operations import Operations
 
 from tests.query.compat.traces import NOW, START, TRACE_ID, shop_trace
 from tests.support.spans import MILLISECOND, SECOND, request, span
@@ -33,7 +36,8 @@ def shop(service):
 @asynccontextmanager
 async def running_server(service, registry=None):
     registry = registry or CollectorRegistry()
-    server = JaegerGrpc("127.0.0.1:0", service.store, QueryConfig(), QueryMetrics(registry, service.store))
+    operations = Operations(service.store, QueryConfig(), AccessControl(service.store, AccessConfig()))
+    server = JaegerGrpc("127.0.0.1:0", operations, QueryMetrics(registry, service.store))
     await server.start()
     try:
         yield server

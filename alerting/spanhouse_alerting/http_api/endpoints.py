@@ -1,0 +1,60 @@
+"""The endpoints of alerting. Their handlers depend on `Alerting`."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from spanhouse_access.roles import Action
+from spanhouse_query.compat.prometheus.app import prometheus_endpoint
+from spanhouse_query.http_api.admission import Audience
+from spanhouse_query.http_api.endpoint import Endpoint
+
+from spanhouse_alerting.http_api import alerts, analyses, baselines, incidents, prometheus, replay, rules, summary
+from spanhouse_alerting.http_api.acknowledgements import acknowledge_alert, acknowledge_incident
+from spanhouse_alerting.http_api.alertmanager import alerts as firing_alerts
+from spanhouse_alerting.http_api.alertmanager import silences, status
+from spanhouse_alerting.http_api.alertmanager.adapter import AlertmanagerAdapter, AlertmanagerError
+from spanhouse_alerting.http_api.notifications import list_notifications, send_test
+
+_write = partial(Endpoint, prefix="/alertmanager", adapter=AlertmanagerAdapter, error_model=AlertmanagerError)
+_read = partial(_write, permission=Action.READ, is_query=False)
+_probe = partial(_read, permission=Audience.PUBLIC, media_types={"text/plain": {"type": "string"}})
+_prometheus = partial(prometheus_endpoint, is_query=False)
+ENDPOINTS = [
+    Endpoint("GET /incidents", incidents.list_incidents, "Incidents with their causes", Action.READ),
+    Endpoint("GET /incidents/{id}", incidents.get_incident, "An incident with its alerts and history", Action.READ),
+    Endpoint("POST /incidents/{id}/acknowledge", acknowledge_incident, "Acknowledge an incident", Action.ACKNOWLEDGE),
+    Endpoint("GET /alerts", alerts.list_alerts, "Alerts now, at an earlier instant or in a time range", Action.READ),
+    Endpoint("GET /alerts/summary", summary.alerts_summary, "The state of alerting", Action.READ, is_query=False),
+    Endpoint("POST /alerts/{fingerprint}/acknowledge", acknowledge_alert, "Acknowledge an alert", Action.ACKNOWLEDGE),
+    Endpoint("GET /alerts/rules", rules.list_rules, "Rules with their health", Action.READ, is_query=False),
+    Endpoint("PUT /alerts/groups/{name:path}", rules.put_group, "Store a rule group", Action.CHANGE_RULES),
+    Endpoint("DELETE /alerts/groups/{name:path}", rules.delete_group, "Delete a rule group", Action.CHANGE_RULES),
+    Endpoint(
+        "POST /alerts/replay",
+        replay.replay_group,
+        "Alerts and notifications that a rule group would have caused",
+        Action.READ,
+        narrowing_hint="replay fewer rules or a shorter time",
+    ),
+    Endpoint("GET /notifications", list_notifications, "Notifications with their delivery attempts", Action.READ),
+    Endpoint("POST /notifications/test", send_test, "Send a test message", Action.SEND_TEST),
+    Endpoint("GET /slos", analyses.list_slos, "Error budgets and burn rates", Action.READ),
+    Endpoint("GET /baselines", baselines.list_baselines, "Values of baselines with their expected ranges", Action.READ),
+    Endpoint("GET /insights/capacity", analyses.forecast_capacities, "Forecast all capacities now", Action.READ),
+    Endpoint("GET /insights", analyses.list_insights, "Results of analyses", Action.READ),
+    # Alertmanager's API
+    _read("GET /api/v2/alerts", firing_alerts.list_firing_alerts, "Firing alerts"),
+    _write("POST /api/v2/alerts", firing_alerts.post_alerts, "Receive alerts", Action.POST_ALERTS),
+    _read("GET /api/v2/alerts/groups", firing_alerts.list_alert_groups, "Firing alerts by notification group"),
+    _read("GET /api/v2/silences", silences.list_silences, "Silences"),
+    _write("POST /api/v2/silences", silences.post_silence, "Create or change a silence", Action.CHANGE_SILENCES),
+    _read("GET /api/v2/silence/{id:path}", silences.get_silence, "A silence"),
+    _write("DELETE /api/v2/silence/{id:path}", silences.expire_silence, "Expire a silence", Action.CHANGE_SILENCES),
+    _read("GET /api/v2/receivers", status.list_receivers, "Names of the receivers"),
+    _read("GET /api/v2/status", status.alertmanager_status, "Supported version of Alertmanager, and the routes"),
+    _probe("GET /-/healthy", status.alertmanager_healthy, "Whether the process runs"),
+    _probe("GET /-/ready", status.alertmanager_ready, "Whether the store is available", error_statuses=(503,)),
+    _prometheus("GET /rules", prometheus.prometheus_rules, "Recording and alerting rules", replaces=True),
+    _prometheus("GET /alerts", prometheus.prometheus_alerts, "Pending and firing alerts of rules"),
+]

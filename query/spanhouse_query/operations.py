@@ -1,0 +1,89 @@
+"""The registry of operations, from which routes and the OpenAPI document are made, and the one way to run them."""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from typing import Any, TypeVar
+
+from pydantic import BaseModel
+from spanhouse_access.control import AccessControl
+from spanhouse_access.origin import Origin
+from spanhouse_storage import Store
+from starlette.responses import Response
+
+from spanhouse_query.config import QueryConfig
+from spanhouse_query.http_api.admission import TENANT_PARAMETER, Admission, Call, Permission, admit, report_refusals
+from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_query.tenant_queries import TenantQueries
+
+Arguments = TypeVar("Arguments")
+Result = TypeVar("Result")
+
+
+class Operations:
+    """The operations of a process by name. All transports share it."""
+
+    def __init__(self, store: Store, settings: QueryConfig, access: AccessControl) -> None:
+        self.store = store
+        self.settings = settings
+        self.access = access
+        self._cache = QueryCache()
+        self._endpoints: dict[str, Endpoint] = {}
+
+    def __iter__(self) -> Iterator[Endpoint]:
+        return iter(self._endpoints.values())
+
+    def add(self, endpoints: Iterable[Endpoint]) -> None:
+        """Register endpoints. Raises ValueError if a name, or a method of a path, is taken."""
+        for endpoint in endpoints:
+            for other in list(self):
+                if other.pattern == endpoint.pattern and set(other.methods) & set(endpoint.methods):
+                    if not endpoint.replaces:
+                        raise ValueError(f"{other.name} and {endpoint.name} have the same route {endpoint.route}")
+                    del self._endpoints[other.name]
+            if endpoint.name in self._endpoints:
+                raise ValueError(f"two operations have the name {endpoint.name}")
+            self._endpoints[endpoint.name] = endpoint
+
+    def in_routing_order(self) -> list[Endpoint]:
+        """Return literal paths before parameters, and longer paths first, because a parameter may contain slashes."""
+        return sorted(self, key=lambda endpoint: ["{" not in part for part in endpoint.path.split("/")], reverse=True)
+
+    async def call(self, name: str, arguments: Mapping[str, Any], origin: Origin) -> BaseModel | Response:
+        """Run an operation without an HTTP request. Raises KeyError for an unknown name, and the errors of `run`.
+
+        arguments: the parameters of the path and the query, `body`, and optionally `tenant`.
+        origin: the connection and the credentials of the client.
+        """
+        endpoint, values = self._endpoints[name], dict(arguments)
+        tenant = str(values.pop(TENANT_PARAMETER, None) or "")
+
+        async def parse(admission: Admission, now: int) -> Parameters:
+            return endpoint.validate(values, now)
+
+        call = Call(origin, endpoint.methods[0], endpoint.route.format_map(defaultdict(str, values)), tenant)
+        return await self.run(call, endpoint.permission, parse, endpoint.bound_handler)
+
+    async def run(
+        self,
+        call: Call,
+        permission: Permission,
+        parse: Callable[[Admission, int], Awaitable[Arguments]],
+        handler: Callable[[RequestContext, Arguments], Awaitable[Result]],
+    ) -> Result:
+        """Authorize a call, record it, and run its handler within the limits. `problem_from_error` converts errors.
+
+        parse: reads the arguments, given the time in nanoseconds. It runs only for calls that are allowed.
+        """
+        now = time.time_ns()
+        with report_refusals(self.access):
+            admission = await admit(self.access, call, permission)
+            arguments = await parse(admission, now)
+            await admission.record()
+            queries = TenantQueries(self.store, admission.tenant, self.settings, self._cache)
+            with queries.request_context(now, admission) as context:
+                return await handler(context, arguments)

@@ -1,0 +1,36 @@
+"""The endpoints of the service map."""
+
+from spanhouse_access.roles import Action
+
+from spanhouse_query.http_api.endpoint import Endpoint
+from spanhouse_query.service_map.diff import service_map_diff
+from spanhouse_query.service_map.drawing import MEDIA_TYPES
+from spanhouse_query.service_map.edge_series import edge
+from spanhouse_query.service_map.service_map import service_map
+from spanhouse_query.service_map.topology.topology import topology
+
+ENDPOINTS = [
+    Endpoint(
+        "GET /service-map",
+        service_map,
+        "Which service calls which, how often and how fast",
+        Action.READ,
+        media_types=MEDIA_TYPES,
+        error_statuses=(404,),
+        narrowing_hint="narrow the time range (from, to), or leave out q and group_by, which the rollup cannot answer",
+    ),
+    Endpoint(
+        "GET /service-map/diff",
+        service_map_diff,
+        "What is new, gone and changed between two windows of time",
+        Action.READ,
+    ),
+    Endpoint("GET /edges/{client:path}/{server:path}", edge, "Calls from one node to another over time", Action.READ),
+    Endpoint(
+        "GET /topology",
+        topology,
+        "Location and health of all peers, and the calls between them",
+        Action.READ,
+        media_types=MEDIA_TYPES,
+    ),
+]
