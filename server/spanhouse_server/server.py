@@ -103,6 +103,9 @@ class Server:
     Whatever `run` starts adds its cleanup to `stack`, which runs in reverse order at the end.
     """
 
+    _alerting_files: Configuration | None = None
+    _membership: Membership | None = None
+    _group: Group | None = None
     _store: Store
     _access: AccessControl
     _monitors: MonitorService
@@ -127,41 +130,24 @@ class Server:
         ProcessMetrics(self._registry, service=role.service, version=VERSION)
 
     async def run(self) -> None:
-        """Start all parts of the server, and wait until a shutdown is requested."""
+        """Start the parts, and wait until a shutdown is requested. Each step skips what this process does not need."""
         self._listen()
-        alerting_files = self._load_alerting_files()
+        self._load_alerting_files()
         self._lock_data_directory()
-        membership = self._join_group()
-        group = membership.group if membership else None
+        self._join_group()
         if not await self._open_store():
             return
         self._start_access_control()
-        self._stack.push_async_callback(self._http_servers.stop)
-        self._monitors = MonitorService(
-            self._settings, self._store, self._query_config(), group, self._shutdown, self._stack
-        )
-        await self._monitors.start()
-        if self._role.collects:
-            await self._start_collector()
-        if alerting_files is not None:
-            await self._start_alerting(alerting_files, group)
-        if membership is not None:
-            membership.start()
-        if self._collector is not None:
-            self._monitors.announce_backlog(self._collector)
-        if self._role.answers:
-            self._monitors.start_leader(self._collector, self._alerting)
+        self._stack.push_async_callback(self._http_servers.stop)  # after the parts below, before those above
+        await self._start_monitors()
+        await self._start_collector()
+        await self._start_alerting()
+        self._start_elections()
         await self._start_query_api()
         self._start_background_tasks()
-        if self._collector is not None:
-            self._stack.push_async_callback(self._collector.drain)
-        self._stack.callback(self._http_servers.drain)
-        if self._collector is not None and self._role.answers and self._settings.local_agent:
-            self._monitors.start_local_agent(self._collector, self._http_servers, self._data_directory)
-        self._stack.callback(self._readiness.turn_off)
+        self._drain_at_shutdown()
+        self._start_local_agent()
         self._announce()
-        if self._role.answers:
-            report_missing_users(self._access, self._stack)
         await self._wait()
         logger.info("stopping", extra={"reason": self._shutdown.reason})
 
@@ -179,11 +165,12 @@ class Server:
         if self._role.answers and settings.jaeger_grpc:
             require_available("jaeger_grpc", settings.jaeger_grpc)
 
-    def _load_alerting_files(self) -> Configuration | None:
-        if not (self._role.answers and self._settings.alerting):
-            return None
+    def _load_alerting_files(self) -> None:
+        settings = self._settings
+        if not (self._role.answers and settings.alerting):
+            return
         try:
-            return Configuration(self._settings.alerting_file, self._settings.public_url or self._url("http"))
+            self._alerting_files = Configuration(settings.alerting_file, settings.public_url or self._url("http"))
         except InvalidFile as error:
             raise ConfigurationError(f"invalid alerting_file\n\n{error}") from error
 
@@ -194,13 +181,14 @@ class Server:
             self._data_directory.runtime.unlink(missing_ok=True)  # left behind by a killed process
             self._settings = settings_at_start(self._settings)
 
-    def _join_group(self) -> Membership | None:
+    def _join_group(self) -> None:
         if not self._settings.members:
-            return None
+            return
         # As the primary, any other process would keep the others from sending notifications, and send none itself.
         if self._role is not UP or not self._settings.alerting:
             raise ConfigurationError("`members` is set, but only `spanhouse up` with `alerting` can be a member")
-        return Membership(self._settings, self._files.tls, self._registry, self._shutdown, self._stack)
+        self._membership = Membership(self._settings, self._files.tls, self._registry, self._shutdown, self._stack)
+        self._group = self._membership.group
 
     async def _open_store(self) -> bool:
         """Connect to the store, and prepare it. Return False if a shutdown is requested meanwhile."""
@@ -223,7 +211,14 @@ class Server:
         if self._role.collects:
             write_owner_token(self._access, self._data_directory.owner_token)
 
+    async def _start_monitors(self) -> None:
+        config = self._query_config()
+        self._monitors = MonitorService(self._settings, self._store, config, self._group, self._shutdown, self._stack)
+        await self._monitors.start()
+
     async def _start_collector(self) -> None:
+        if not self._role.collects:
+            return
         settings, tls = self._settings, self._files.tls
         senders = None
         if settings.senders_need_credentials:
@@ -238,7 +233,8 @@ class Server:
             senders=senders,
             sampling=self._files.sampling,
         )
-        self._stack.push_async_callback(self._stop_collector, collector)  # also after a failed start
+        # It runs also after a failed start. The other half of the time is for HTTP servers, queries and the engine.
+        self._stack.push_async_callback(lambda: collector.stop(self._shutdown.remaining(share=0.5)))
         move = create_move(settings, self._store)
         try:
             await collector.start()
@@ -254,29 +250,28 @@ class Server:
                 app = ForeignPageMiddleware(self._monitors.add_routes(collector), self._host_names, reject_export)
                 await self._http_servers.start(app, self._listeners[option], context)
 
-    async def _stop_collector(self, collector: Collector) -> None:
-        # The other half of the time is for the HTTP servers, the queries and the engine.
-        await collector.stop(self._shutdown.remaining(share=0.5))
-
-    async def _start_alerting(self, files: Configuration, group: Group | None) -> None:
+    async def _start_alerting(self) -> None:
+        if self._alerting_files is None:
+            return
         options = AlertingOptions(
-            configuration=files,
+            configuration=self._alerting_files,
             query=self._query_config(),
             is_only_process=self._settings.embedded,
             catch_up=self._collector.store_recent_data if self._collector else None,
-            member=group,
+            member=self._group,
         )
         alerting = self._alerting = Alerting(self._store, options, self._registry)
         self._stack.push_async_callback(lambda: alerting.stop(self._shutdown.remaining(share=0.3)))
         await alerting.start()
 
-    def _query_config(self) -> QueryConfig:
-        return QueryConfig(
-            otlp_http=self._url("otlp_http") if "otlp_http" in self._addresses else "",
-            otlp_grpc=self._addresses.get("otlp_grpc", ""),
-            lookback=lookback_minutes(self._settings),
-            retention=retention(self._settings),
-        )
+    def _start_elections(self) -> None:
+        """Take part in the elections of the primary and of the monitors' leader, which needs to know each backlog."""
+        if self._membership is not None:
+            self._membership.start()
+        if self._collector is not None:
+            self._monitors.announce_backlog(self._collector)
+        if self._role.answers:
+            self._monitors.start_leader(self._collector, self._alerting)
 
     async def _start_query_api(self) -> None:
         """Start the HTTP server for queries and health checks, and Jaeger's gRPC API if it has an address."""
@@ -339,8 +334,18 @@ class Server:
             if metrics is not None:
                 self._stack.push_async_callback(metrics.stop)
 
+    def _drain_at_shutdown(self) -> None:
+        if self._collector is not None:
+            self._stack.push_async_callback(self._collector.drain)
+        self._stack.callback(self._http_servers.drain)
+
+    def _start_local_agent(self) -> None:
+        if self._collector is not None and self._role.answers and self._settings.local_agent:
+            self._monitors.start_local_agent(self._collector, self._http_servers, self._data_directory)
+
     def _announce(self) -> None:
         """Log that the server is ready, and write its addresses to a file for other commands."""
+        self._stack.callback(self._readiness.turn_off)  # the first step of a shutdown
         for warning in exposure_warnings(self._settings, self._addresses):
             logger.warning("%s", warning)
         logger.info("ready, see %s", self._url("http"), extra=self._addresses)
@@ -348,12 +353,8 @@ class Server:
             options = {"tls_cert": self._settings.tls_cert, "public_url": self._settings.public_url}
             texts = {name: str(value) for name, value in options.items() if value}
             runtime_file.write(self._data_directory.runtime, {**self._addresses, **texts}, VERSION)
-
-    def _url(self, option: str) -> str:
-        address = self._addresses[option]
-        if address.startswith("unix:"):
-            return address
-        return f"{'https' if self._settings.tls_cert else 'http'}://{Address.parse(address).reachable}"
+        if self._role.answers:
+            report_missing_users(self._access, self._stack)
 
     async def _wait(self) -> None:
         """Wait until a shutdown is requested. If an HTTP server fails before that, raise its error."""
@@ -365,3 +366,17 @@ class Server:
         finally:
             for task in tasks:
                 task.cancel()
+
+    def _query_config(self) -> QueryConfig:
+        return QueryConfig(
+            otlp_http=self._url("otlp_http") if "otlp_http" in self._addresses else "",
+            otlp_grpc=self._addresses.get("otlp_grpc", ""),
+            lookback=lookback_minutes(self._settings),
+            retention=retention(self._settings),
+        )
+
+    def _url(self, option: str) -> str:
+        address = self._addresses[option]
+        if address.startswith("unix:"):
+            return address
+        return f"{'https' if self._settings.tls_cert else 'http'}://{Address.parse(address).reachable}"
