@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from tests.server.test_tls import TlsFiles
+from tests.server.tls_files import TlsFiles
 from tests.support.command import invoke_command, run_command, running_server
 from tests.support.polling import eventually
 from tests.support.schema import copy_schema

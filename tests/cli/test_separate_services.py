@@ -5,6 +5,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from tests.cli.readiness import is_ready
 from tests.support.command import (
     SHUTDOWN_TIMEOUT,
     http_request,
@@ -96,13 +97,6 @@ def running_query_service(log, address, *arguments):
         yield
         process.send_signal(signal.SIGTERM)
         assert process.wait() == 0
-
-
-def is_ready(address):
-    try:
-        return http_request(address, "GET", "/readyz")[0] == 200
-    except ConnectionRefusedError:
-        return False
 
 
 def fetch_trace(address, trace_id):

@@ -1,5 +1,7 @@
 """Clients for the tests of this package."""
 
+import urllib.error
+import urllib.request
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -21,3 +23,13 @@ def count_running(client: Client, marker: str) -> int:
     """Count the running queries whose text contains `marker`."""
     texts = client.query("SELECT query FROM system.processes").result_rows
     return sum(marker in text for (text,) in texts)
+
+
+def get(url: str, headers: dict[str, str] | None = None) -> tuple[int, str, dict[str, str]]:
+    """Send a GET request, and return status, body and headers with names in lower case."""
+    try:
+        response = urllib.request.urlopen(urllib.request.Request(url, headers=headers or {}))
+    except urllib.error.HTTPError as error:
+        response = error
+    with response:
+        return response.status, response.read().decode(), {k.lower(): v for k, v in response.headers.items()}

@@ -6,9 +6,8 @@ from pathlib import Path
 import pytest
 from clickhouse_connect.driver.exceptions import DatabaseError, OperationalError
 
-from tests.clickhouse_front.clients import ENDLESS_QUERY, connect, count_running
+from tests.clickhouse_front.clients import ENDLESS_QUERY, connect, count_running, get
 from tests.clickhouse_front.process import running_front
-from tests.clickhouse_front.test_queries import get
 from tests.support.polling import eventually
 from tests.support.ports import free_port
 

@@ -1,7 +1,5 @@
 """Queries of the real driver over HTTP."""
 
-import urllib.error
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
@@ -9,18 +7,8 @@ import pytest
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import DatabaseError, StreamFailureError
 
-from tests.clickhouse_front.clients import ENDLESS_QUERY, connect, count_running
+from tests.clickhouse_front.clients import ENDLESS_QUERY, connect, count_running, get
 from tests.support.polling import eventually
-
-
-def get(url: str, headers: dict[str, str] | None = None) -> tuple[int, str, dict[str, str]]:
-    """Send a GET request, and return status, body and headers with names in lower case."""
-    try:
-        response = urllib.request.urlopen(urllib.request.Request(url, headers=headers or {}))
-    except urllib.error.HTTPError as error:
-        response = error
-    with response:
-        return response.status, response.read().decode(), {k.lower(): v for k, v in response.headers.items()}
 
 
 def test_driver_negotiates_protocol_and_compression(front: str) -> None:

@@ -16,7 +16,7 @@ from spanhouse_collector.metric_rollup.rollup import MetricRollup
 from spanhouse_storage import METRICS, TRACES, QueryLimits
 
 from tests.cluster.cluster import DATABASE, SHARD_DATABASE
-from tests.collector.test_edge_tiers import create_rollup
+from tests.collector.tier_rollups import create_rollup
 from tests.support.call_graphs import call_graph
 from tests.support.edge_rollup_rows import DAY_TIER, HOUR_TIER, MINUTE_ROWS
 from tests.support.metrics import (

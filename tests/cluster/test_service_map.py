@@ -9,7 +9,7 @@ from tests.cluster.cluster import SHARD_DATABASE
 from tests.cluster.faults import lagging
 from tests.cluster.services import is_leader, running_collector, running_query_service
 from tests.cluster.traces import CALLS, calls, minutes_ago, published_calls, store_calls
-from tests.collector.test_edge_tiers import create_rollup
+from tests.collector.tier_rollups import create_rollup
 from tests.support.polling import eventually
 from tests.support.spans import segment
 

@@ -3,15 +3,12 @@
 import time
 
 import pytest
-from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
 from spanhouse_calls.rollup_tables import DAYS, HOURS
-from spanhouse_collector.config import RollupConfig
-from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.edges.sweep import EdgeSweep
-from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_storage import QueryLimits, Retention
 
+from tests.collector.tier_rollups import create_rollup, start_of
 from tests.support.edge_rollup_rows import COARSE_TIERS, DAY_TIER, HOUR_TIER, MINUTE_ROWS
 from tests.support.spans import SECOND, SERVER, request, segment, span
 
@@ -43,17 +40,6 @@ def insert(store, tmp_path):
         store.insert_segment(path, path.stem)
 
     return insert_spans
-
-
-def create_rollup(store, registry=None, **config):
-    """Create a rollup whose first step computes hours and days. Later steps do so at most once a minute."""
-    metrics = CollectorMetrics(registry or CollectorRegistry())
-    return EdgeRollup(store, RollupConfig(**config), CapacityLimiter(1), metrics)
-
-
-def start_of(tier, units_ago):
-    """Return the start of an earlier hour or day (Unix seconds)."""
-    return (int(time.time()) // tier.seconds - units_ago) * tier.seconds
 
 
 def calls_by_start(store, tier, tenant):

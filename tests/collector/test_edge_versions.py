@@ -7,7 +7,7 @@ from prometheus_client import CollectorRegistry
 from spanhouse_calls.matching import BYTES_PER_SPAN
 from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTES
 
-from tests.collector.test_edge_tiers import create_rollup, start_of
+from tests.collector.tier_rollups import create_rollup, start_of
 from tests.support.edge_rollup_rows import DAY_TIER, HOUR_TIER, MINUTE_ROWS
 from tests.support.spans import CLIENT, SECOND, SERVER, request, segment, span
 

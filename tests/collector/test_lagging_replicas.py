@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from spanhouse_collector.edges.tiers import EdgeTiers
 from spanhouse_storage import TRACES, QueryLimits, StoreError, native
 
-from tests.collector.test_edge_rollup import (
+from tests.collector.minute_rollups import (
     MINUTE,
     assert_complete,
     create_rollup,

@@ -8,8 +8,8 @@ import pytest
 
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
-from tests.collector.test_write_ahead_log import close_and_read, open_log, write
 from tests.collector.traces import request_body
+from tests.collector.wal_files import close_and_read, open_log, write
 from tests.support.spans import frame
 
 pytestmark = pytest.mark.anyio

@@ -7,7 +7,6 @@ import os
 import threading
 
 import grpc
-import httpx2
 import pytest
 from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.internal_telemetry.metrics import TenantLabels
@@ -15,6 +14,7 @@ from spanhouse_storage import Store, StoreUnavailable
 
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
+from tests.collector.own_metrics import scrape, scrape_until
 from tests.collector.traces import request_body
 from tests.support.polling import MAX_SECONDS
 from tests.support.spans import frame, request, span
@@ -23,20 +23,6 @@ pytestmark = pytest.mark.anyio
 
 BODY = request({"web": [span(), span()]}).SerializeToString()
 LOAD_FAILING = 'spanhouse_segment_load_failing{signal="traces"}'
-
-
-async def scrape(running):
-    """Return the samples by name and labels, as /metrics has them."""
-    transport = httpx2.ASGITransport(running.collector.operations_app)
-    async with httpx2.AsyncClient(transport=transport, base_url="http://collector") as client:
-        text = (await client.get("/metrics")).text
-    return {line.rpartition(" ")[0]: float(line.rpartition(" ")[2]) for line in text.splitlines() if line[0] != "#"}
-
-
-async def scrape_until(running, condition):
-    while not condition(samples := await scrape(running)):
-        await asyncio.sleep(0.05)
-    return samples
 
 
 @pytest.mark.slow

@@ -1,37 +1,14 @@
 import logging
 
 import pytest
-from prometheus_client import CollectorRegistry
-from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
-from spanhouse_collector.internal_telemetry.polled_gauges import PolledGauges
 from spanhouse_collector.quarantine.entries import QuarantineDirectory
 from spanhouse_storage import StoreUnavailable
 
 from tests.collector.fault_injection import fail_calls
-from tests.support.clock import Clock
+from tests.collector.own_metrics import GaugeReader
 from tests.support.spans import request, span
 
 pytestmark = pytest.mark.anyio
-
-
-class GaugeReader:
-    """Gauges with a registry and a clock of their own."""
-
-    def __init__(self, store, quarantine):
-        self.registry = CollectorRegistry()
-        self.metrics = CollectorMetrics(self.registry)
-        self.clock = Clock()
-        self.gauges = PolledGauges(store, QuarantineDirectory(quarantine), self.metrics, self.clock)
-
-    async def update(self, after=10.0):
-        self.clock.now += after
-        await self.gauges.step()
-
-    def value(self, name, **labels):
-        return self.registry.get_sample_value(f"spanhouse_{name}", labels)
-
-    def failures(self, group):
-        return self.value("level_poll_failures_total", levels=group)
 
 
 @pytest.fixture

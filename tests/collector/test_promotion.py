@@ -13,7 +13,7 @@ from spanhouse_collector.metric_rollup.rollup import MetricRollup
 from spanhouse_storage import METRICS, StoreUnavailable
 
 from tests.collector.conftest import wait_until
-from tests.collector.test_edge_rollup import create_rollup, edges_with_calls, minutes_ago, roll_up, serialized
+from tests.collector.minute_rollups import create_rollup, edges_with_calls, minutes_ago, roll_up, serialized
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
 from tests.support.spans import CLIENT, SECOND, SERVER, segment, span
 

@@ -11,8 +11,8 @@ from spanhouse_collector.admission.request_limiter import RequestLimiter
 from spanhouse_collector.errors import MalformedRequest, RetryableError
 
 from tests.collector.conftest import EXPORT, wait_until
+from tests.collector.empty_requests import EMPTY_RESOURCES, EMPTY_SCOPES, EMPTY_SPANS
 from tests.collector.fault_injection import fail_calls
-from tests.collector.test_splitting import EMPTY_RESOURCES, EMPTY_SCOPES, EMPTY_SPANS
 from tests.collector.traces import request_body
 from tests.support.clock import Clock
 from tests.support.spans import request, span

@@ -8,7 +8,7 @@ from spanhouse_collector.internal_telemetry import slow_spans
 from spanhouse_storage import Store, StoreUnavailable
 
 from tests.collector.fault_injection import fail_calls
-from tests.collector.test_metrics import scrape_until
+from tests.collector.own_metrics import scrape_until
 from tests.collector.traces import request_body
 
 pytestmark = pytest.mark.anyio

@@ -10,23 +10,10 @@ from spanhouse_collector.signals import TRACES, Arrival
 from spanhouse_collector.validation.request import validate_request
 from spanhouse_collector.validation.splitting import split_request
 
-from tests.collector.fuzz.bodies import encode_field
+from tests.collector.empty_requests import EMPTY_RESOURCES, EMPTY_SCOPES, EMPTY_SPANS, MIB, nested_fields
 from tests.collector.traces import validate_traces
 from tests.support.spans import request, span
 
-MIB = 1 << 20
-
-
-def nested_fields(*numbers, content):
-    """Return fields that contain each other, with the content in the innermost one."""
-    for number in reversed(numbers):
-        content = encode_field(number, content)
-    return content
-
-
-EMPTY_SPANS = nested_fields(1, 2, content=b"\x12\x00" * (5 * MIB - 16))
-EMPTY_SCOPES = nested_fields(1, content=b"\x12\x00" * (5 * MIB - 16))
-EMPTY_RESOURCES = b"\x0a\x00" * (5 * MIB - 16)
 EMPTY_ATTRIBUTES = nested_fields(1, 1, content=b"\x0a\x00" * (5 * MIB - 16))
 
 

@@ -4,7 +4,7 @@ import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_collector import Collector, CollectorConfig
 
-from tests.collector.test_write_ahead_log import open_files_in
+from tests.collector.wal_files import open_files_in
 
 pytestmark = pytest.mark.anyio
 

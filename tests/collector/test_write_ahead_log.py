@@ -2,67 +2,24 @@ import asyncio
 import errno
 import os
 import threading
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from prometheus_client import CollectorRegistry
 from spanhouse_collector import CollectorConfig
 from spanhouse_collector.admission.retry_after import DrainRate
 from spanhouse_collector.errors import RetryableError
-from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics, SignalMetrics
-from spanhouse_collector.quarantine import Quarantine
-from spanhouse_collector.signals import TRACES
-from spanhouse_collector.write_ahead_log import LogCapacity, WriteAheadLog
+from spanhouse_collector.write_ahead_log import LogCapacity
 from spanhouse_collector.write_ahead_log.segment import OpenSegment
 from spanhouse_collector.write_ahead_log.writer import max_busy_size
 
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body
+from tests.collector.wal_files import close_and_read, open_files_in, open_log, write
 from tests.support.clock import Clock
 from tests.support.spans import frame
 
 pytestmark = pytest.mark.anyio
-
-
-async def open_log(directory, *, signal=TRACES, capacity=None, on_written=lambda keys: None, **config):
-    """Open a log in `directory`, with the given options of CollectorConfig."""
-    config = CollectorConfig(**{"segment_age": 3600, **config})
-    log = WriteAheadLog(
-        directory / signal.name,
-        Quarantine(directory / "quarantine" / signal.name),
-        config,
-        on_written,
-        capacity=capacity or LogCapacity(directory, config),
-        segment_age=lambda: config.segment_age,
-        metrics=SignalMetrics(CollectorMetrics(CollectorRegistry()), signal),
-    )
-    await log.open(lambda _: None)
-    return log
-
-
-async def write(log, *frames):
-    writes = [log.append(b"", data, 1, data[:16]) for data in frames]
-    await asyncio.gather(*writes)
-
-
-async def close_and_read(log):
-    """Return all remaining segments."""
-    await log.close()
-    segments = []
-    while entry := await log.queue.take():
-        segments.append(entry[0])
-    return segments
-
-
-def open_files_in(directory):
-    """Return the files that this process has open in a directory, including removed ones."""
-    paths = []
-    for descriptor in Path("/proc/self/fd").iterdir():
-        with suppress(FileNotFoundError):  # closed by another thread meanwhile
-            paths.append(descriptor.readlink())
-    return [path for path in paths if path.is_relative_to(directory)]
 
 
 async def test_concurrent_requests_share_a_segment(tmp_path):

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.deploy.conftest import DEPLOY
-from tests.deploy.test_login import SERVICES, write_env_file
+from tests.deploy.environments import SERVICES, write_env_file
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ from spanhouse_agent.command.main import main
 from spanhouse_agent.command.options import read_options
 
 from tests.deploy.conftest import DEPLOY
-from tests.deploy.test_kubernetes import BASE, KUBERNETES, NEWEST_VERSION, OLDEST_VERSION, load_manifests
+from tests.deploy.manifests import BASE, KUBERNETES, NEWEST_VERSION, OLDEST_VERSION, load_manifests
 from tests.support.programs import find_program
 
 OVERLAY = KUBERNETES / "overlays/node-agents"

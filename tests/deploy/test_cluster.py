@@ -11,7 +11,7 @@ from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.server import MIN_CLUSTER_VERSION
 
 from tests.deploy.conftest import DEPLOY
-from tests.deploy.test_kubernetes import (
+from tests.deploy.manifests import (
     CLUSTER,
     KUBERNETES,
     build_manifests,

@@ -7,7 +7,7 @@ import pytest
 
 from tests.deploy.conftest import DEPLOY
 from tests.deploy.engine import query, running_engine
-from tests.deploy.test_kubernetes import CLUSTER, KUBERNETES, SINGLE_NODE, build_manifests, pod_templates
+from tests.deploy.manifests import CLUSTER, KUBERNETES, SINGLE_NODE, build_manifests, pod_templates
 
 LOGGING = KUBERNETES / "clickhouse-logging/logging.xml"
 MOUNT_PATH = "/etc/clickhouse-server/config.d/logging.xml"

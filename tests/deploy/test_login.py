@@ -5,38 +5,27 @@ import json
 import re
 import secrets
 import shlex
-import subprocess
 from contextlib import ExitStack, closing, contextmanager
-from pathlib import Path
 
 import pytest
 
-from tests.cli.test_separate_services import is_ready
+from tests.cli.readiness import is_ready
 from tests.deploy.conftest import DEPLOY
-from tests.deploy.test_options import compose_environment, image_environment, kubernetes_environment
+from tests.deploy.environments import (
+    SERVICES,
+    compose_environment,
+    image_environment,
+    kubernetes_environment,
+    step,
+    write_env_file,
+)
 from tests.support.command import http_request, invoke_command, running_command
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.ports import free_ports
-from tests.support.programs import require_program
-
-README = (DEPLOY / "README.md").read_text()
-SERVICES = ("collector", "query")
-
-
-def step(text):
-    (line,) = [line for line in README.splitlines() if line.startswith("    ") and text in line]
-    return line
 
 
 def access_of(environment):
     return json.loads(invoke_command("config", "--json", **environment).stdout)["access"]["value"]
-
-
-def write_env_file(directory):
-    (directory / "deploy").mkdir(exist_ok=True)
-    environment = {"PATH": str(Path(require_program("openssl")).parent)}
-    subprocess.run(["/bin/sh", "-c", step("> deploy/.env")], cwd=directory, env=environment, capture_output=True)
-    return dict(line.split("=") for line in (directory / "deploy/.env").read_text().splitlines())
 
 
 def test_env_file_is_private_and_is_not_overwritten(tmp_path):

@@ -10,7 +10,7 @@ import pytest
 
 from tests.deploy import image_programs
 from tests.deploy.engine import query, running_engine
-from tests.deploy.test_kubernetes import CLUSTER
+from tests.deploy.manifests import CLUSTER
 from tests.support.ports import free_port
 
 HOUR, READY = 3600, "ready"

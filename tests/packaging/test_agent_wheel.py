@@ -7,7 +7,7 @@ import pytest
 
 from tests.agent.collector import running_collector
 from tests.packaging.conftest import ROOT
-from tests.packaging.test_wheel import BIN, install
+from tests.packaging.environments import BIN, install
 from tests.support.children import Child
 from tests.support.polling import eventually
 

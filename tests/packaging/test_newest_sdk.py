@@ -7,7 +7,7 @@ import pytest
 
 from tests.agent.collector import running_collector
 from tests.packaging.conftest import ROOT
-from tests.packaging.test_wheel import BIN
+from tests.packaging.environments import BIN
 
 pytestmark = [pytest.mark.packaging, pytest.mark.slow]
 

@@ -4,22 +4,19 @@ import json
 import shutil
 import signal
 import subprocess
-import sys
 import time
 import urllib.error
 import urllib.request
-import venv
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
 
-from tests.packaging.conftest import ROOT
+from tests.packaging.environments import BIN, install
 from tests.support.polling import eventually
 
 pytestmark = [pytest.mark.packaging, pytest.mark.timeout(300)]
 
-BIN = Path(sys.executable).parent
 TRACE_ID = "5b8efff798038103d269b633813fc60c"
 SPAN_ID = "eee19b7ec3c1b174"
 
@@ -42,15 +39,6 @@ def fetch(url):
             return response.read()
     except (urllib.error.URLError, ConnectionError):
         return None
-
-
-def install(wheel, constraints, environment):
-    """Install the wheel and pinned versions into a new environment, and return its `bin` directory."""
-    venv.create(environment, symlinks=True)
-    install = [BIN / "uv", "pip", "install", "--quiet", "--python", environment / "bin/python", "--no-deps"]
-    subprocess.run([*install, "--only-binary", ":all:", "--require-hashes", "-r", ROOT / constraints], check=True)
-    subprocess.run([*install, wheel], check=True)
-    return environment / "bin"
 
 
 @pytest.fixture(scope="module")

@@ -19,7 +19,7 @@ from spanhouse_storage import (
 )
 from spanhouse_storage.cluster.database_move import checks, move_database
 
-from tests.collector.test_edge_rollup import create_rollup, minutes_ago
+from tests.collector.minute_rollups import create_rollup, minutes_ago
 from tests.support.command import invoke_command
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
 from tests.support.spans import CLIENT, SERVER, request, segment, span

@@ -13,9 +13,8 @@ from starlette.testclient import TestClient
 
 from tests.alerting.service.conftest import webhook  # noqa: F401
 from tests.alerting.service.files import write_files
-from tests.alerting.service.process import START, Process
-from tests.alerting.service.test_service import messages
-from tests.collector.test_polled_gauges import GaugeReader
+from tests.alerting.service.process import START, Process, messages
+from tests.collector.own_metrics import GaugeReader
 
 pytestmark = pytest.mark.slow
 

@@ -1,26 +1,6 @@
 import shutil
 
-from tests.support.spans import SERVER, request, segment, span
-
-SPANS = 3
-
-
-def insert_same_segment(store, directory):
-    path = directory / "segment"
-    if not path.exists():
-        path.write_bytes(segment([request({"web": [span(kind=SERVER) for _ in range(SPANS)]}).SerializeToString()]))
-    store.insert_segment(path, "segment")
-
-
-def count_spans(store):
-    queries = (
-        "SELECT count() AS n FROM all_spans",
-        "SELECT sum(spans) AS n FROM trace_index",
-        "SELECT count() AS n FROM (SELECT 1 FROM call_halves UNION ALL SELECT 1 FROM spans_v2 WHERE sides != 0)",
-        "SELECT sum(requests) AS n FROM red_1m",
-        "SELECT sum(requests) AS n FROM red_1d",
-    )
-    return [store.rows(query)[0]["n"] for query in queries]
+from tests.storage.repeated_inserts import SPANS, count_spans, insert_same_segment
 
 
 def test_only_missing_parts_are_inserted_again(tmp_path, embedded_stores, spans_table):

@@ -8,7 +8,7 @@ from spanhouse_collector.exporter.deduplication_window import DeduplicationWindo
 from spanhouse_collector.write_ahead_log import Segment
 from spanhouse_runtime.durable_files import write_durably
 
-from tests.storage.test_deduplication import count_spans, insert_same_segment
+from tests.storage.repeated_inserts import count_spans, insert_same_segment
 from tests.support.command import SEGMENT_AGE, running_server
 from tests.support.polling import eventually
 from tests.support.power_loss import mounted_disk

@@ -24,7 +24,6 @@ from tests.support.polling import eventually
 from tests.support.schema import copy_schema
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 from tests.system.api import get_spans, is_log_empty, wait_for_rollup
-from tests.system.test_upgrade import earlier_source  # noqa: F401
 
 pytestmark = pytest.mark.slow
 
@@ -148,7 +147,7 @@ def test_killed_server_moves_to_shards_and_loses_nothing(tmp_path, shards):
     assert not data.promoted_engine.exists()
 
 
-def test_command_moves_schema_5_and_its_log_to_a_server(tmp_path, earlier_source, clickhouse):  # noqa: F811
+def test_command_moves_schema_5_and_its_log_to_a_server(tmp_path, earlier_source, clickhouse):
     data, history = DataDirectory(tmp_path / "data"), History()
     flags = clickhouse.flags(f"test_{secrets.token_hex(6)}", tmp_path)
     earlier = {"cold": True, "PYTHONPATH": earlier_source}

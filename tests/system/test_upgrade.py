@@ -6,18 +6,12 @@ import signal
 import pytest
 
 from tests.support.command import SEGMENT_AGE, running_server
-from tests.support.earlier_version import extract_earlier_source
 from tests.support.polling import eventually
 from tests.support.spans import request
 from tests.system.api import get_spans, query_promql, wait_for_spans
 from tests.system.upgrade_data import CALLS, METRIC_TOTALS, calls_on_map, create_calls, create_metrics
 
 pytestmark = pytest.mark.slow
-
-
-@pytest.fixture
-def earlier_source(tmp_path):
-    return extract_earlier_source(tmp_path / "earlier")
 
 
 def test_data_and_log_of_earlier_version_are_readable(tmp_path, earlier_source):

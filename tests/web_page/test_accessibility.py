@@ -6,15 +6,14 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Browser, Page
 
 from tests.support.command import RunningServer
 from tests.web_page.browsing import wait_until_loaded
+from tests.web_page.page_checks import violations
 
 pytestmark = pytest.mark.slow
 
-RULES = {"runOnly": ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]}
 TRACE = "/traces/TRACE"
 
 
@@ -24,17 +23,6 @@ def page(browser: Browser) -> Iterator[Page]:
     context = browser.new_context(reduced_motion="reduce", bypass_csp=True)
     yield context.new_page()
     context.close()
-
-
-def violations(page: Page) -> list[str]:
-    """Return the findings of axe by theme."""
-    findings = []
-    for theme in ("light", "dark"):
-        page.emulate_media(color_scheme="dark" if theme == "dark" else "light")
-        for violation in Axe().run(page, options={**RULES, "resultTypes": ["violations"]}).response["violations"]:
-            node = violation["nodes"][0]
-            findings.append(f"{theme}: {violation['id']}: {node['html'][:200]} {node['failureSummary'][:300]}")
-    return findings
 
 
 @pytest.mark.parametrize(

@@ -18,8 +18,7 @@ from tests.support.polling import eventually
 from tests.support.spans import CLIENT, SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF
-from tests.web_page.test_accessibility import violations
-from tests.web_page.test_narrow_screens import fits
+from tests.web_page.page_checks import fits, violations
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,7 @@ from tests.alerting.delivery.recipients import http_recipient
 from tests.support.command import running_server
 from tests.support.polling import eventually
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
-from tests.web_page.test_accessibility import violations
-from tests.web_page.test_narrow_screens import fits
+from tests.web_page.page_checks import fits, violations
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ from tests.support.metrics import gauge, metrics_request, number
 from tests.support.polling import eventually
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF
-from tests.web_page.test_accessibility import RULES
+from tests.web_page.page_checks import RULES
 
 pytestmark = pytest.mark.slow
 

@@ -6,20 +6,15 @@ import re
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import expect
 
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
+from tests.web_page.page_checks import share
 
 pytestmark = pytest.mark.slow
 
 # Browsers offer the clipboard API only with TLS and on localhost.
 _REMOVE_CLIPBOARD_API = "window.clipboard = navigator.clipboard; delete Navigator.prototype.clipboard"
-
-
-def share(page: Page) -> str:
-    page.get_by_role("button", name="Share").click()
-    expect(page.get_by_role("button", name="Copied")).to_be_focused()
-    return str(page.evaluate("(navigator.clipboard ?? window.clipboard).readText()"))
 
 
 @pytest.mark.parametrize("script", ["", _REMOVE_CLIPBOARD_API], ids=["https", "http"])

@@ -6,13 +6,14 @@ from collections.abc import Iterator
 from urllib.parse import quote
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import expect
 
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.conftest import PROTOBUF, exception_event
+from tests.web_page.page_checks import fits
 
 pytestmark = pytest.mark.slow
 
@@ -47,10 +48,6 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
         assert server.post("/v1/traces", body, PROTOBUF)[0] == 200
         eventually(lambda: SERVICE.encode() in server.get("/api/v1/services")[1])
         yield server
-
-
-def fits(page: Page, width: int) -> bool:
-    return page.evaluate("document.scrollingElement.scrollWidth") <= width
 
 
 @pytest.mark.parametrize("width", WIDTHS)

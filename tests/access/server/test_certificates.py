@@ -6,7 +6,7 @@ import pytest
 from spanhouse_query.compat.jaeger.messages import SERVICE
 
 from tests.access.server.installation import running_installation
-from tests.server.test_tls import CA, TlsFiles
+from tests.server.tls_files import CA, TlsFiles
 from tests.support.polling import MAX_SECONDS
 
 

@@ -18,7 +18,7 @@ from spanhouse_runtime.units import unix_milliseconds
 from starlette.testclient import TestClient
 
 from tests.alerting.clock import NOON
-from tests.query.http_api.test_openapi import strict
+from tests.query.http_api.schemas import strict
 from tests.support.clock import Clock
 
 MINUTE = 60_000

@@ -9,7 +9,7 @@ from spanhouse_query.web.stream import FreshnessCache
 from spanhouse_storage import StoreError
 
 from tests.alerting.http_api.api import HOUR, MINUTE, SECRET, nanoseconds
-from tests.query.web.test_stream import events
+from tests.query.web.events import events
 
 SETTINGS = "slos: [{name: checkout, service: checkout, objective: 99.9}]"
 

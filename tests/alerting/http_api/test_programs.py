@@ -10,7 +10,7 @@ import pytest
 import uvicorn
 
 from tests.alerting.http_api.api import SECRET, create_alerting
-from tests.query.http_api.test_query_limits import serving
+from tests.query.http_api.live_server import serving
 from tests.support.children import Child
 from tests.support.polling import eventually
 from tests.support.programs import require_program

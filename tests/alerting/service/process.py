@@ -29,3 +29,8 @@ class Process:
 
     def records(self, record_type):
         return list(self.alerting.state("default")[record_type].values())
+
+
+def messages(webhook, path="/team"):
+    documents = [request.json for request in webhook.requests if request.path == path]
+    return [(document["status"], document["commonLabels"].get("alertname")) for document in documents]

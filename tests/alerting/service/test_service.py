@@ -9,17 +9,12 @@ from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.notification import Notification
 
 from tests.alerting.service.files import write_files
-from tests.alerting.service.process import START, Process
+from tests.alerting.service.process import START, Process, messages
 
 pytestmark = pytest.mark.anyio
 
 MINUTE = 60_000
 ALWAYS = {"alert": "Always", "expr": "vector(1)"}
-
-
-def messages(webhook, path="/team"):
-    documents = [request.json for request in webhook.requests if request.path == path]
-    return [(document["status"], document["commonLabels"].get("alertname")) for document in documents]
 
 
 async def test_receiver_is_told_when_an_alert_fires_and_resolves(store, tmp_path, webhook):

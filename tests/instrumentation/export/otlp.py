@@ -2,7 +2,11 @@
 
 import gzip
 
-from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
+    ExportTracePartialSuccess,
+    ExportTraceServiceRequest,
+    ExportTraceServiceResponse,
+)
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
 from spanhouse_instrumentation.spans.batch_encoder import Batch
 
@@ -37,3 +41,8 @@ def read_span_ids(body):
 
 def read_compressed_span_ids(body):
     return read_span_ids(gzip.decompress(body))
+
+
+def partial_success(rejected_spans, reason):
+    success = ExportTracePartialSuccess(rejected_spans=rejected_spans, error_message=reason)
+    return ExportTraceServiceResponse(partial_success=success).SerializeToString()

@@ -10,8 +10,7 @@ from spanhouse_instrumentation.settings import Settings
 
 from tests.instrumentation.export.grpc_collector import running_grpc_collector
 from tests.instrumentation.export.http_collector import Reply, running_http_collector
-from tests.instrumentation.export.otlp import create_batch, read_compressed_span_ids
-from tests.instrumentation.export.test_response import partial_success
+from tests.instrumentation.export.otlp import create_batch, partial_success, read_compressed_span_ids
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.ports import free_port
 

@@ -6,8 +6,7 @@ from spanhouse_instrumentation.export.request import compress
 from spanhouse_instrumentation.export.response import ExportResponse, ExportResult
 
 from tests.instrumentation.export.grpc_collector import GrpcError, running_grpc_collector
-from tests.instrumentation.export.otlp import create_batch
-from tests.instrumentation.export.test_response import partial_success
+from tests.instrumentation.export.otlp import create_batch, partial_success
 from tests.support.polling import MAX_SECONDS
 from tests.support.ports import free_port
 

@@ -3,16 +3,9 @@ from email.utils import formatdate
 
 import pytest
 from google.rpc.status_pb2 import Status
-from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
-    ExportTracePartialSuccess,
-    ExportTraceServiceResponse,
-)
 from spanhouse_instrumentation.export.response import ExportResponse, ExportResult, parse_http_response
 
-
-def partial_success(rejected_spans, reason):
-    success = ExportTracePartialSuccess(rejected_spans=rejected_spans, error_message=reason)
-    return ExportTraceServiceResponse(partial_success=success).SerializeToString()
+from tests.instrumentation.export.otlp import partial_success
 
 
 @pytest.mark.parametrize(

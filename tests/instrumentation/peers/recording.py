@@ -55,3 +55,21 @@ def service_map_calls(spans):
 
 def attribute(span, name):
     return (span.attributes or {}).get(name)
+
+
+def read_metrics(reader):
+    data = reader.get_metrics_data()
+    assert data is not None
+    return {
+        metric.name: metric.data.data_points
+        for group in data.resource_metrics
+        for scope in group.scope_metrics
+        for metric in scope.metrics
+    }
+
+
+def count_messages(reader):
+    return {
+        point.attributes["spanhouse.hop.type"]: point.value
+        for point in read_metrics(reader)["spanhouse.peers.messages"]
+    }

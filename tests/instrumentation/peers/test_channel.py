@@ -8,7 +8,14 @@ from opentelemetry.sdk.metrics.export import InMemoryMetricReader
 from opentelemetry.trace import SpanKind, StatusCode
 from spanhouse_instrumentation.peers import Channel, inject, split, wrap
 
-from tests.instrumentation.peers.recording import Recording, attribute, route, service_map_calls
+from tests.instrumentation.peers.recording import (
+    Recording,
+    attribute,
+    count_messages,
+    read_metrics,
+    route,
+    service_map_calls,
+)
 
 
 def create_channel(recording, service, trust="trust", **options):
@@ -193,21 +200,3 @@ def test_internal_errors_are_suppressed(monkeypatch):
         assert baggage.get_baggage("user") == "x"
         assert wrap(b"hello") == b"hello"
     detach(token)
-
-
-def read_metrics(reader):
-    data = reader.get_metrics_data()
-    assert data is not None
-    return {
-        metric.name: metric.data.data_points
-        for group in data.resource_metrics
-        for scope in group.scope_metrics
-        for metric in scope.metrics
-    }
-
-
-def count_messages(reader):
-    return {
-        point.attributes["spanhouse.hop.type"]: point.value
-        for point in read_metrics(reader)["spanhouse.peers.messages"]
-    }

@@ -9,8 +9,7 @@ from opentelemetry.sdk.metrics import MeterProvider
 from opentelemetry.sdk.metrics.export import InMemoryMetricReader
 from spanhouse_instrumentation.peers import Channel, split, wrap
 
-from tests.instrumentation.peers.recording import Recording, attribute, route, service_map_calls
-from tests.instrumentation.peers.test_channel import count_messages
+from tests.instrumentation.peers.recording import Recording, attribute, count_messages, route, service_map_calls
 from tests.support.command import running_server
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.system.api import wait_for_spans

@@ -17,8 +17,7 @@ from spanhouse_instrumentation.sampling.routes import LoadFactor
 from spanhouse_instrumentation.sampling.sampler import AdaptiveSampler
 from spanhouse_instrumentation.sampling.strategies import Strategies, Strategy
 
-from tests.instrumentation.sampling.adjusted_count import adjusted_count
-from tests.instrumentation.sampling.test_sampler import GOLDEN
+from tests.instrumentation.sampling.adjusted_count import GOLDEN, adjusted_count
 
 NORMAL, SLOW = 10_000_000, 500_000_000
 PROPAGATOR = TraceContextTextMapPropagator()

@@ -13,11 +13,9 @@ from spanhouse_instrumentation.sampling.routes import LoadFactor
 from spanhouse_instrumentation.sampling.sampler import AdaptiveSampler
 from spanhouse_instrumentation.sampling.strategies import Strategies, Strategy
 
-from tests.instrumentation.sampling.adjusted_count import adjusted_count
+from tests.instrumentation.sampling.adjusted_count import GOLDEN, adjusted_count
 
 TARGET = 10.0
-# Its multiples are evenly distributed, so that tests do not depend on chance.
-GOLDEN = 0x9E3779B97F4A7C15F39CC0605CEDC835
 
 
 class Traffic:

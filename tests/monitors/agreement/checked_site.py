@@ -20,7 +20,7 @@ from spanhouse_storage import Store
 from starlette.testclient import TestClient
 
 from tests.alerting.clock import NOON
-from tests.query.http_api.test_openapi import strict
+from tests.query.http_api.schemas import strict
 from tests.query.service import fresh_tenant
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.spans import key_values

@@ -6,7 +6,7 @@ import pytest
 from spanhouse_monitors.checks.definition import TYPES, StoredDefinition
 
 from tests.agent.checks.servers import attempt, replying, serving
-from tests.monitors.checks.test_checks_file import define, error_of
+from tests.monitors.checks.definitions import define, error_of
 
 HEALTH = '{"status": "grün", "ready": true, "error": null, "queues": [{"length": 7}], "db.main": {"version": "16"}}'
 

@@ -5,23 +5,10 @@ import pytest
 from spanhouse_agent.checks.check import Check as AgentCheck
 from spanhouse_monitors.checks.checks_file import ChecksFile, Peers
 from spanhouse_monitors.checks.definition import Definition, Expectations
-from spanhouse_runtime.config_file import InvalidFile, parse_document
+
+from tests.monitors.checks.definitions import define, error_of, parse
 
 GUIDE = (Path(__file__).parents[3] / "docs/guides/checks.md").read_text("utf-8").partition("## Assignment")[0]
-
-
-def parse(text):
-    return parse_document(text, ChecksFile, "checks.yaml")
-
-
-def define(keys, defaults=""):
-    return parse(f"defaults: {{{defaults}}}\nchecks:\n  shop: {{{keys}}}").define_checks()["shop"]
-
-
-def error_of(text):
-    with pytest.raises(InvalidFile) as raised:
-        parse(text)
-    return str(raised.value)
 
 
 def test_examples_of_the_guide_are_valid_and_agents_understand_all_their_fields():

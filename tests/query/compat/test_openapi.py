@@ -7,7 +7,7 @@ import time
 import pytest
 
 from tests.query.compat.traces import TRACE_ID, shop_trace
-from tests.query.http_api.test_openapi import validator
+from tests.query.http_api.schemas import validator
 from tests.support.spans import SECOND, request
 
 RANGE = {"query.startTimeMin": "now-1h", "query.startTimeMax": "now"}

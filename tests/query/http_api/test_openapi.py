@@ -5,6 +5,7 @@ import time
 import pytest
 from jsonschema import Draft202012Validator
 
+from tests.query.http_api.schemas import validator
 from tests.query.metrics.ingest import feed
 from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, PRODUCER, SECOND, SERVER, request, span
@@ -86,22 +87,6 @@ def document(service):
     service.feed([request({"web": [server, client], "cart": [callee, query, message]})], tenant="default")
     feed(service, "default", {"web": [gauge("queue.size", number(1.0, {"host": "a"}, at=START))]})
     return service.get("/openapi.json")
-
-
-def validator(document, schema):
-    """Create a validator that also rejects fields which are not in the schema."""
-    return Draft202012Validator({**strict(schema), "components": strict(document["components"])})
-
-
-def strict(node):
-    if isinstance(node, list):
-        return [strict(item) for item in node]
-    if not isinstance(node, dict):
-        return node
-    strict_node = {key: strict(value) for key, value in node.items()}
-    if isinstance(node.get("properties"), dict) and node.get("type") == "object":
-        strict_node.setdefault("additionalProperties", False)
-    return strict_node
 
 
 def test_document_has_all_endpoints(document):

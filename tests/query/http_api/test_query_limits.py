@@ -1,8 +1,6 @@
 from __future__ import annotations
 
 import socket
-import threading
-from contextlib import contextmanager
 
 import httpx2
 import pytest
@@ -16,7 +14,8 @@ from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_storage import QueryLimits
 
-from tests.support.polling import MAX_SECONDS, eventually
+from tests.query.http_api.live_server import serving
+from tests.support.polling import eventually
 
 SLOW = "SELECT sum(sipHash64(number)) AS n FROM numbers(100000000000)"
 LARGE = "SELECT length(groupArray(number)) AS n FROM numbers(100000000)"
@@ -64,22 +63,6 @@ def url(store, registry):
     app = create_app(store, registry=registry, more_endpoints=endpoints)
     with serving(uvicorn.Config(app, port=0, log_level="error")) as url:
         yield url
-
-
-@contextmanager
-def serving(config):
-    """Run uvicorn in a thread and return the URL."""
-    server = uvicorn.Server(config)
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        port = listener.getsockname()[1]
-        thread = threading.Thread(target=server.run, kwargs={"sockets": [listener]})
-        thread.start()
-        try:
-            eventually(lambda: server.started)
-            yield f"http://127.0.0.1:{port}"
-        finally:
-            server.should_exit = True
-            thread.join(MAX_SECONDS)
 
 
 def count_running(store):

@@ -10,8 +10,7 @@ from spanhouse_query import create_app
 
 from tests.query.edge_rollup import roll_up
 from tests.query.service import fresh_tenant
-from tests.query.service_map.test_service_map_rollup import MAP, choose_late_spans, feed, move_close_to_now
-from tests.query.service_map.test_service_map_tiers import AGES, spans_of_days
+from tests.query.service_map.rollup_inputs import AGES, MAP, choose_late_spans, feed, move_close_to_now, spans_of_days
 from tests.support.call_graphs import call_graph
 from tests.support.effort import examples
 from tests.support.spans import SECOND

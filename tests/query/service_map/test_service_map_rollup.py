@@ -4,41 +4,13 @@ import time
 import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
-from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
 from tests.query.edge_rollup import roll_up
 from tests.query.service import fresh_tenant
 from tests.query.service_map.reference_map import check_map, whole_range
-from tests.support.call_graphs import call_graph, segments
+from tests.query.service_map.rollup_inputs import MAP, choose_late_spans, feed, move_close_to_now
+from tests.support.call_graphs import call_graph
 from tests.support.effort import examples
-from tests.support.reference_requests import find_nested_servers
-from tests.support.spans import CLIENT, PRODUCER
-
-MAP = "/api/v1/service-map"
-
-
-def feed(service, tenant, rnd, spans):
-    for bodies in segments(rnd, spans):
-        service.feed([ExportTraceServiceRequest.FromString(body) for body in bodies], tenant=tenant)
-
-
-def move_close_to_now(spans):
-    """Return the same spans around the current time, with a fifth of the time between them."""
-    now = time.time_ns()
-    for _, span in spans:
-        shift = (now - span.start_time_unix_nano) * 4 // 5
-        span.start_time_unix_nano += shift
-        span.end_time_unix_nano += shift
-    return spans
-
-
-def choose_late_spans(rnd, spans):
-    """Select some spans whose arrival the rollup can detect: client spans, and spans without children."""
-    parents = {span.parent_span_id for _, span in spans}
-    candidates = [span for span in spans if span[1].kind in (CLIENT, PRODUCER) or span[1].span_id not in parents]
-    nested = {chain[0].span_id for chain in find_nested_servers(spans)}  # these need the segment of their request
-    candidates = [span for span in candidates if span[1].span_id not in nested]
-    return rnd.sample(candidates, len(candidates) // 2)
 
 
 @pytest.mark.slow

@@ -12,15 +12,13 @@ from starlette.testclient import TestClient
 from tests.query.edge_rollup import create_rollup, roll_up, run_step
 from tests.query.service import Service, fresh_tenant
 from tests.query.service_map.reference_map import HOUR, check_map, check_percentiles, took
-from tests.query.service_map.test_service_map_rollup import choose_late_spans, feed
-from tests.support.call_graphs import call_graph
+from tests.query.service_map.rollup_inputs import choose_late_spans, feed, spans_of_days
 from tests.support.reference_requests import find_requests
 from tests.support.spans import SERVER, request, span
 
 DAY = 24 * HOUR
 MAP = "/api/v1/service-map"
 RETENTION = Retention(spans=6 * 86_400, minutes=6 * 86_400)
-AGES = (0, 5 * HOUR, 26 * HOUR, 50 * HOUR, 53 * HOUR, 75 * HOUR, 100 * HOUR)
 
 
 @pytest.fixture(scope="module")
@@ -30,17 +28,6 @@ def service(tmp_path_factory, open_shared_store):
         app = create_app(store, registry=CollectorRegistry(), settings=QueryConfig(retention=RETENTION))
         with TestClient(app) as client:
             yield Service(store, client, folder)
-
-
-def spans_of_days(rnd):
-    """Spans of the last hours and days."""
-    spans = []
-    for age in AGES:
-        for item in call_graph(rnd, minutes=100):
-            item[1].start_time_unix_nano -= age
-            item[1].end_time_unix_nano -= age
-            spans.append(item)
-    return spans
 
 
 def last_days():

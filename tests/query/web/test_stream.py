@@ -1,22 +1,18 @@
 from __future__ import annotations
 
 import http.client
-import json
 import signal
 from contextlib import ExitStack, closing
 
 import anyio
 from spanhouse_query.web import stream as stream_module
 
+from tests.query.web.events import events
 from tests.support.command import running_server
 from tests.support.polling import eventually
 from tests.support.spans import request, span
 
 PROTOBUF = {"Content-Type": "application/x-protobuf"}
-
-
-def events(text):
-    return [json.loads(line.removeprefix("data: ")) for line in text.splitlines() if line.startswith("data: ")]
 
 
 def test_events_and_status_say_since_when_the_history_is_complete(service, tenant, monkeypatch):

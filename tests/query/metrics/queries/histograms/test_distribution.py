@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_query.metrics.queries.histograms import Bucket, Distribution, Estimate, merge_explicit
 
-from tests.query.metrics.queries.histograms.test_explicit import count_by_bucket
+from tests.query.metrics.queries.histograms.buckets import count_by_bucket
 
 BUCKETS = [Bucket(-inf, 1.0, 2), Bucket(1.0, 3.0, 4), Bucket(3.0, inf, 4)]
 

@@ -1,23 +1,16 @@
 """Merged histograms equal counting all observations between the common bounds."""
 
-import bisect
 from math import inf
 
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_query.metrics.queries.histograms import Bucket, merge_explicit
 
+from tests.query.metrics.queries.histograms.buckets import count_by_bucket
+
 bounds_lists = st.lists(st.integers(-5, 20).map(float), unique=True, max_size=6).map(sorted)
 observation_lists = st.lists(st.integers(-8, 25).map(lambda number: number / 2), max_size=30)
 histograms = st.lists(st.tuples(bounds_lists, observation_lists), max_size=5)
-
-
-def count_by_bucket(bounds, observations):
-    """Count observations up to and including each bound, as OpenTelemetry defines it."""
-    counts = [0] * (len(bounds) + 1)
-    for value in observations:
-        counts[bisect.bisect_left(bounds, value)] += 1
-    return counts
 
 
 @given(inputs=histograms)

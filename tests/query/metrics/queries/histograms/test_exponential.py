@@ -2,30 +2,17 @@
 
 import math
 from collections import Counter
-from fractions import Fraction
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_query.metrics.queries.histograms import Bucket, ExponentialCounts, merge_exponential
 
+from tests.query.metrics.queries.histograms.buckets import index_of
+
 magnitudes = st.integers(1, 10**6).map(lambda number: number / 997)
 observation_lists = st.lists(st.tuples(st.sampled_from([1, -1]), magnitudes), max_size=25)
 histogram_lists = st.lists(st.tuples(st.integers(-3, 5), observation_lists, st.integers(0, 4)), max_size=5)
-
-
-def index_of(magnitude, scale):
-    """Return the bucket by exact arithmetic: the largest i with 2^(i 2^-scale) < magnitude."""
-    if scale <= 0:
-        exponent = math.frexp(magnitude)[1] - 1 - (math.frexp(magnitude)[0] == 0.5)
-        return int(exponent >> -scale)
-    power = Fraction(magnitude) ** (2**scale)
-    exponent = power.numerator.bit_length() - power.denominator.bit_length()
-    while Fraction(2) ** exponent >= power:
-        exponent -= 1
-    while Fraction(2) ** (exponent + 1) < power:
-        exponent += 1
-    return int(exponent)
 
 
 def counts_of(scale, observations, zeros):

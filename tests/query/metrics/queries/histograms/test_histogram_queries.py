@@ -14,8 +14,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import (
 )
 
 from tests.query.metrics.ingest import MINUTE, START, feed, numbers, values
-from tests.query.metrics.queries.histograms.test_explicit import count_by_bucket
-from tests.query.metrics.queries.histograms.test_exponential import index_of
+from tests.query.metrics.queries.histograms.buckets import count_by_bucket, index_of
 from tests.support.metrics import CUMULATIVE, DELTA, NOT_RECORDED, summary
 from tests.support.spans import key_values
 
