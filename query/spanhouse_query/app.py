@@ -117,7 +117,9 @@ def http_app(operations: Operations, metrics: QueryMetrics) -> Starlette:
         endpoints.append(replace(plain_page.ENDPOINTS[0], method_and_path="GET /"))
     handlers: dict[str, dict[str, RequestHandler]] = {}
     for endpoint in endpoints:
-        adapter = (endpoint.adapter or EndpointAdapter)(endpoint, operations, metrics.count_failure)
+        adapter = (endpoint.adapter or EndpointAdapter)(
+            endpoint, operations.store, settings, operations.cache, operations.access, metrics.count_failure
+        )
         handler = instrument(adapter.handle, endpoint.route, metrics) if endpoint.is_query else adapter.handle
         handlers.setdefault(endpoint.path, {}).update(dict.fromkeys(endpoint.methods, handler))
     application = Starlette(

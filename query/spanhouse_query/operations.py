@@ -27,11 +27,13 @@ Result = TypeVar("Result")
 class Operations:
     """The operations of a process by name. All transports share it."""
 
-    def __init__(self, store: Store, settings: QueryConfig, access: AccessControl) -> None:
+    def __init__(
+        self, store: Store, settings: QueryConfig, access: AccessControl, cache: QueryCache | None = None
+    ) -> None:
         self.store = store
         self.settings = settings
         self.access = access
-        self._cache = QueryCache()
+        self.cache = QueryCache() if cache is None else cache
         self._endpoints: dict[str, Endpoint] = {}
 
     def __iter__(self) -> Iterator[Endpoint]:
@@ -84,6 +86,6 @@ class Operations:
             admission = await admit(self.access, call, permission)
             arguments = await parse(admission, now)
             await admission.record()
-            queries = TenantQueries(self.store, admission.tenant, self.settings, self._cache)
+            queries = TenantQueries(self.store, admission.tenant, self.settings, self.cache)
             with queries.request_context(now, admission) as context:
                 return await handler(context, arguments)

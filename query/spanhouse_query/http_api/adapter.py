@@ -8,10 +8,12 @@ from typing import Any
 from urllib.parse import unquote
 
 import orjson
-from spanhouse_storage import StoreError
+from spanhouse_access.control import AccessControl
+from spanhouse_storage import Store, StoreError
 from starlette.requests import Request
 from starlette.responses import Response
 
+from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.admission import (
     TENANT_PARAMETER,
     Admission,
@@ -29,6 +31,7 @@ from spanhouse_query.http_api.problems import (
     unknown_parameter,
 )
 from spanhouse_query.operations import Operations
+from spanhouse_query.store_access.query_cache import QueryCache
 
 
 class EndpointAdapter:
@@ -39,9 +42,17 @@ class EndpointAdapter:
     on_store_error: function that is called with the problem type of each failed store query.
     """
 
-    def __init__(self, endpoint: Endpoint, operations: Operations, on_store_error: Callable[[str], None]) -> None:
+    def __init__(
+        self,
+        endpoint: Endpoint,
+        store: Store,
+        settings: QueryConfig,
+        cache: QueryCache,
+        access: AccessControl,
+        on_store_error: Callable[[str], None],
+    ) -> None:
         self._endpoint = endpoint
-        self._operations = operations
+        self._operations = Operations(store, settings, access, cache)
         self._on_store_error = on_store_error
 
     async def handle(self, request: Request) -> Response:

@@ -7,6 +7,7 @@ import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass, field, replace
 from functools import partial
+from importlib import import_module
 from typing import TYPE_CHECKING, Any, cast, get_args, get_origin
 
 from pydantic import BaseModel, ValidationError
@@ -108,6 +109,7 @@ class Endpoint:
     error_model: model of errors, if they are not problem details.
     is_query: whether requests query the store for users. Such requests are traced and counted.
     replaces: whether it may replace a registered endpoint with the same method and path.
+    methods: deprecated. They apply if `method_and_path` is a complete path without methods.
     """
 
     method_and_path: str
@@ -127,14 +129,15 @@ class Endpoint:
     is_query: bool = True
     replaces: bool = False
     dependencies: tuple[object, ...] = ()
-    methods: tuple[str, ...] = field(init=False)
+    methods: tuple[str, ...] = ("GET",)
     path: str = field(init=False)
     pattern: str = field(init=False)
     parameters: type[Parameters] = field(init=False)
 
     def __post_init__(self) -> None:
-        methods, path = self.method_and_path.split()
-        self.methods, self.path = tuple(methods.split(",")), self.prefix + path
+        methods, _, self.path = self.method_and_path.rpartition(" ")
+        if methods:
+            self.methods, self.path = tuple(methods.split(",")), self.prefix + self.path
         self.pattern = re.sub(r"{.*?}", "{}", self.path)
         if not isinstance(self.permission, Permission):
             raise TypeError(f"the endpoint {self.path} needs a permission")
@@ -199,3 +202,12 @@ class Endpoint:
 def bind(endpoints: Iterable[Endpoint], *dependencies: object) -> list[Endpoint]:
     """Return copies of the endpoints whose handlers receive `dependencies` as their first arguments."""
     return [replace(endpoint, dependencies=dependencies) for endpoint in endpoints]
+
+
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> Any:
+        """Provide the adapter for `create_app(more_endpoints=…)`. Deprecated: import it from `adapter`."""
+        if name == "EndpointAdapter":
+            return import_module("spanhouse_query.http_api.adapter").EndpointAdapter
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
