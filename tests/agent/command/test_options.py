@@ -112,5 +112,5 @@ def test_version_is_that_of_the_distribution():
 
 
 def test_manual_describes_each_option():
-    manual = (ROOT / "docs/guides/agent.md").read_text().partition("\n## Options")[2].partition("\n## ")[0]
+    manual = (ROOT / "docs/reference/agent.md").read_text().partition("\n## Options")[2].partition("\n## ")[0]
     assert [name for name in OPTIONS if f"`{name}`" not in manual] == []

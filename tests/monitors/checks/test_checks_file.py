@@ -8,22 +8,26 @@ from spanhouse_monitors.checks.definition import Definition, Expectations
 
 from tests.monitors.checks.definitions import define, error_of, parse
 
-GUIDE = (Path(__file__).parents[3] / "docs/guides/checks.md").read_text("utf-8").partition("## Assignment")[0]
+DOCS = Path(__file__).parents[3] / "docs"
+GUIDES = (DOCS / "guides/checks.md").read_text("utf-8") + (DOCS / "guides/hosts.md").read_text("utf-8")
+REFERENCE = (DOCS / "reference/checks.md").read_text("utf-8").partition("## How checks run")[0]
 
 
 def test_examples_of_the_guide_are_valid_and_agents_understand_all_their_fields():
-    files = [parse(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)]
+    files = [parse(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDES + REFERENCE, re.DOTALL)]
     checks = [check for file in files for part in file.sections.values() for check in part.define_checks().values()]
     assert {check.type for check in checks} == {"http", "tcp", "tls", "ping", "kafka_consumer"}
-    for document in [check.for_agent() for check in checks]:
-        parsed = AgentCheck.parse(document)
+    for check in checks:
+        parsed = AgentCheck.parse(check.for_agent())
+        # A check with conditions for the body is sent with another type, so that old agents reject it.
+        document = {**check.for_agent(), "type": check.type}
         assert all(getattr(parsed, key) == value for key, value in document.items() if key != "expect")
         assert all(getattr(parsed.expect, key) == value for key, value in document["expect"].items() if value)
 
 
 @pytest.mark.parametrize("model", [Definition, Expectations, Peers, ChecksFile])
 def test_every_key_is_documented(model):
-    assert [key for key in model.model_fields if f"`{key}`" not in GUIDE] == []
+    assert [key for key in model.model_fields if f"`{key}`" not in REFERENCE] == []
 
 
 @pytest.mark.parametrize(
