@@ -12,13 +12,17 @@ from spanhouse_query.filters import parse, parse_traces
 from spanhouse_query.filters.ast import leaves
 
 DOCS = Path(__file__).parents[2] / "docs"
-GUIDE = (DOCS / "reference/api.md").read_text("utf-8")
-OTHER_TOOLS = "".join(
-    (DOCS / page).read_text("utf-8") for page in ("guides/grafana.md", "reference/promql.md", "guides/service-map.md")
+REFERENCE = "".join(
+    (DOCS / f"reference/{page}.md").read_text("utf-8")
+    for page in ("api", "filter-language", "compatible-apis", "promql", "service-map")
 )
-EXAMPLES = [line.strip() for line in GUIDE.splitlines() if line.startswith("    curl ")]
+GUIDES = "".join(
+    (DOCS / f"guides/{page}.md").read_text("utf-8")
+    for page in ("search", "service-map", "databases-and-queues", "metrics")
+)
+EXAMPLES = [line.strip() for line in (REFERENCE + GUIDES).splitlines() if line.startswith("    curl ")]
 FILTERS, TRACE_FILTERS = (
-    re.findall(r"^\| [^|]+ \| `([^`]+)`", GUIDE.partition(head)[2].partition("\n\n")[0], re.MULTILINE)
+    re.findall(r"^\| [^|]+ \| `([^`]+)`", REFERENCE.partition(head)[2].partition("\n\n")[0], re.MULTILINE)
     for head in ("| to find | write |", "| to find traces | write |")
 )
 
@@ -32,8 +36,9 @@ def test_every_path_and_parameter_is_documented(service):
         for parameter in operation["parameters"]
         if parameter["in"] == "query"
     }
-    guides = GUIDE + OTHER_TOOLS
-    undocumented = [name for name in (*paths, *parameters) if f"`{name}`" not in guides and f"`{name}=" not in guides]
+    undocumented = [
+        name for name in (*paths, *parameters) if f"`{name}`" not in REFERENCE and f"`{name}=" not in REFERENCE
+    ]
     assert undocumented == []
 
 
