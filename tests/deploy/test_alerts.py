@@ -69,7 +69,7 @@ def test_rules_have_severity_summary_and_description(rule):
 
 
 def test_rules_are_documented():
-    documentation = (ROOT / "docs/operate/deploy.md").read_text("utf-8")
+    documentation = (ROOT / "docs/operate/monitoring.md").read_text("utf-8")
     assert [rule["alert"] for rule in RULES if f"`{rule['alert']}`" not in documentation] == []
 
 

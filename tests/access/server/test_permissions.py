@@ -1,4 +1,4 @@
-"""Calls all operations that a running server describes, and compares the answers with docs/operate/access.md."""
+"""Calls all operations that a running server describes, and compares the answers with docs/reference/access.md."""
 
 import re
 
