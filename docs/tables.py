@@ -23,8 +23,8 @@ from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from benchmarks.reporting import replace_block
 
 CONFIGURATION = Path(__file__).parent / "reference/configuration.md"
-INSTRUMENTATION = Path(__file__).parent / "guides/instrumentation.md"
-METRICS = Path(__file__).parent / "operate/monitoring.md"
+INSTRUMENTATION = Path(__file__).parent / "reference/instrumentation.md"
+METRICS = Path(__file__).parent / "reference/own-metrics.md"
 
 COLLECTOR_METRICS, QUERY_METRICS, ACCESS_METRICS, ALERTING_METRICS, GROUP_METRICS, PROCESS_METRICS = (
     [value for value in vars(metrics).values() if isinstance(value, DeclaredMetric)]

@@ -1,4 +1,4 @@
-"""docs/guides/sending-data.md lists every error and encoding."""
+"""docs/reference/ingest.md lists every error and encoding."""
 
 import re
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 from spanhouse_collector.errors import ERROR_STATUS
 from spanhouse_collector.transports.decompression import ENCODINGS
 
-DOCUMENT = (Path(__file__).parents[2] / "docs/guides/sending-data.md").read_text("utf-8")
+DOCUMENT = (Path(__file__).parents[2] / "docs/reference/ingest.md").read_text("utf-8")
 ROW = re.compile(r"^\| [^|]+ \| (\d{3})[^|]* \| `([A-Z_]+)`[^|]* \| `([a-z_]+)` \|", re.MULTILINE)
 
 

@@ -107,7 +107,7 @@ def points_of(request):
 
 
 def is_valid(metric, point):
-    """Apply the rules of docs/guides/sending-data.md."""
+    """Apply the rules of docs/reference/ingest.md."""
     assert isinstance(point, NumberDataPoint | HistogramDataPoint | ExponentialHistogramDataPoint)
     if not metric.name or not NOW - TRUSTED_PAST <= point.time_unix_nano <= NOW + TRUSTED_FUTURE:
         return False

@@ -12,7 +12,7 @@ from tests.instrumentation.export.otlp import create_batch
 from tests.support.ports import free_port
 
 DROPPED = "spanhouse.instrumentation.spans.dropped"
-DOCUMENT = Path(__file__).parents[3] / "docs/guides/instrumentation.md"
+DOCUMENT = Path(__file__).parents[3] / "docs/reference/instrumentation.md"
 
 
 @pytest.fixture
