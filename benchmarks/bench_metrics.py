@@ -45,7 +45,7 @@ from benchmarks.queries.metric_data import (
     write_openmetrics,
 )
 from benchmarks.queries.timed_store import open_timed_store
-from benchmarks.reporting import environment, markdown_table, replace_block, write_result
+from benchmarks.reporting import environment, markdown_table, write_result
 from tests.support.metrics import counter, histogram, metrics_request, metrics_segment, number
 from tests.support.spans import Value, key_values
 
@@ -65,12 +65,9 @@ def main() -> None:
     with data_directory(options.data_dir) as directory:
         ingest = _measure_ingest()
         result = {**environment(_PACKAGES), "ingest": ingest, **anyio.run(_measure_queries, options, directory)}
-    report = _format_report(result)
-    print(report)
+    print(_format_report(result))
     if options.save:
         write_result(options.save, result)
-    if options.document:
-        replace_block(options.document, "metrics", report)
 
 
 def _parse_options() -> argparse.Namespace:
@@ -79,7 +76,6 @@ def _parse_options() -> argparse.Namespace:
     parser.add_argument("--rounds", type=int, default=15, help="rounds for each query")
     parser.add_argument("--data-dir", type=Path, help="keep the data in this directory")
     parser.add_argument("--save", type=Path, help="save the results to this file")
-    parser.add_argument("--document", type=Path, help="write the tables into the block `metrics` of this document")
     return parser.parse_args()
 
 

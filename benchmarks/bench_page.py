@@ -1,7 +1,6 @@
 """Measure the web page in a real browser: first paint, loading time, script size and scrolling, with large data sets.
 
-python -m benchmarks.bench_page --runs 5              # print the results
-python -m benchmarks.bench_page --runs 5 --save       # write them into docs/internals/performance.md as well
+python -m benchmarks.bench_page --runs 5
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from statistics import median
 from playwright.sync_api import Browser, sync_playwright
 
 from benchmarks.page_data import generate_map, generate_trace
-from benchmarks.reporting import PERFORMANCE, environment, markdown_table, replace_block
+from benchmarks.reporting import environment, markdown_table
 from benchmarks.spanhouse_process import Spanhouse, run_spanhouse
 from tests.web_page.browsing import CHROMIUM, QUIET
 
@@ -76,7 +75,6 @@ class View:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--runs", type=int, default=5)
-    parser.add_argument("--save", action="store_true", help="write the table into docs/internals/performance.md")
     options = parser.parse_args()
     with run_spanhouse() as target:
         views = _create_views(target)
@@ -85,10 +83,7 @@ def main() -> None:
             url = f"http://{target.addresses['http']}"
             results = {view: [_open(browser, url, view) for _ in range(options.runs)] for view in views}
             browser.close()
-    report = _format_report(results, options.runs)
-    print(report)
-    if options.save:
-        replace_block(PERFORMANCE, "page", report)
+    print(_format_report(results, options.runs))
 
 
 def _create_views(target: Spanhouse) -> list[View]:

@@ -2,7 +2,7 @@
 
 The server is a ClickHouse HTTP interface in front of the embedded engine. Spans are sent at a constant rate before,
 during and after the outage, until the log is stored. Writes the results as JSON, a plot, and a block of
-docs/operate/deploy.md. Exit status 1: a request was rejected, or an acknowledged span is not stored exactly once.
+docs/operate/sizing.md. Exit status 1: a request was rejected, or an acknowledged span is not stored exactly once.
 
     python -m benchmarks.outage                                       # 3 minutes at 20,000 spans/s
     python -m benchmarks.outage --minutes 60 --log-quota 30GiB        # 1 hour, 24 GB of log
@@ -51,8 +51,8 @@ def main() -> None:
     report = format_report(result)
     if not options.save:
         (ROOT / "docs/images/outage.svg").write_text(draw_plot(result), "utf-8")
-        block = f"{report} `{path.relative_to(ROOT)}`\n\n![Over time](images/outage.svg)"
-        replace_block(ROOT / "docs/operate/deploy.md", "outage", block)
+        block = f"{report} `{path.relative_to(ROOT)}`\n\n![Over time](../images/outage.svg)"
+        replace_block(ROOT / "docs/operate/sizing.md", "outage", block)
     print(report)
     sys.exit(bool(result["requests_refused"]) or not result["same_spans"])
 
@@ -142,7 +142,7 @@ def _read_server(url: str) -> Fingerprint:
 
 
 def format_report(result: dict[str, Any]) -> str:
-    """Format the block of docs/operate/deploy.md."""
+    """Format the block of docs/operate/sizing.md."""
     lag, rate = result["lag_while_draining"], result["options"]["rate"]
     delay = f" New spans could be queried after {lag['median']:g} s ({lag['most']:g} s at most)." if lag else ""
     return (

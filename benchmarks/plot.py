@@ -1,4 +1,4 @@
-"""Draw bar charts and line charts as SVG."""
+"""Draw line charts as SVG."""
 
 from __future__ import annotations
 
@@ -9,19 +9,8 @@ from math import ceil, floor, log10
 
 _WIDTH = 760
 _TEXT_COLOR, _GRID_COLOR = "#24292f", "#d0d7de"
-_COLOR, _ACCENT_COLOR = "#0969da", "#bf3989"
+_COLOR = "#0969da"
 Point = tuple[float, float]
-
-
-@dataclass(frozen=True)
-class Bar:
-    """A bar with an optional range, drawn as a line from `low` to `high`."""
-
-    label: str
-    value: float
-    low: float | None = None
-    high: float | None = None
-    has_accent: bool = False
 
 
 @dataclass(frozen=True)
@@ -32,25 +21,6 @@ class Panel:
     points: Sequence[Point]
     unit: str = ""
     limit: float | None = None
-
-
-def draw_bars(title: str, bars: Sequence[Bar], unit: str) -> str:
-    """Draw horizontal bars."""
-    left, right, height = 270, 90, 26
-    maximum = max((max(bar.value, bar.high or 0) for bar in bars), default=1.0) or 1.0
-    scale = (_WIDTH - left - right) / maximum
-    elements = [_draw_text(10, 24, f"{title} ({unit})", weight="bold")]
-    for number, bar in enumerate(bars):
-        y = 44 + number * height
-        elements.append(_draw_text(left - 8, y + 13, bar.label, anchor="end"))
-        color = _ACCENT_COLOR if bar.has_accent else _COLOR
-        elements.append(f'<rect x="{left}" y="{y}" width="{bar.value * scale:.1f}" height="17" fill="{color}"/>')
-        if bar.low is not None and bar.high is not None:
-            spread = [(left + bar.low * scale, y + 8.5), (left + bar.high * scale, y + 8.5)]
-            elements.append(_draw_line(spread, _TEXT_COLOR, 2))
-        label_x = left + max(bar.value, bar.high or 0) * scale + 6
-        elements.append(_draw_text(label_x, y + 13, _format_number(bar.value)))
-    return _create_document(44 + len(bars) * height + 8, elements)
 
 
 def draw_panels(panels: Sequence[Panel], x_unit: str) -> str:

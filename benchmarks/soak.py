@@ -1,11 +1,10 @@
 """Send half of the maximum rate for a long time, and check that memory, files, threads, parts and segments level off.
 
 Samples are taken all the time; a line is fitted to the second half of each series. It may rise by a tenth, or by a
-fixed tolerance. Writes the results as JSON, a plot, and the table in docs/internals/performance.md. Exit status 1: a
-series keeps rising, or an acknowledged span is missing.
+fixed tolerance. Writes the results as JSON. Exit status 1: a series keeps rising, or an acknowledged span is missing.
 
     python -m benchmarks.soak                                    # 30 minutes
-    python -m benchmarks.soak --minutes 1 --save soak.json       # try it, without changing the documentation
+    python -m benchmarks.soak --minutes 1 --save soak.json       # try it
 """
 
 from __future__ import annotations
@@ -23,18 +22,8 @@ import numpy as np
 from benchmarks.load.requests import Scenario
 from benchmarks.load.sending import send
 from benchmarks.load.throughput import measure_maximum
-from benchmarks.plot import Panel, draw_panels
 from benchmarks.processes import Sampler, data_directory
-from benchmarks.reporting import (
-    PERFORMANCE,
-    ROOT,
-    environment,
-    log_progress,
-    markdown_table,
-    replace_block,
-    result_path,
-    write_result,
-)
+from benchmarks.reporting import environment, log_progress, markdown_table, result_path, write_result
 from benchmarks.spanhouse_process import Spanhouse, run_spanhouse
 from benchmarks.store_contents import read_store
 
@@ -50,16 +39,15 @@ class Series:
     """A sampled value. tolerance: a rise that is not regarded as a leak."""
 
     name: str
-    unit: str
     tolerance: float
 
 
 SERIES = (
-    Series("memory", "MB", 40),
-    Series("descriptors", "", 24),
-    Series("threads", "", 8),
-    Series("parts", "", 40),
-    Series("segments", "", 2),
+    Series("memory", 40),  # MB
+    Series("descriptors", 24),
+    Series("threads", 8),
+    Series("parts", 40),
+    Series("segments", 2),
 )
 
 
@@ -71,11 +59,7 @@ def main() -> None:
         stored = read_store(directory).fingerprint
     result["spans_missing"] = result["spans"] - stored.spans
     result = {**environment(), **result}
-    path: Path = options.save or result_path("soak")
-    write_result(path, result)
-    if not options.save:
-        (ROOT / "docs/images/performance-soak.svg").write_text(draw_plot(result), "utf-8")
-        replace_block(PERFORMANCE, "soak", format_report(result, path.relative_to(ROOT)))
+    write_result(options.save or result_path("soak"), result)
     print(_format_trends(result))
     sys.exit(bool(result["spans_missing"]) or not all(trend["level"] for trend in result["trends"]))
 
@@ -84,7 +68,7 @@ def _parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=float, default=30)
     parser.add_argument("--spans", type=int, default=1_000_000, help="number of spans for finding the maximum rate")
-    parser.add_argument("--save", type=Path, help="save the results to this file, and write neither plot nor table")
+    parser.add_argument("--save", type=Path, help="save the results to this file")
     return parser.parse_args()
 
 
@@ -154,31 +138,12 @@ def compute_trends(samples: Sequence[Mapping[str, float]]) -> list[dict[str, Any
     return trends
 
 
-def format_report(result: Mapping[str, Any], result_file: Path) -> str:
-    """Format the block of docs/internals/performance.md. result_file: the JSON file that contains the results."""
-    return (
-        f"{result['spans_per_second']:,} spans per second for {result['minutes']:g} minutes; the maximum rate is "
-        f"{result['maximum_spans_per_second']:,}. Acknowledged after {result['p50_ms']:g} ms (p99 {result['p99_ms']:g} "
-        f"ms), {result['requests_refused']:,} requests rejected, {result['spans_missing']:,} of {result['spans']:,} "
-        f"spans missing. {result['machine']}; {result['date'][:10]}; `{result_file}`.\n\n{_format_trends(result)}\n"
-        "![Over time](images/performance-soak.svg)"
-    )
-
-
 def _format_trends(result: Mapping[str, Any]) -> str:
     rows = [
         (trend["measure"], trend["mean"], trend["most"], trend["rise"], "yes" if trend["level"] else "no")
         for trend in result["trends"]
     ]
     return markdown_table(("", "mean of the second half", "maximum", "rise in the second half", "levels off"), rows)
-
-
-def draw_plot(result: Mapping[str, Any]) -> str:
-    panels = []
-    for series in SERIES:
-        points = [(sample["seconds"] / 60, sample[series.name]) for sample in result["samples"]]
-        panels.append(Panel(series.name, points, series.unit))
-    return draw_panels(panels, "min")
 
 
 if __name__ == "__main__":

@@ -20,7 +20,7 @@ from benchmarks.instrumentation.measurement import Cost, measure_cost
 from benchmarks.instrumentation.programs import PROGRAMS
 from benchmarks.instrumentation.report import format_report
 from benchmarks.instrumentation.tracers import TRACERS, Tracer
-from benchmarks.reporting import PERFORMANCE, ROOT, environment, log_progress, replace_block, result_path, write_result
+from benchmarks.reporting import environment, log_progress, result_path, write_result
 
 _PACKAGES = ("spanhouse-instrumentation", "opentelemetry-sdk", "flask", "starlette", "fastapi", "grpcio", "uvicorn")
 
@@ -35,12 +35,9 @@ def main() -> None:
         "options": vars(options),
         "costs": [_summarize(program, name, rounds) for (program, name), rounds in costs.items()],
     }
-    report = format_report(result)
     if options.save:
-        path = result_path("instrumentation")
-        write_result(path, result)
-        replace_block(PERFORMANCE, "instrumentation", f"{report}\n`{path.relative_to(ROOT)}`")
-    print(report)
+        write_result(result_path("instrumentation"), result)
+    print(format_report(result))
 
 
 def _parse_options() -> argparse.Namespace:
@@ -48,9 +45,7 @@ def _parse_options() -> argparse.Namespace:
     parser.add_argument("--frameworks", nargs="+", choices=list(PROGRAMS), default=list(PROGRAMS))
     parser.add_argument("--requests", type=int, default=2000, help="requests per round")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument(
-        "--save", action="store_true", help="save the results, and write them to docs/internals/performance.md"
-    )
+    parser.add_argument("--save", action="store_true", help="save the results in benchmarks/results")
     return parser.parse_args()
 
 

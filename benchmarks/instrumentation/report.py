@@ -1,4 +1,4 @@
-"""Format the block `instrumentation` of docs/internals/performance.md: goals and costs of all instrumentations."""
+"""Format the goals and costs of all instrumentations."""
 
 from __future__ import annotations
 

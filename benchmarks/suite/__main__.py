@@ -1,8 +1,7 @@
 """Run the ingest benchmark suite.
 
 Measures throughput, latency, overload, kills and correctness, and compares Spanhouse with another product. Writes the
-results as JSON, and the plots and tables of docs/internals/performance.md. Takes about 30 minutes; stop all other
-programs first.
+results as JSON, and the blocks of docs/internals/performance.md. Takes about 30 minutes; stop all other programs first.
 
     python -m benchmarks.suite                            # complete
     python -m benchmarks.suite --short                    # fewer rounds, configurations and workloads
@@ -17,24 +16,21 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import shutil
 import subprocess
 import sys
-import tempfile
 import time
 import traceback
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-from benchmarks.reporting import PERFORMANCE, ROOT, environment, log_progress, result_path, write_result
+from benchmarks.reporting import PERFORMANCE, ROOT, environment, log_progress, replace_block, result_path, write_result
 from benchmarks.suite.correctness import measure_correctness
 from benchmarks.suite.latency import measure_latency
 from benchmarks.suite.matrix import measure_matrix
 from benchmarks.suite.overload import measure_overload
 from benchmarks.suite.peers import compare_peers
-from benchmarks.suite.report import has_lost_or_duplicate_spans, write_plots, write_tables
+from benchmarks.suite.report import format_blocks, format_goals, has_lost_or_duplicate_spans
 from benchmarks.suite.scale import COMPLETE, QUICK, SHORT, Scale
 from benchmarks.suite.stages import measure_stages
 
@@ -61,39 +57,27 @@ _MEASUREMENTS: dict[str, Callable[[Scale], Any]] = {
 
 def main() -> None:
     options = _parse_options()
-    path = result_path("suite")
-    with _output_directory(is_temporary=options.quick or bool(options.save)) as root:
-        result = _load_last_result(root) if options.only else {}
-        result_file = options.save or root / path.relative_to(ROOT)
-        scale = QUICK if options.quick else SHORT if options.short else COMPLETE
-        failures = _run(result, options.only or list(_MEASUREMENTS), scale, result_file)
-        write_plots(result, root / "docs/images")
-        write_tables(result, path.relative_to(ROOT), root / PERFORMANCE.relative_to(ROOT))
+    is_published = not (options.quick or options.save)
+    result = _load_last_result() if options.only and is_published else {}
+    scale = QUICK if options.quick else SHORT if options.short else COMPLETE
+    path = result_path("suite") if is_published else options.save
+    failures = _run(result, options.only or list(_MEASUREMENTS), scale, path)
+    print(format_goals(result), file=sys.stderr)
+    if is_published:
+        for name, block in format_blocks(result).items():
+            replace_block(PERFORMANCE, name, block)
     if options.quick:
         print(json.dumps(result, indent=1))
     sys.exit(bool(failures) or has_lost_or_duplicate_spans(result))
 
 
-@contextmanager
-def _output_directory(*, is_temporary: bool) -> Iterator[Path]:
-    """Return the directory for results, plots and tables: this checkout, or a temporary copy of its relevant parts."""
-    if not is_temporary:
-        yield ROOT
-        return
-    with tempfile.TemporaryDirectory() as name:
-        for part in ("benchmarks/results", "docs/images"):
-            (Path(name) / part).mkdir(parents=True)
-        shutil.copy(PERFORMANCE, Path(name) / "docs")
-        yield Path(name)
-
-
-def _load_last_result(root: Path) -> dict[str, Any]:
-    paths = sorted((root / "benchmarks/results").glob("suite-*.json"))
+def _load_last_result() -> dict[str, Any]:
+    paths = sorted((ROOT / "benchmarks/results").glob("suite-*.json"))
     result: dict[str, Any] = json.loads(paths[-1].read_text("utf-8")) if paths else {}
     return result
 
 
-def _run(result: dict[str, Any], names: Sequence[str], scale: Scale, path: Path) -> list[str]:
+def _run(result: dict[str, Any], names: Sequence[str], scale: Scale, path: Path | None) -> list[str]:
     """Add measurements to a result, save it after each one, and return the names of those that failed."""
     load, start, failures = round(os.getloadavg()[0], 1), time.monotonic(), list[str]()
     for name in names:
@@ -106,7 +90,8 @@ def _run(result: dict[str, Any], names: Sequence[str], scale: Scale, path: Path)
         result |= environment()
         result["load_average"] = [load, round(os.getloadavg()[0], 1)]
         result["seconds"] = round(time.monotonic() - start)
-        write_result(path, result)
+        if path:
+            write_result(path, result)
     log_progress(f"finished in {time.monotonic() - start:.0f} s; failures: {', '.join(failures) or 'none'}")
     return failures
 
@@ -119,7 +104,7 @@ def _parse_options() -> argparse.Namespace:
     parser.add_argument("--short", action="store_true", help="measure only what the goals need, in three rounds")
     parser.add_argument("--quick", action="store_true", help="check with a tiny run that everything works")
     parser.add_argument("--only", nargs="+", choices=sorted(_MEASUREMENTS), metavar="MEASUREMENT", help=names)
-    parser.add_argument("--save", type=Path, help="save the results to this file, and write neither plots nor tables")
+    parser.add_argument("--save", type=Path, help="save the results to this file, and leave the manual unchanged")
     return parser.parse_args()
 
 

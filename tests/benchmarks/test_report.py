@@ -1,14 +1,14 @@
+import json
 from collections import Counter
-from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 
-from benchmarks.plot import Bar, Panel, choose_axis_step, draw_bars, draw_panels
-from benchmarks.reporting import markdown_table, replace_block
+from benchmarks.plot import Panel, choose_axis_step, draw_panels
+from benchmarks.reporting import PERFORMANCE, ROOT, markdown_table, replace_block
 from benchmarks.soak import SERIES, compute_trends
 from benchmarks.suite.correctness import compare_map, compare_operations
-from benchmarks.suite.report import has_lost_or_duplicate_spans
+from benchmarks.suite.report import format_blocks, has_lost_or_duplicate_spans
 from benchmarks.workloads import Edge, ExpectedResults, Operation
 
 SVG = "{http://www.w3.org/2000/svg}"
@@ -28,22 +28,18 @@ def test_replace_block_requires_markers(tmp_path):
         replace_block(document, "a", "new")
 
 
-def test_performance_document_has_block_for_every_table():
-    text = (Path(__file__).parents[2] / "docs/internals/performance.md").read_text()
-    for name in ("ingest goals", "peers", "latency", "overload", "correctness", "matrix", "stages", "profile", "soak"):
-        assert text.count(f"<!-- begin: {name} -->\n") == text.count(f"\n<!-- end: {name} -->\n") == 1
+def test_performance_page_shows_the_last_saved_result():
+    result = json.loads(max(ROOT.glob("benchmarks/results/suite-*.json")).read_text("utf-8"))
+    page, blocks = PERFORMANCE.read_text("utf-8"), format_blocks(result)
+    assert page.count("<!-- begin: ") == len(blocks)
+    for name, block in blocks.items():
+        assert f"<!-- begin: {name} -->\n{block.rstrip()}\n<!-- end: {name} -->" in page
 
 
 def test_table_formats_thousands_and_empty_cells():
     assert markdown_table(("a", "b", "c"), [("x", 12_345, None), ("y", 0.25, 1234.5)]) == (
         "| a | b | c |\n|---|---:|---:|\n| x | 12,345 |  |\n| y | 0.25 | 1,234 |\n"
     )
-
-
-def test_bar_length_is_proportional_to_value():
-    svg = ElementTree.fromstring(draw_bars("speed", [Bar("a & b", 10), Bar("c", 5, 4, 6)], "spans"))
-    widths = [float(rect.attrib["width"]) for rect in svg.iter(f"{SVG}rect")][1:]
-    assert widths[1] == pytest.approx(widths[0] / 2, abs=0.1)
 
 
 def test_lines_stay_within_panel():
