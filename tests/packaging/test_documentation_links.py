@@ -1,31 +1,93 @@
-"""Links between the pages of the documentation."""
+"""Links in the manual, and references to it in messages, comments, deploy files and the web UI."""
 
+import functools
+import os
 import re
+from collections import Counter
 from pathlib import Path
 
 import pytest
 
 from tests.packaging.conftest import ROOT
 
-PAGES = [ROOT / "README.md", ROOT / "CHANGELOG.md", ROOT / "deploy/README.md", *(ROOT / "docs").rglob("*.md")]
+DOCS = ROOT / "docs"
+BUILD_OUTPUT = {"build", "dist", "htmlcov", "native/target", "query/spanhouse_query/static"}
+MIGRATIONS = "core/spanhouse_storage/schema/*.sql"  # Their checksums forbid changes.
+# A path from the root of the repository, or one that climbs to it. Paths within URLs belong to other projects.
+REFERENCE = re.compile(r"(?<![\w/.-])(?:\.\./)*((?:docs/[\w/.-]*\w|\w+/README\.md)(?:#[\w-]+)?)")
 
 
-def headings(page: Path) -> set[str]:
-    """Return the anchors that GitHub creates for the headings of a page."""
-    titles = re.findall(r"^#+ (.+)$", page.read_text("utf-8"), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
+def source_files():
+    for directory, children, names in os.walk(ROOT):
+        children[:] = [
+            name
+            for name in children
+            if not re.fullmatch(r"\.(?!ci$).*|node_modules|__pycache__", name)
+            and str(Path(directory, name).relative_to(ROOT)) not in BUILD_OUTPUT
+        ]
+        yield from (Path(directory, name) for name in names)
+
+
+FILES = sorted(path for path in source_files() if not path.match(MIGRATIONS))
+PAGES = [path for path in FILES if path.suffix == ".md"]
+
+
+def prose(page):
+    return re.sub(r"```.*?```", "", page.read_text("utf-8"), flags=re.DOTALL)
+
+
+@functools.cache
+def anchors(page):
+    """Return the anchors that GitHub creates for the headings of a page. It numbers repeated ones."""
+    titles = re.findall(r"^#+ (.+)$", prose(page), re.MULTILINE)
+    counts = Counter(re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles)
+    return {f"{anchor}-{number}" if number else anchor for anchor, count in counts.items() for number in range(count)}
+
+
+def links(page):
+    """Return the relative links and images of a page."""
+    targets = re.findall(r'(?:\]\(|(?:src|srcset|href)=")([^)"\s]+)', prose(page))
+    return [target for target in targets if not re.match(r"https?:", target)]
+
+
+def linked_files(page):
+    return {(page.parent / link.partition("#")[0]).resolve() for link in links(page)}
+
+
+def exists(link, page=ROOT / "README.md"):
+    path, _, anchor = link.partition("#")
+    if re.fullmatch(r"docs/adr/\d+", path):
+        return any(ROOT.glob(f"{path}-*.md"))
+    target = page.parent / path if path else page
+    return target.exists() and (not anchor or anchor in anchors(target))
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_links_lead_to_existing_files_and_headings(page: Path) -> None:
-    text = re.sub(r"```.*?```", "", page.read_text("utf-8"), flags=re.DOTALL)
-    links = re.findall(r"\]\(([^)\s]+)\)", text) + re.findall(r'src(?:set)?="([^"]+)"', text)
-    broken = []
-    for link in links:
-        if re.match(r"https?:", link):
-            continue
-        path, _, heading = link.partition("#")
-        target = page.parent / path if path else page
-        if not target.exists() or (heading and heading not in headings(target)):
-            broken.append(link)
-    assert broken == []
+def test_links_lead_to_existing_files_and_headings(page):
+    assert [link for link in links(page) if not exists(link, page)] == []
+
+
+def test_references_in_all_files_lead_to_existing_files_and_headings():
+    references = [
+        (str(path.relative_to(ROOT)), reference)
+        for path in FILES
+        for line in path.read_text("utf-8", errors="replace").splitlines()
+        if "docs/" in line or "README" in line
+        for reference in REFERENCE.findall(line)
+    ]
+    assert {"alerting", "deploy", "native", "ui"} <= {path.partition("/")[0] for path, _ in references}
+    assert [(path, reference) for path, reference in references if not exists(reference)] == []
+
+
+def test_index_lists_every_page():
+    index, decisions = DOCS / "README.md", set(DOCS.glob("adr/*.md"))
+    assert set(DOCS.rglob("*.md")) - decisions - linked_files(index) == {index}
+    assert decisions <= linked_files(DOCS / "internals/architecture.md")
+
+
+def test_every_image_is_shown():
+    assert set(DOCS.glob("images/*")).difference(*map(linked_files, PAGES)) == set()
+
+
+def test_performance_page_has_at_most_1200_words():
+    assert len((DOCS / "internals/performance.md").read_text("utf-8").split()) <= 1200
