@@ -23,7 +23,7 @@ def check_traces(body: bytes, too_old_start: int, too_old_end: int) -> TraceCoun
     """Validate an ExportTraceServiceRequest. Spans that start between the two unix nanoseconds count as too old."""
 
 def convert_traces(segment: bytes, shards: int = 1) -> list[list[tuple[str, bytes]]]:
-    """Return for each shard the tables and blocks of a log segment, in the order in which they must be inserted.
+    """Return for each shard the tables and blocks of a WAL segment, in the order in which they must be inserted.
 
     A trace belongs to the shard `jumpConsistentHash(cityHash64(trace_id), shards)`. Raises MemoryError if the
     scopes and the names of services, which are stored for each span, take more than 64 MiB.
@@ -44,10 +44,10 @@ def check_metrics(body: bytes, valid_start: int, valid_end: int) -> MetricCounts
 def convert_metrics(
     segment: bytes, full_metrics: list[tuple[str, str]], known_series: bytes, inserter: str, shards: int = 1
 ) -> list[list[tuple[str, bytes]]]:
-    """Return for each shard the tables and blocks of a log segment, in the order in which they must be inserted.
+    """Return for each shard the tables and blocks of a WAL segment, in the order in which they must be inserted.
 
     A series belongs to the shard `jumpConsistentHash(series, shards)`.
     full_metrics: tenants and names of metrics that only accept `known_series`, which are little-endian ids of eight
-    bytes each. Their other points are counted for `inserter` in `metric_refused`. Raises MemoryError if texts that
+    bytes each. Their other points are counted for `inserter` in `metric_refused`. Raises MemoryError if strings that
     are stored for each series or point, such as descriptions, take more than 64 MiB.
     """

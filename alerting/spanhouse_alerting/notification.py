@@ -9,7 +9,7 @@ from spanhouse_alerting.alert import Alert, Labels
 from spanhouse_alerting.record import Record
 
 Reason: TypeAlias = Literal["changed", "resolved", "past", "repeated", "escalated", "flapping", "test", "failure"]
-"""resolved: the only news is that alerts resolved, so integrations without `send_resolved` do not get it, even if other
+"""resolved: all updates are resolved alerts, so integrations without `send_resolved` do not get it, even if other
 alerts still fire. past: alerts fired and resolved before the receiver was notified, so all integrations get it."""
 Outcome: TypeAlias = Literal["due", "delivered", "failed", "superseded", "skipped"]
 """skipped: this member of a group need not send it, usually because another one has."""
@@ -71,7 +71,7 @@ class Notification(Record):
     firing and severe ones first. omitted_alerts: number of those beyond the limit of a backlog or, in finished
     notifications and in the history, beyond MAX_ALERTS. omitted_names, omitted_incidents: of the latter. title, cause:
     of the incident, if all alerts have the same. retry_interval: time between attempts after the first quick ones.
-    changes: its news or what it repeats, also of omitted alerts.
+    changes: its updates or what it repeats, also of omitted alerts.
     route_labels: templates from the key `labels` of its route. alertmanager_reason: `reason` in Alertmanager's words.
     """
 

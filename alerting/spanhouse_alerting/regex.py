@@ -1,6 +1,6 @@
 """Regular expressions in the syntax of RE2, which are matched in linear time.
 
-Python's `re` backtracks, so one silence could stop the process. Texts are passed as bytes, because the library would
+Python's `re` backtracks, so one silence could stop the process. Strings are passed as bytes, because the library would
 encode a string again for each search, and rejects surrogates.
 """
 
@@ -15,7 +15,7 @@ from pydantic import AfterValidator
 
 _MAX_LENGTH = 100_000
 _ESCAPE = re.compile(r"\\Q.*?(?:\\E|\Z)|(?P<unicode_class>\\[pP](?:\{\^?\w+\}|\w))|\\.", re.DOTALL)
-# About 40,000 instructions. The time for each byte of a text is at most proportional to their number.
+# About 40,000 instructions. The time for each byte of a string is at most proportional to their number.
 _MAX_BYTES = 512 << 10
 # A class such as \pL has over 1,000 instructions, of which a character visits few.
 _MAX_BYTES_WITH_UNICODE_CLASSES = 8 << 20

@@ -34,7 +34,7 @@ from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing import dispatch
 from spanhouse_alerting.runtime import AlertingOptions, Runtime
-from spanhouse_alerting.standby.shared_acts import SharedActs
+from spanhouse_alerting.standby.shared_changes import SharedChanges
 from spanhouse_alerting.state import TenantState
 
 logger = logging.getLogger("spanhouse")
@@ -88,7 +88,7 @@ class Alerting:
         self._configuration = options.configuration
         self._outage = outage = StoreOutage(options)
         self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry), lambda: bool(outage.error))
-        self._shared_acts = SharedActs(options.member) if options.member else None
+        self._shared_changes = SharedChanges(options.member) if options.member else None
         self._missing_primary = MissingPrimary(options, options.member) if options.member else None
         self._shard_error: ShardUnavailable | None = None
         self._term: Term | None = None
@@ -167,8 +167,8 @@ class Alerting:
     async def write(self, tenant: str, records: Sequence[Record]) -> None:
         """Store what a user or another program has sent. Raises StoreError."""
         await self.journal.write(tenant, records)
-        if self._shared_acts:
-            self._shared_acts.share(tenant, records)
+        if self._shared_changes:
+            self._shared_changes.share(tenant, records)
         if self._term is not None and tenant in self._term.workers:
             self._term.workers[tenant].wake()
         else:
@@ -234,8 +234,8 @@ class Alerting:
         self._log_new_warnings()
         changed_tenants: set[str] = set()
         try:
-            if self._shared_acts:
-                for tenant, records in self._shared_acts.exchange(self.journal.states, self.clock()).items():
+            if self._shared_changes:
+                for tenant, records in self._shared_changes.exchange(self.journal.states, self.clock()).items():
                     await self.journal.write(tenant, records)
             changed_tenants = await self.journal.refresh()
             await self._lead()

@@ -98,7 +98,7 @@ class Collector:
             )
             for signal in SIGNALS.values()
         ]
-        exports = {pipeline.signal: pipeline.log.exports for pipeline in self._pipelines}
+        exports = {pipeline.signal: pipeline.wal.exports for pipeline in self._pipelines}
         wait_for_spans = partial(exports[TRACES].wait_if_idle, _SPANS_IDLE_SECONDS)
         wait_for_points = partial(exports[METRICS].wait_if_idle, _POINTS_IDLE_SECONDS)
         lease = self._lease = RollupLease(store, self._metrics.rollup_leader)
@@ -164,7 +164,7 @@ class Collector:
 
     @asynccontextmanager
     async def pause(self) -> AsyncIterator[None]:
-        """Leave the store alone, once no rollup is running and no segment is partly stored. Requests go to the log."""
+        """Leave the store alone, once no rollup is running and no segment is partly stored. Requests go to the WAL."""
         while True:
             async with AsyncExitStack() as stack:
                 for job in self._background_jobs:
@@ -192,12 +192,12 @@ class Collector:
         await self._query_activity.store_recent_data()
 
     def metrics_backlog(self) -> float:
-        """Return for how many seconds the oldest metric points in the log have waited for the store."""
-        return next(pipeline.log.oldest_age for pipeline in self._pipelines if pipeline.signal is METRICS)
+        """Return for how many seconds the oldest metric points in the WAL have waited for the store."""
+        return next(pipeline.wal.oldest_age for pipeline in self._pipelines if pipeline.signal is METRICS)
 
     def count_inserts(self) -> int:
         """Return a number that changes whenever this collector may have stored data."""
-        return sum(pipeline.log.exports.count for pipeline in self._pipelines)
+        return sum(pipeline.wal.exports.count for pipeline in self._pipelines)
 
     async def drain(self) -> None:
         """Report to health checks that the collector is about to stop, while it still accepts requests."""
@@ -227,7 +227,7 @@ class Collector:
         await self._lease.release()
         if segments := self._waiting_segments():
             logger.info(
-                "the remaining data in the log will be stored after the next start", extra={"segments": segments}
+                "the remaining data in the WAL will be stored after the next start", extra={"segments": segments}
             )
 
     def status(self) -> dict[str, Any]:
@@ -256,7 +256,7 @@ class Collector:
     take_own = accept_own_telemetry
 
     async def _catch_up(self) -> None:
-        await asyncio.gather(*(pipeline.log.catch_up() for pipeline in self._pipelines))
+        await asyncio.gather(*(pipeline.wal.catch_up() for pipeline in self._pipelines))
 
     def _connect_gauges(self) -> None:
         """Register functions that supply the current values of gauges whenever metrics are scraped."""
@@ -285,7 +285,7 @@ class Collector:
         }
 
     def _waiting_segments(self) -> int:
-        return sum(pipeline.log.waiting_segments for pipeline in self._pipelines)
+        return sum(pipeline.wal.waiting_segments for pipeline in self._pipelines)
 
 
 async def _wait(tasks: Sequence[asyncio.Task[None]], seconds: float) -> set[asyncio.Task[None]]:

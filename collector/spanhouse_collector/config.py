@@ -44,17 +44,17 @@ class CollectorConfig:
     max_series: int = 100_000
     # When services are stored as namespace/name: if another namespace has the name ("collision"), "always", "never".
     qualify_service_names: str = "collision"
-    # A segment of the log is sealed at this size or age, whichever comes first.
+    # A segment of the WAL is sealed at this size or age, whichever comes first.
     segment_bytes: int = 16 * MIB
     segment_age: float = 1.0
     metrics_segment_age: float = 5.0
     # Age while there are no queries; None if queries do not go through `Collector.track_query`.
     unread_age: float | None = None
     log_quota: int = 4096 * MIB  # accepted data that is not stored yet, of all signals; beyond it, requests are refused
-    # When the log is fsynced: "always" before requests are acknowledged, every log_sync_interval ("interval"), "never".
+    # When the WAL is fsynced: "always" before requests are acknowledged, every log_sync_interval ("interval"), "never".
     log_sync: str = "always"
     log_sync_interval: float = 0.1
-    disk_reserve: int = 256 * MIB  # free space on the log's disk that is left for storing accepted data
+    disk_reserve: int = 256 * MIB  # free space on the WAL's disk that is left for storing accepted data
     pending_bytes: int = 128 * MIB  # bodies of concurrent requests in memory
     max_requests: int = 1024  # concurrent requests on all transports
     grpc_max_connection_age: float | None = None  # until clients are asked to reconnect; None is never

@@ -30,7 +30,7 @@ _BACKLOG_SEGMENTS, _BACKLOG_SEGMENT_AGE = 10, 5.0
 class Pipeline:
     """Writes requests of one signal (traces or metrics) to the write-ahead log, and exports them to ClickHouse.
 
-    Repeated requests are recognized and not written again. The log is in the directory `log/SIGNAL`, and state that a
+    Repeated requests are recognized and not written again. The WAL is in the directory `log/SIGNAL`, and state that a
     restart needs in `log/SIGNAL.state`. All pipelines share `capacity`, `insert_limiter` and `query_activity`.
     """
 
@@ -54,13 +54,13 @@ class Pipeline:
         configured_age = getattr(config, signal.segment_age_field)
 
         def segment_age() -> float:
-            has_backlog = store.layout.is_cluster and self.log.waiting_segments >= _BACKLOG_SEGMENTS
-            age = query_activity.segment_age(configured_age, self.log.pause)
+            has_backlog = store.layout.is_cluster and self.wal.waiting_segments >= _BACKLOG_SEGMENTS
+            age = query_activity.segment_age(configured_age, self.wal.pause)
             return max(age, _BACKLOG_SEGMENT_AGE) if has_backlog else age
 
         self._recent_requests = RecentRequests(2 * MAX_REQUESTS)
         self._recent_requests_file = RecentRequestsFile(state_directory)
-        self.log: WriteAheadLog = WriteAheadLog(
+        self.wal: WriteAheadLog = WriteAheadLog(
             data.log / signal.name,
             quarantine,
             config,
@@ -71,45 +71,45 @@ class Pipeline:
         )
         self._window = DeduplicationWindow(state_directory)
         self._exporter = Exporter(
-            signal, self.log, store, quarantine, self.metrics, insert_limiter=insert_limiter, window=self._window
+            signal, self.wal, store, quarantine, self.metrics, insert_limiter=insert_limiter, window=self._window
         )
         self._recovered_tokens: tuple[str, ...] = ()
-        self._retries = QuarantineRetries(quarantine, self.log)
-        self.metrics.waiting_segments.set_function(lambda: self.log.waiting_segments)
-        self.metrics.oldest_segment_age.set_function(lambda: self.log.oldest_age)
+        self._retries = QuarantineRetries(quarantine, self.wal)
+        self.metrics.waiting_segments.set_function(lambda: self.wal.waiting_segments)
+        self.metrics.oldest_segment_age.set_function(lambda: self.wal.oldest_age)
         self.metrics.load_failing.set_function(lambda: self._exporter.error is not None)
 
     @property
     def error(self) -> str | None:
-        """The reason why the log cannot be written or the last export failed, None if both work."""
-        return self.log.error or self._exporter.error
+        """The reason why the WAL cannot be written or the last export failed, None if both work."""
+        return self.wal.error or self._exporter.error
 
     @property
     def has_begun_segments(self) -> bool:
-        """Whether the store may have a part of a segment in the log. No insert may be running.
+        """Whether the store may have a part of a segment in the WAL. No insert may be running.
 
         A power failure can erase the record of an attempt, so all segments of an earlier process count.
         """
         return any(
             self._window.has_record(segment) or segment.token.startswith(self._recovered_tokens)
-            for segment in self.log.sealed_segments
+            for segment in self.wal.sealed_segments
         )
 
     async def open(self) -> None:
-        """Recover what an earlier process left in the log, and start to write new data. Raises OSError."""
+        """Recover what an earlier process left in the WAL, and start to write new data. Raises OSError."""
         recent_keys = self._recent_requests_file.open()
         self._window.open()
         # Both are limited separately, so that a long backlog does not displace newer requests that are stored already.
         log_keys: deque[bytes] = deque(maxlen=MAX_REQUESTS)
-        await self.log.open(
+        await self.wal.open(
             lambda frame: log_keys.append(request_key(frame.tenant, frame.digest)), self._window.overtaking_token
         )
-        self._recovered_tokens = tuple(segment.token for segment in self.log.sealed_segments)
+        self._recovered_tokens = tuple(segment.token for segment in self.wal.sealed_segments)
         for key in (*recent_keys[-MAX_REQUESTS:], *log_keys):
             self._recent_requests.add(key)
 
     def run(self) -> list[asyncio.Task[None]]:
-        """Start the export tasks, which end when the log is closed and empty, or after `stop_export`."""
+        """Start the export tasks, which end when the WAL is closed and empty, or after `stop_export`."""
         name = self.signal.name
         return [
             asyncio.create_task(self._exporter.run(), name=f"exporter of {name}"),
@@ -117,7 +117,7 @@ class Pipeline:
         ]
 
     def append(self, tenant: str, body: bytes, received_at: int, result: ValidationResult) -> tuple[bool, Write | None]:
-        """Queue a request for the log, unless it is a repetition. Raises RetryableError.
+        """Queue a request for the WAL, unless it is a repetition. Raises RetryableError.
 
         Return whether it is one, and the write to wait for, which is None if the request is on disk already.
         """
@@ -126,7 +126,7 @@ class Pipeline:
         if key in self._recent_requests:
             return True, self._recent_requests.pending_write(key)
         header = encode_header(tenant, received_at, body, digest=digest, items=result.items, rejected=result.rejected)
-        write = self.log.append(header, body, result.items - result.rejected, key)
+        write = self.wal.append(header, body, result.items - result.rejected, key)
         self._recent_requests.add(key, write)
         return False, write
 
@@ -141,7 +141,7 @@ class Pipeline:
     async def close_log(self) -> None:
         """Write all accepted requests to disk, and close the write-ahead log."""
         self._retries.stop()
-        await self.log.close()
+        await self.wal.close()
         self._recent_requests_file.close()
 
     def stop_export(self) -> None:

@@ -1,1 +1,1 @@
-"""Access control: who sends a request, what they may do, and the audit log (docs/operate/access.md)."""
+"""Access control: who sends a request, what they may do, and the audit log (docs/reference/access.md)."""

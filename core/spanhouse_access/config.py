@@ -29,7 +29,7 @@ class ProviderConfig:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AccessConfig:
-    """The options of docs/operate/access.md. is_required: whether reading needs credentials. Durations are seconds."""
+    """The options of access control. is_required: whether reading needs credentials. Durations are seconds."""
 
     is_required: bool = False
     public_url: str | None = None

@@ -1,4 +1,4 @@
-"""Metrics of access control. docs/operate/monitoring.md is generated from these declarations."""
+"""Metrics of access control. docs/reference/own-metrics.md is generated from these declarations."""
 
 from __future__ import annotations
 

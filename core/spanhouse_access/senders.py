@@ -44,7 +44,7 @@ class Sender:
 
 
 class Senders:
-    """A copy of the valid API tokens, which `run` keeps current. While the store is away, the last copy holds."""
+    """A copy of the valid API tokens, which `run` keeps current. While the store is unavailable, it stays in use."""
 
     def __init__(self, store: Store, directory: Directory) -> None:
         self.directory = directory

@@ -68,7 +68,7 @@ def create_secret() -> str:
 
 
 def is_secret(text: str) -> bool:
-    """Return whether a text has the form of the secrets of Spanhouse."""
+    """Return whether a string has the form of the secrets of Spanhouse."""
     return _SECRET.fullmatch(text) is not None
 
 

@@ -1,4 +1,4 @@
-"""Rules that decide which pairs of spans are calls between services (defined in docs/guides/service-map.md)."""
+"""Rules that decide which pairs of spans are calls between services (defined in docs/reference/service-map.md)."""
 
 from __future__ import annotations
 

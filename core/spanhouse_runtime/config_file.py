@@ -44,7 +44,7 @@ class InvalidFile(Exception):
 
 
 class Section(BaseModel):
-    """A mapping in a configuration file. Unknown keys are errors. A single text can stand for a list of texts."""
+    """A mapping in a configuration file. Unknown keys are errors. A single string can stand for a list of strings."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -107,7 +107,7 @@ def read_document(path: Path, model: type[Model]) -> Model:
 
 
 def parse_document(content: bytes | str, model: type[Model], name: str, directory: Path | None = None) -> Model:
-    """Parse YAML or JSON. All scalars are texts until the model converts them, so the label `no` stays `no`."""
+    """Parse YAML or JSON. All scalars are strings until the model converts them, so the label `no` stays `no`."""
     try:
         roots = _compose(content)
         values: list[tuple[yaml.Node | None, object]] = [(root, _value(root)) for root in roots]
@@ -174,7 +174,7 @@ def _compose(content: bytes | str) -> list[yaml.Node]:
 
 
 def _value(node: yaml.Node | None, empty: str | None = None) -> Any:
-    """Convert a node to texts, lists and dictionaries. Keys without a value get `empty`, or are left out."""
+    """Convert a node to strings, lists and dictionaries. Keys without a value get `empty`, or are left out."""
     if isinstance(node, yaml.SequenceNode):
         return [_value(item) for item in node.value]
     if node is None or node.tag.endswith(":null"):
@@ -201,7 +201,7 @@ def _suggest_quotes(content: bytes | str, line: int) -> str:
     """Return a hint if a line has a template without quotes, whose braces YAML takes for mappings."""
     lines = (content if isinstance(content, str) else content.decode(errors="replace")).splitlines()
     has_template = "{{" in _QUOTED.sub("", "".join(lines[line - 1 : line]))
-    return '; put quotes around a text that contains {{, as in "{{ $labels.job }} is down"' if has_template else ""
+    return '; put quotes around a string that contains {{, as in "{{ $labels.job }} is down"' if has_template else ""
 
 
 def _problem(details: ErrorDetails) -> Problem:

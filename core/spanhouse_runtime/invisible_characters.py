@@ -19,7 +19,7 @@ _LINE = re.compile("[^\r\n\x85\u2028\u2029]*(?:\r\n|.|$)", re.DOTALL)  # as YAML
 _UP_TO_VALUE = re.compile(r"[ -]*\w*(?:: *)?.?", re.DOTALL)
 _COMMENT = re.compile(r"(?:^| )# .*")
 _SECRET = re.compile(r"(?:password|secret|token|credentials|key)\W?: ")
-# Keys whose values are compared or looked up. In texts for people, a no-break space is no mistake.
+# Keys whose values are compared or looked up. In prose, a no-break space is no mistake.
 _EXACT_KEY = re.compile(
     r"(?:\w+_)?(?:expr|alert|record|labels|match|match_re|matchers|equal|by|receiver|service|good|bad|total|templates"
     r"|files?|url|smarthost|to|channel|id|password|secret|token|credentials|key)|disabled_rules|auth_username"
@@ -27,7 +27,7 @@ _EXACT_KEY = re.compile(
 
 
 def name_invisible(text: str) -> str:
-    """Return a phrase that names the first invisible character of a text, or an empty text."""
+    """Return a phrase that names the first invisible character of a string, or an empty string."""
     if not (match := _INVISIBLE.search(text)):
         return ""
     name = unicodedata.name(match[0], "control character").lower()

@@ -63,13 +63,13 @@ class Table:
 
 
 class Names:
-    """Mapping from repeated texts, such as names of services, to numbers from 0 in the order of their first use."""
+    """Mapping from repeated strings, such as names of services, to numbers from 0 in the order of their first use."""
 
     def __init__(self, *first: str) -> None:
         self._numbers = {name: number for number, name in enumerate(first)}
 
     def numbers(self, names: Iterable[str]) -> NDArray[np.uint32]:
-        """Return the number that stands for each text. New texts get the next free number."""
+        """Return the number that stands for each string. New strings get the next free number."""
         numbers = self._numbers
         return np.array([numbers.setdefault(name, len(numbers)) for name in names], np.uint32)
 
@@ -89,7 +89,7 @@ def columns_of(answer: bytes, names: Names) -> Columns:
 def blocks_of(answer: bytes, names: Names) -> Iterator[Columns]:
     """Parse a ClickHouse result in the format `Native`, and yield the columns of each block as arrays.
 
-    Numbers are not copied. Texts must have the type LowCardinality, and are replaced by their numbers in `names`.
+    Numbers are not copied. Strings must have the type LowCardinality, and are replaced by their numbers in `names`.
     Arrays must have the same length in all rows, and become the rows of a matrix. The members of a tuple `t` are the
     columns `t.1`, `t.2` and so on. A map `m` becomes three columns: `m.lengths` has a number for each row, `m.keys` and
     `m.values` have an entry for each key of the map.
@@ -157,7 +157,7 @@ class _Reading:
         return numbers
 
     def texts(self, names: Names) -> NDArray[np.uint32]:
-        """Read texts of the type LowCardinality, and return their numbers in `names`.
+        """Read strings of the type LowCardinality, and return their numbers in `names`.
 
         The data consists of version, width of an index, dictionary, and the index of each row.
         """

@@ -1,4 +1,4 @@
-"""The binary format of requests in the write-ahead log, which ClickHouse also reads when log segments are inserted.
+"""The binary format of requests in the write-ahead log, which ClickHouse also reads when WAL segments are inserted.
 
 A frame is one request with a header. It is a length-delimited protobuf message: `Frame`, or `MetricsFrame` with the
 same fields, in otlp.proto. Only the header is encoded here; the request body follows unchanged. The body
@@ -32,7 +32,7 @@ _MIN_SIZE = 32  # arrival time, digest and checksum alone take as much
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """The position and the header of a frame, which is one request in a log segment.
+    """The position and the header of a frame, which is one request in a WAL segment.
 
     The frame is at the bytes [start, end) of the segment, and its request body at [body, end). received_at: unix
     nanoseconds. items: number of valid spans or metric points.
@@ -49,7 +49,7 @@ class Frame:
 
 @dataclass(frozen=True, slots=True)
 class DamagedRange:
-    """The bytes [start, end) of a log segment, which cannot be read as requests. reason: why not."""
+    """The bytes [start, end) of a WAL segment, which cannot be read as requests. reason: why not."""
 
     start: int
     end: int
@@ -91,7 +91,7 @@ def encode_header(
 
 
 def read_segment(path: Path) -> tuple[memoryview, list[Frame], list[DamagedRange]]:
-    """Return the content of a log segment, its valid frames, and its damaged ranges. Raises OSError."""
+    """Return the content of a WAL segment, its valid frames, and its damaged ranges. Raises OSError."""
     data = memoryview(path.read_bytes())
     parts = list(scan(data))
     frames = [part for part in parts if isinstance(part, Frame)]
@@ -99,7 +99,7 @@ def read_segment(path: Path) -> tuple[memoryview, list[Frame], list[DamagedRange
 
 
 def scan(data: memoryview) -> Iterator[Frame | DamagedRange]:
-    """Yield the frames (requests) of a log segment, and the damaged ranges between them, in order.
+    """Yield the frames (requests) of a WAL segment, and the damaged ranges between them, in order.
 
     After a damaged frame, reading continues at the next valid frame that can be found by following the stored lengths.
     If there is none, everything up to the end of the segment is damaged.
@@ -116,7 +116,7 @@ def scan(data: memoryview) -> Iterator[Frame | DamagedRange]:
 
 
 def _next_frame(data: memoryview, start: int) -> int:
-    """Return where the first valid frame after a damaged one starts, or the end of the log segment if there is none."""
+    """Return where the first valid frame after a damaged one starts, or the end of the WAL segment if there is none."""
     end = start
     while (end := _frame_end(data, end)) < len(data):
         try:
@@ -137,7 +137,7 @@ def _frame_end(data: memoryview, start: int) -> int:
 
 
 def _read_frame(data: memoryview, start: int) -> Frame:
-    """Read the frame that starts at byte `start` of a log segment. Raises ValueError if it is damaged."""
+    """Read the frame that starts at byte `start` of a WAL segment. Raises ValueError if it is damaged."""
     size, fields = decode_varint(data, start)
     end = fields + size
     if end > len(data):
@@ -154,7 +154,7 @@ def _read_frame(data: memoryview, start: int) -> Frame:
 
 
 def _read_header(data: memoryview, start: int, end: int) -> tuple[dict[int, bytes], dict[int, int], int]:
-    """Return texts and hashes by tag, numbers by tag, and the start of the body. Raises ValueError if damaged."""
+    """Return strings and hashes by tag, numbers by tag, and the start of the body. Raises ValueError if damaged."""
     blobs = {_TENANT: b"", _DIGEST: b""}
     numbers = {_RECEIVED_AT: 0, _REJECTED: 0, _ITEMS: 0}
     is_checksum_valid = False

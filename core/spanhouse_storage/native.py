@@ -1,4 +1,4 @@
-"""Access to the optional module spanhouse-native, which converts log segments to blocks of rows (docs/adr/0021)."""
+"""Access to the optional module spanhouse-native, which converts WAL segments to blocks of rows (docs/adr/0021)."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ def read_series_limits(client: Client, inserter: str) -> SeriesLimits:
 
 
 def convert(signal: Signal, segment: bytes, limits: SeriesLimits | None = None, shards: int = 1) -> list[Blocks]:
-    """Return the blocks of a log segment for each shard. limits: if the signal has them. Raises DataRefused."""
+    """Return the blocks of a WAL segment for each shard. limits: if the signal has them. Raises DataRefused."""
     import spanhouse_native
 
     try:

@@ -8,12 +8,12 @@ from typing import Any
 
 # ClickHouse servers accept 128 KiB per parameter, and a character can have four bytes.
 _MAX_ARRAY_LENGTH = 32_000
-# The backslash comes first, because the other replacements contain it. `translate` is ten times slower for long texts.
+# The backslash comes first, because other replacements contain it. `translate` is ten times slower for long strings.
 _ESCAPES = {"\\": "\\\\", "'": "\\'", "\0": "\\0", "\n": "\\n", "\r": "\\r", "\t": "\\t"}
 
 
 def literal(value: str) -> str:
-    """Return a text as an SQL string literal, with quotes and escapes."""
+    """Return a string as an SQL string literal, with quotes and escapes."""
     for character, escape in _ESCAPES.items():
         value = value.replace(character, escape)
     return f"'{value}'"

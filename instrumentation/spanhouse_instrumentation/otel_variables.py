@@ -91,7 +91,7 @@ def parse_headers(variable: str, value: str) -> dict[str, str]:
 
 
 def strip_quotes(value: str) -> str:
-    """Remove white space and one pair of quotes around a text."""
+    """Remove white space and one pair of quotes around a string."""
     text = value.strip()
     if len(text) > 1 and text[0] == text[-1] and text[0] in "\"'":
         return text[1:-1].strip()

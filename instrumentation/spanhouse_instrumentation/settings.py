@@ -27,7 +27,7 @@ _TRUST = {name: name for name in ("trust", "link", "ignore")}
 
 
 def split_list(value: str) -> tuple[str, ...]:
-    """Split a text at its commas; return the parts without surrounding spaces and without empty parts."""
+    """Split a string at its commas; return the parts without surrounding spaces and without empty parts."""
     return tuple(part.strip() for part in value.split(",") if part.strip())
 
 

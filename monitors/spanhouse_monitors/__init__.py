@@ -1,1 +1,1 @@
-"""Checks, nodes and regions, and the election of the primary among instances with separate stores."""
+"""Checks, hosts and regions, and the election of the primary among instances with separate stores."""

@@ -1,4 +1,4 @@
-"""How collectors tell the leader that the reports of agents wait in their logs."""
+"""How collectors tell the leader that the reports of agents wait in their WALs."""
 
 from __future__ import annotations
 

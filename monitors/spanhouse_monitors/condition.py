@@ -1,4 +1,4 @@
-"""Problems of checks and nodes, which become alerts."""
+"""Problems of checks and hosts, which become alerts."""
 
 from __future__ import annotations
 

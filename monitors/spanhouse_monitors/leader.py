@@ -1,4 +1,4 @@
-"""The work that only one process of a store does: it decides on checks and nodes, and reports them to alerting."""
+"""The work that only one process of a store does: it decides on checks and hosts, and reports them to alerting."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ class Leader:
         return self._lease.is_leading
 
     async def run(self, upstream: Upstream | None = None) -> None:
-        """Work until the task is cancelled. upstream: the sender of histograms, if there is a next tier."""
+        """Work until the task is cancelled. upstream: the sender of histograms, if there is an upstream tier."""
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(Job("renew the lease of monitors", self.take_lease).repeat(_LEASE_SECONDS))
             tasks.create_task(Job("delete old leases of monitors", self._delete_old_epochs).repeat(_CLEAN_UP_SECONDS))
@@ -108,7 +108,7 @@ class Leader:
         previous, self._active_at = self._active_at, self._clock()
         if abs(self._active_at - previous) > _MAX_PAUSE:
             self._begin_work()
-        elif self._backlog() > MAX_BACKLOG_SECONDS:  # agents also seem silent while their reports wait in the log
+        elif self._backlog() > MAX_BACKLOG_SECONDS:  # agents also seem silent while their reports wait in the WAL
             self._working_since = self._active_at
 
     def _is_recovering(self) -> bool:

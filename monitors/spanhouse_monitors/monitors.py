@@ -1,4 +1,4 @@
-"""The checks, agents and nodes that every server process reads from the store."""
+"""The checks, agents and hosts that every server process reads from the store."""
 
 from __future__ import annotations
 

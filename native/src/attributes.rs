@@ -1,4 +1,4 @@
-//! Attributes of OTLP, and the form in which they are stored: a map of texts, and one letter for each type.
+//! Attributes of OTLP, and the form in which they are stored: a map of strings, and one letter for each type.
 
 use std::borrow::Cow;
 
@@ -9,7 +9,7 @@ use crate::wire::{Reader, Wire};
 
 /// Further attributes, events and links of a list count as dropped.
 pub const MAX_ITEMS: usize = 1024;
-/// Longer texts and bytes are cut. Longer arrays and maps are stored empty.
+/// Longer strings and bytes are cut. Longer arrays and maps are stored empty.
 pub const MAX_VALUE_BYTES: usize = 65_536;
 
 /// An `AnyValue`. Arrays and maps stay serialized.
@@ -73,7 +73,7 @@ impl<'a> Value<'a> {
         matches!(self, Self::Array(_) | Self::Map(_))
     }
 
-    /// Returns the length of a text, of bytes, or of a serialized array or map, and otherwise 0.
+    /// Returns the length of a string, of bytes, or of a serialized array or map, and otherwise 0.
     pub fn size(self) -> usize {
         match self {
             Self::String(bytes) | Self::Array(bytes) | Self::Map(bytes) | Self::Bytes(bytes) => bytes.len(),
@@ -100,7 +100,7 @@ impl<'a> Value<'a> {
     }
 }
 
-/// Returns the longest start of a text that is allowed and ends with a whole character.
+/// Returns the longest start of a string that is allowed and ends with a whole character.
 fn cut_text(text: &[u8]) -> &[u8] {
     let is_continuation = |index: &usize| text[*index] & 0xC0 == 0x80;
     match (0..=MAX_VALUE_BYTES).rev().find(|index| !is_continuation(index)) {

@@ -1,4 +1,4 @@
-//! Log segments, which consist of length-delimited `Frame` messages (storage's otlp.proto).
+//! WAL segments, which consist of length-delimited `Frame` messages (storage's otlp.proto).
 
 use crate::error::{Error, Result};
 use crate::wire::{Reader, Wire};

@@ -9,7 +9,7 @@ class AlertsSource(Protocol):
     """The state of alerting in this process. Both methods answer from memory."""
 
     def revision(self, tenant: str) -> str:
-        """Return a text that changes with the state of a tenant. Each open stream calls this every second."""
+        """Return a string that changes with the state of a tenant. Each open stream calls this every second."""
 
     def status(self, tenant: str) -> dict[str, Any]:
         """Return the health of alerting as JSON, with the receivers that fail."""

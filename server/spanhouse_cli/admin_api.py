@@ -110,7 +110,7 @@ def _lock_or_find_server(settings: Settings, stack: ExitStack, *, may_create: bo
         else:
             break
     stack.callback(directory.unlock)
-    # Next to the log of a collector, a new database would be one that no server reads.
+    # Next to the WAL of a collector, a new database would be one that no server reads.
     if not (directory.engine.is_dir() or directory.promotion.is_dir()) and (directory.log.is_dir() or not may_create):
         raise _no_data(directory.path)
     return None

@@ -60,7 +60,7 @@ def access_config(settings: Settings) -> AccessConfig:
 
 def collector_config(settings: Settings) -> CollectorConfig:
     # Without queries, larger segments save CPU. This requires that all queries pass through this process, as with the
-    # embedded engine, and that the log has space for the segments.
+    # embedded engine, and that the WAL has space for the segments.
     gathers_unread_data = settings.embedded and settings.log_quota >= 8 * settings.segment_bytes
     return CollectorConfig(
         otlp_grpc=str(settings.otlp_grpc),

@@ -1,4 +1,4 @@
-"""Composition of checks and nodes with the collector, alerting and the local agent."""
+"""Composition of checks and hosts with the collector, alerting and the local agent."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from spanhouse_server.configuration.settings import Settings
 
 
 def create_upstream(settings: Settings, monitors: Monitors, group: Group | None) -> Upstream | None:
-    """Return the sender, or None if there is no next tier."""
+    """Return the sender, or None if there is no upstream tier."""
     if not settings.upstream:
         return None
     options = UpstreamOptions(

@@ -99,7 +99,7 @@ export function formatTimeOrDate(ns: string): string {
   return isToday ? date.toTimeString().slice(0, "00:00".length) : date.toLocaleDateString(undefined, DAY);
 }
 
-/** Return a name with visible symbols for control characters. Invisible names get a text that users can click. */
+/** Return a name with visible symbols for control characters. Invisible names get a label that users can click. */
 export function displayName(name: string): string {
   if (/^[\p{C}\p{Z}]*$/u.test(name)) return "(no name)";
   return name.replace(/[\0-\x1f\x7f]/g, (control) =>

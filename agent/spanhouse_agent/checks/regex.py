@@ -25,7 +25,7 @@ _workers = ThreadPoolExecutor(2, "regex")
 
 
 async def search(pattern: str, texts: Sequence[str]) -> bool:
-    """Return whether one of the texts contains a match."""
+    """Return whether one of the strings contains a match."""
     return await asyncio.wrap_future(_workers.submit(_search, pattern, texts))
 
 

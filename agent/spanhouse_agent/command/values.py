@@ -36,7 +36,7 @@ def path(value: object) -> Path:
 
 
 def names(value: object) -> tuple[str, ...]:
-    """Parse a list, or a text with commas."""
+    """Parse a list, or a string with commas."""
     items = value if isinstance(value, list) else [value]
     if not all(isinstance(item, str) for item in items):
         raise ValueError("expected a list, such as [a, b]")
@@ -48,7 +48,7 @@ def urls(value: object) -> tuple[str, ...]:
 
 
 def url_lists(value: object) -> tuple[tuple[str, ...], ...]:
-    """Parse a list of lists, or a text with semicolons between the lists."""
+    """Parse a list of lists, or a string with semicolons between the lists."""
     items = value.split(";") if isinstance(value, str) else value
     if not isinstance(items, list):
         raise ValueError("expected lists of URLs, such as [[https://c.example:4318]]")

@@ -1,4 +1,4 @@
-"""The stored state of alerting: commits of the leader, and acts that any process writes."""
+"""The stored state of alerting: commits of the leader, and user changes that any process writes."""
 
 from spanhouse_alerting.commits.journal import Journal, LeaseLost
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from spanhouse_storage import QueryPool
 from spanhouse_storage.leases import MAX_REPLICA_LAG
 
-from spanhouse_alerting.commits.tables import ACTS, CHANGES, IS_UNRETIRED, IS_VALID, LEASE
+from spanhouse_alerting.commits.tables import CHANGES, IS_UNRETIRED, IS_VALID, LEASE, USER_CHANGES
 
 _ROW_ID = "cityHash64(batch, tenant, kind, key, version)"
 _EPOCHS = f"FROM leases WHERE name = '{LEASE}'"
@@ -34,7 +34,7 @@ FROM
     (
         SELECT '{CHANGES}' AS source, {_UNRETIRED_COLUMNS} FROM {CHANGES} WHERE {IS_UNRETIRED} AND {IS_VALID}
         UNION ALL
-        SELECT '{ACTS}' AS source, {_UNRETIRED_COLUMNS} FROM {ACTS} WHERE {IS_UNRETIRED}
+        SELECT '{USER_CHANGES}' AS source, {_UNRETIRED_COLUMNS} FROM {USER_CHANGES} WHERE {IS_UNRETIRED}
     )
     WINDOW record AS (PARTITION BY tenant, kind, key)
 )
@@ -56,7 +56,7 @@ async def confirm_and_retire(pool: QueryPool, now: int) -> None:
     rows = (await pool.rows(_BATCHES_TO_UPDATE, {"expired_before": now - MAX_REPLICA_LAG})).rows
     # The margin covers versions that were written meanwhile, or by a process whose clock is ahead.
     retired = f"toDateTime({(now + MAX_REPLICA_LAG) // 1000}, 'UTC')"
-    for table in (ACTS, CHANGES):
+    for table in (USER_CHANGES, CHANGES):
         batches = [row for row in rows if row["source"] == table]
         for start in range(0, len(batches), _BATCHES_PER_STATEMENT):
             chunk = batches[start : start + _BATCHES_PER_STATEMENT]

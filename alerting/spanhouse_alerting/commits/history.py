@@ -9,7 +9,7 @@ from anyio import to_thread
 from spanhouse_storage import QueryPool
 
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_key
-from spanhouse_alerting.commits.tables import ACTS, CHANGES, IS_VALID
+from spanhouse_alerting.commits.tables import CHANGES, IS_VALID, USER_CHANGES
 from spanhouse_alerting.state import R
 
 # A row is retired after it has ended, so earlier retirements need not be read.
@@ -20,7 +20,7 @@ AND retired >= toDateTime({since_second:UInt32}, 'UTC') AND ({all_keys:Bool} OR 
 _CANDIDATES = f"""
 SELECT key, version, batch, at, expires_at, body FROM {CHANGES} WHERE {_MAY_BE_IN_RANGE} AND {IS_VALID}
 UNION ALL
-SELECT key, version, batch, at, expires_at, body FROM {ACTS} WHERE {_MAY_BE_IN_RANGE}
+SELECT key, version, batch, at, expires_at, body FROM {USER_CHANGES} WHERE {_MAY_BE_IN_RANGE}
 """
 # Bodies are read only for the selected versions, because sorting all of them would take much memory.
 _HISTORY = f"""

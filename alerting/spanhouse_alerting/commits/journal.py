@@ -29,11 +29,11 @@ class Journal:
     """The current records of all tenants, and the lease that allows one process to change them.
 
     The leader commits in two steps: it inserts its changes, and then claims the next epoch for them. So a commit
-    applies completely or not at all. Any process can write acts, which need no epoch. A record may be written in both
+    applies completely or not at all. Any process writes user changes, without an epoch. A record may be written in both
     ways; the later version is current.
 
     Tasks of one event loop may call all methods concurrently. Methods raise StoreError. After an error or a
-    cancellation, a commit or act may be stored nevertheless; a later call then applies it to `states`.
+    cancellation, a commit or user change may be stored nevertheless; a later call then applies it to `states`.
 
     is_only_process: whether no other process can use the store. Then the lease never expires, and an idle journal
     runs no statements. states: the records by tenant. Look them up after each call, because a reload replaces them.
@@ -61,8 +61,8 @@ class Journal:
         self._current = CurrentRecords()
         self.states = self._current.states
         self._applied = Epoch(0)
-        self._act_batches: set[int] = set()
-        self._act_checksum = 0
+        self._user_batches: set[int] = set()
+        self._user_checksum = 0
         self._changed_tenants: set[str] = set()
         self._is_in_doubt = True  # whether the store may have writes of this process that `states` lacks
 
@@ -91,9 +91,9 @@ class Journal:
         return self._lease.clock_error
 
     async def refresh(self) -> set[str]:
-        """Apply new commits and acts, and remove expired records. The first call loads the state.
+        """Apply new commits and user changes, and remove expired records. The first call loads the state.
 
-        Return the tenants that acts, or commits that `commit` did not apply itself, have changed since the last call.
+        Return the tenants affected since the last call by user changes, or by commits that `commit` did not apply.
         If a replica lacks a part of a commit, this commit and later ones wait for another call.
         """
         async with self._lock:
@@ -130,7 +130,7 @@ class Journal:
             raise LeaseLost(self.clock_error or "this process is not the leader of alerting")
 
     async def write(self, tenant: str, records: Sequence[Record]) -> None:
-        """Store acts, and apply them. Other processes see them after their next `refresh`."""
+        """Store user changes, and apply them. Other processes see them after their next `refresh`."""
         if not records:
             return
         async with self._lock:
@@ -140,8 +140,8 @@ class Journal:
             self._is_in_doubt = True
             await self._tables.insert(versions, now)
             self._is_in_doubt = False
-            self._act_batches.add(batch)
-            self._act_checksum ^= batch
+            self._user_batches.add(batch)
+            self._user_checksum ^= batch
             self._changed_tenants |= self._current.apply(versions)
 
     async def step_down(self) -> None:
@@ -195,17 +195,17 @@ class Journal:
     async def _follow(self) -> None:
         if self._is_only_process and not self._is_in_doubt:
             return
-        last_epoch, batches = await self._tables.read_news(self._act_checksum)
+        last_epoch, batches = await self._tables.read_updates(self._user_checksum)
         if last_epoch > self._applied.number:
             await self._follow_commits()
         if batches is not None:
-            new_batches, acts = await self._tables.read_acts(batches - self._act_batches)
-            self._set_act_batches((self._act_batches & batches) | new_batches)
-            self._changed_tenants |= self._current.apply(acts)
+            new_batches, user_changes = await self._tables.read_user_changes(batches - self._user_batches)
+            self._set_user_batches((self._user_batches & batches) | new_batches)
+            self._changed_tenants |= self._current.apply(user_changes)
         self._is_in_doubt = False
 
-    def _set_act_batches(self, batches: set[int]) -> None:
-        self._act_batches, self._act_checksum = batches, reduce(xor, batches, 0)
+    def _set_user_batches(self, batches: set[int]) -> None:
+        self._user_batches, self._user_checksum = batches, reduce(xor, batches, 0)
 
     async def _follow_commits(self) -> None:
         epochs = await self._lease.read(self._applied.number)
@@ -219,9 +219,9 @@ class Journal:
         """Replace the state, at the start or after a long pause, because commits may have been retired meanwhile."""
         versions = await self._tables.read_settled(settled.number)
         applied, changes = await self._tables.read_commits(settled, later)
-        batches, acts = await self._tables.read_acts((await self._tables.read_news())[1] or ())
+        batches, user_changes = await self._tables.read_user_changes((await self._tables.read_updates())[1] or ())
         self._changed_tenants |= set(self.states)
         self._current.clear()
-        self._changed_tenants |= self._current.apply([*versions, *changes, *acts])
+        self._changed_tenants |= self._current.apply([*versions, *changes, *user_changes])
         self._applied = applied
-        self._set_act_batches(batches)
+        self._set_user_batches(batches)

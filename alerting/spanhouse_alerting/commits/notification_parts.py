@@ -27,7 +27,7 @@ def split_notification(notification: Notification, state: TenantState) -> list[R
         omitted_incidents=tuple(sorted({alert.incident for alert in alerts[MAX_ALERTS:] if alert.incident})),
     )
     if notification.outcome != "due":
-        # After a restart, the other members are told again which news the receiver has got.
+        # After a restart, the other members are told again which updates the receiver has got.
         if notification.outcome in ("delivered", "failed") and notification.reason != "repeated":
             head = replace(head, changes=changes)
         ends = (NotificationPart(id=part.id, finished_at=head.finished_at) for part in _stored_parts(head, state))

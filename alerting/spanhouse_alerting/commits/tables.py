@@ -15,18 +15,18 @@ from spanhouse_alerting.commits.current import Version
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_key, encode_record
 
 LEASE = "alerting"
-CHANGES, ACTS = "alert_changes", "alert_acts"
+CHANGES, USER_CHANGES = "alert_changes", "alert_acts"
 IS_UNRETIRED = "retired = toDateTime(3900000000, 'UTC')"
 IS_VALID = f"(is_confirmed OR batch IN (SELECT claim FROM leases WHERE name = '{LEASE}'))"
 
 _COLUMNS = "tenant, kind, key, body, version, batch"
-_NEWS = f"""
+_UPDATES = f"""
 SELECT (SELECT max(epoch) FROM leases WHERE name = '{LEASE}') AS last_epoch,
     arrayReduce('groupBitXor', groupUniqArray(batch)) = {{checksum:UInt64}} AS is_known,
     if(is_known, [], groupUniqArray(batch)) AS batches
-FROM {ACTS} WHERE {IS_UNRETIRED}
+FROM {USER_CHANGES} WHERE {IS_UNRETIRED}
 """
-_ACTS = f"SELECT {_COLUMNS} FROM {ACTS} WHERE {IS_UNRETIRED} AND batch IN {{batches:Array(UInt64)}}"
+_USER_CHANGES = f"SELECT {_COLUMNS} FROM {USER_CHANGES} WHERE {IS_UNRETIRED} AND batch IN {{batches:Array(UInt64)}}"
 _COMMITS = f"SELECT {_COLUMNS} FROM {CHANGES} WHERE epoch BETWEEN {{first:UInt64}} AND {{last:UInt64}}"
 _SETTLED = f"""
 SELECT {_COLUMNS} FROM {CHANGES} WHERE {IS_UNRETIRED} AND epoch <= {{last:UInt64}} AND {IS_VALID}
@@ -43,24 +43,24 @@ class Tables:
         self._decoder = decoder
 
     async def insert(self, versions: Sequence[Version], at: int, epoch: int = 0) -> None:
-        """Insert the changes of an epoch, or acts if there is no epoch. at: the present time."""
+        """Insert the changes of an epoch, or user changes if there is no epoch. at: the present time."""
         columns, block = await to_thread.run_sync(_encode, versions, at, epoch)
-        await self._pool.insert(CHANGES if epoch else ACTS, columns, block)
+        await self._pool.insert(CHANGES if epoch else USER_CHANGES, columns, block)
 
-    async def read_news(self, checksum: int = 0) -> tuple[int, set[int] | None]:
-        """Return the latest epoch, and the batches of all acts that are not retired, or None if they are known.
+    async def read_updates(self, checksum: int = 0) -> tuple[int, set[int] | None]:
+        """Return the latest epoch, and the batches of all user changes that are not retired, or None if they are known.
 
         checksum: XOR of the known batches, whose ids are random.
         """
-        row = await select_row(self._pool, _NEWS, {"checksum": checksum})
+        row = await select_row(self._pool, _UPDATES, {"checksum": checksum})
         return row["last_epoch"], None if row["is_known"] else set(row["batches"])
 
-    async def read_acts(self, batches: Collection[int]) -> tuple[set[int], list[Version]]:
+    async def read_user_changes(self, batches: Collection[int]) -> tuple[set[int], list[Version]]:
         """Return those of the batches that the replica has, and their versions."""
         ids, rows = list(batches), []
         for start in range(0, len(ids), _BATCHES_PER_QUERY):
             parameters = {"batches": ids[start : start + _BATCHES_PER_QUERY]}
-            rows += await select_rows(self._pool, _ACTS, parameters, may_be_large=True)
+            rows += await select_rows(self._pool, _USER_CHANGES, parameters, may_be_large=True)
         return {row["batch"] for row in rows}, await self._decode(rows)
 
     async def read_settled(self, last: int) -> list[Version]:

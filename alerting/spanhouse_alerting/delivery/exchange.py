@@ -96,9 +96,9 @@ class Exchange:
         return text
 
     def conceal(self, *secrets: str) -> None:
-        """Mask these texts in the response. Recipients and libraries quote requests in their errors."""
+        """Mask these strings in the response. Recipients and libraries quote requests in their errors."""
         with self._lock:
-            # Masking a text of a few characters would mangle the response, and reveal the text by that.
+            # Masking a string of a few characters would mangle the response, and reveal the string by that.
             for secret in (secret for secret in secrets if len(secret) > 3):
                 self._secrets.update((secret, json.dumps(secret)[1:-1], quote_plus(secret, errors="replace")))
 
@@ -199,6 +199,6 @@ def single_line(text: str) -> str:
 
 
 def truncate(text: str, length: int) -> str:
-    """Shorten a text to `length` UTF-16 units, in which some services count. They are never fewer than characters."""
+    """Shorten a string to `length` UTF-16 units, in which some services count. They are never fewer than characters."""
     units = text.encode("utf-16-le", "replace")
     return text if len(units) <= 2 * length else units[: 2 * (length - 1)].decode("utf-16-le", "ignore") + "…"

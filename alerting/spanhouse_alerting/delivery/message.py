@@ -1,4 +1,4 @@
-"""A notification as one integration sends it, with the texts of its templates."""
+"""A notification as one integration sends it, with its rendered templates."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ class Message:
             _log.warning("receiver %r: %s", self.notification.receiver, problem)
 
     def shorten(self, text: str, length: int, *, is_incomplete: bool = False) -> str:
-        """Fit a text into the limit of a service, and say so at its end if something is missing."""
+        """Fit a string into the limit of a service, and say so at its end if something is missing."""
         if truncate(text, length) == text and not is_incomplete:
             return text
         count = len(self.notification.alerts) + self.notification.omitted_alerts
@@ -72,7 +72,7 @@ class Message:
         return truncate(text, length - len(note)) + note if length > 2 * len(note) else truncate(text, length)
 
     def shorten_values(self, values: Mapping[str, object], max_bytes: int) -> dict[str, object]:
-        """Shorten the longest values until all fit into a size as JSON. A shortened list or object becomes a text."""
+        """Shorten the longest values until all fit into a size as JSON. A shortened list or object becomes a string."""
         shortened, length = dict(values), max_bytes
         texts = {name: value if isinstance(value, str) else json.dumps(value) for name, value in values.items()}
         while length > 1 and len(encode_json(shortened)) > max_bytes:
@@ -166,5 +166,5 @@ def format_time(milliseconds: int) -> str:
 
 
 def without_empty(**fields: object) -> dict[str, object]:
-    """Return the fields that have a value. Services reject empty texts in optional fields."""
+    """Return the fields that have a value. Services reject empty strings in optional fields."""
     return {name: value for name, value in fields.items() if value not in ("", None, [])}

@@ -100,7 +100,7 @@ class RuleEvaluator:
         statuses = await to_thread.run_sync(self._conclude, due_groups, tracker, duration, now)
 
         changed_groups = {alert.group for alert in tracker.versions}
-        changes = [new for new in statuses if new.key in changed_groups or _is_news(new, committed.get(new.key))]
+        changes = [new for new in statuses if new.key in changed_groups or _is_update(new, committed.get(new.key))]
         self._committed_at = {key: status.evaluated_at for key, status in committed.items()}
         self._committed_at |= {status.key: status.evaluated_at for status in changes}
         self.statuses = previous | {status.key: status for status in statuses}
@@ -205,7 +205,7 @@ def _deleted_statuses(groups: Mapping[str, RuleGroup], state: TenantState) -> li
     return [status for key, status in state[GroupStatus].items() if key not in groups and status.deleted_at is None]
 
 
-def _is_news(status: GroupStatus, committed: GroupStatus | None) -> bool:
+def _is_update(status: GroupStatus, committed: GroupStatus | None) -> bool:
     """Return whether a status has to be committed although no alert has changed.
 
     A new leader repeats the instants since the committed status. They changed nothing, so they change nothing again.

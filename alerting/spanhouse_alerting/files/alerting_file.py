@@ -76,7 +76,7 @@ class Heartbeat(Section):
 
 
 class TenantSection(Section):
-    """The settings of one tenant. docs/guides/alerting.md explains the keys."""
+    """The settings of one tenant. docs/reference/alerting.md explains the keys."""
 
     rule_files: tuple[RelativePath, ...] = ()
     config_file: RelativePath | None = None

@@ -118,7 +118,7 @@ class Integration(SectionWithSecrets):
         return hashlib.sha256(ascii(address).encode()).hexdigest()[:4]
 
     def templates(self) -> Iterator[str]:
-        """Yield all texts that can contain templates."""
+        """Yield all strings that can contain templates."""
         yield from _texts(self.model_dump(exclude={"http_config", "tls_config"}))
         yield from (secret.get_secret_value() for key in self.template_secrets if (secret := getattr(self, key)))
 

@@ -60,8 +60,8 @@ async def list_alerts(alerting: Alerting, context: RequestContext, parameters: A
 
     if at < now:
         versions = await alerting.journal.history(tenant, Alert, at, at, limit=MAX_VERSIONS)
-        acts = await alerting.journal.history(tenant, Acknowledgement, at, at, limit=MAX_VERSIONS)
-        acknowledgements = {act.key: act for _, act in acts}
+        acks = await alerting.journal.history(tenant, Acknowledgement, at, at, limit=MAX_VERSIONS)
+        acknowledgements = {ack.key: ack for _, ack in acks}
         selected = sorted(filter(includes, {alert.key: alert for _, alert in versions}.values()), key=alert_order)
         return AlertsAnswer(
             alerts=[alert_answer(alert, acknowledgements, at) for alert in selected[: parameters.limit]],

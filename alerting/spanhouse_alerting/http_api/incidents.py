@@ -63,7 +63,7 @@ async def get_incident(
     period = incident.started_at, min(now, (incident.ended_at or now) + RESOLVED_RETENTION)
     keys = incident.alerts[:_MAX_ALERTS]
     alert_versions = await history(tenant, Alert, *period, keys=keys, limit=MAX_VERSIONS)
-    acts = await history(tenant, Acknowledgement, *period, keys=[incident.id, *keys], limit=MAX_VERSIONS)
+    acks = await history(tenant, Acknowledgement, *period, keys=[incident.id, *keys], limit=MAX_VERSIONS)
     messages = await history(tenant, Notification, *period, limit=_MAX_NOTIFICATION_VERSIONS)
 
     alerts = [*(alert for _, alert in alert_versions), *(state[Alert][key] for key in keys if key in state[Alert])]
@@ -76,7 +76,7 @@ async def get_incident(
     events = [
         *_incident_events(incident, versions),
         *_alert_events(episodes),
-        *_other_events((act for _, act in acts), notifications),
+        *_other_events((ack for _, ack in acks), notifications),
     ]
     latest = sorted({alert.key: alert for alert in episodes}.values(), key=alert_order)
     return IncidentDetailsAnswer(
@@ -153,11 +153,11 @@ def _alert_events(alerts: Iterable[Alert]) -> Iterator[EventAnswer]:
             yield EventAnswer(at=alert.resolved_at, type="resolved", text=f"{name} resolved: {alert.resolution}")
 
 
-def _other_events(acts: Iterable[Acknowledgement], notifications: Iterable[Notification]) -> Iterator[EventAnswer]:
-    for act in dict.fromkeys(acts):
-        text = "Acknowledged" if act.until > act.at else "Acknowledgement withdrawn"
-        text += (f" by {act.by}" if act.by else "") + (f": {act.comment}" if act.comment else "")
-        yield EventAnswer(at=act.at, type="acknowledged", text=text)
+def _other_events(acks: Iterable[Acknowledgement], notifications: Iterable[Notification]) -> Iterator[EventAnswer]:
+    for ack in dict.fromkeys(acks):
+        text = "Acknowledged" if ack.until > ack.at else "Acknowledgement withdrawn"
+        text += (f" by {ack.by}" if ack.by else "") + (f": {ack.comment}" if ack.comment else "")
+        yield EventAnswer(at=ack.at, type="acknowledged", text=text)
     for notification in notifications:
         text = f"Notification to {notification.receiver}: {notification.outcome}"
         yield EventAnswer(at=notification.finished_at or notification.created_at, type="notified", text=text)

@@ -1,4 +1,4 @@
-"""The search for the node at which an incident began."""
+"""The search for the map node at which an incident began."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A limited sample of traces, and the nodes at which they fail or spend their time."""
+"""A limited sample of traces, and the map nodes at which they fail or spend their time."""
 
 from __future__ import annotations
 

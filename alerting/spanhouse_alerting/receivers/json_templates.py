@@ -1,4 +1,4 @@
-"""JSON documents whose texts are templates, such as the `payload` of a webhook."""
+"""JSON documents whose strings are templates, such as the `payload` of a webhook."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def render_json(value: object, message: Message, *, converts_scalars: bool, is_d
     text = message.render(value, message.subject, json=is_structure)
     with suppress(ValueError, RecursionError):
         parsed = json.loads(text)
-        # The version 1.10 and the commit 12e345 must not change. Neither must a text that is not the result of toJson.
+        # The version 1.10 and the commit 12e345 must not change. Nor must a string that is not the result of toJson.
         is_exact = json.dumps(parsed, allow_nan=False) == text.strip()
         is_scalar = "toJson" in value if isinstance(parsed, str) else converts_scalars and is_exact
         return parsed if is_scalar or isinstance(parsed, dict | list) else text

@@ -107,7 +107,7 @@ class SlackConfig(HttpIntegration):
             yield ("update_message",), "this key has no effect: each notification is a new message"
 
     def send(self, message: Message) -> str:
-        # Slack interprets markup only in texts. Addresses and names need the original labels.
+        # Slack interprets markup only in text fields. Addresses and names need the original labels.
         markup = message.escaped(escape_slack)
         image_url = message.render(self.image_url)
         attachment = without_empty(

@@ -1,11 +1,11 @@
 """Dispatch, which decides when the receiver of a group is notified.
 
-- A new group waits `group_wait`. Further news waits as long, and until `group_interval` after the last notification.
+- A new group waits `group_wait`. Further updates wait as long, and until `group_interval` after the last notification.
 - When all alerts of a group have resolved, the notification follows after `group_wait`.
 - When a silence ends and its alert still fires, the notification is due at once.
-- Without news, the notification is repeated after `repeat_interval`, unless all alerts are acknowledged.
+- Without updates, the notification is repeated after `repeat_interval`, unless all alerts are acknowledged.
 - A receiver that was told of an alert is always told of its end; if the alert is suppressed then, afterwards.
-- A flapping alert counts as firing. That it begins and ceases to flap is news.
+- A flapping alert counts as firing. That it begins and ceases to flap is an update.
 """
 
 from __future__ import annotations
@@ -108,7 +108,7 @@ def _due_at(members: Sequence[Member], group: NotificationGroup | None) -> int |
     visible = [member for member in members if not member.is_suppressed]
     if any(member.is_urgent for member in visible):
         return 0
-    changes = [member.changed_at for member in visible if member.is_news]
+    changes = [member.changed_at for member in visible if member.is_update]
     if group is None or not any(member.announced for member in members):
         return min(changes) + node.group_wait if changes else None
     instants = []
@@ -117,7 +117,7 @@ def _due_at(members: Sequence[Member], group: NotificationGroup | None) -> int |
         instants.append(max(min(changes) + wait, group.notified_at + node.group_interval))
         if all(member.phase == "resolved" for member in members):
             instants.append(max(changes) + node.group_wait)
-    if any(not member.is_news and not member.is_acknowledged for member in visible):
+    if any(not member.is_update and not member.is_acknowledged for member in visible):
         instants.append(group.notified_at + max(node.repeat_interval, node.group_interval))
     return min(instants, default=None)
 
@@ -127,12 +127,12 @@ def _notification(
 ) -> Notification:
     identity = members[0].group
     visible = [member for member in members if not member.is_suppressed]
-    news = [member for member in visible if member.is_news]
+    fresh = [member for member in visible if member.is_update]
     alerts = by_importance(member.alert for member in sorted(visible, key=lambda member: member.key))
     incident = _common_incident([member.alert for member in visible], state)
     # Neither the clock nor the incident has a part, so every leader and every member derives the same id.
-    facts = {member.key: f"{member.phase} {member.alert.fired_at} {member.withdrawals}" for member in news or visible}
-    repeated_id = group.notification_id if group and not news else ""
+    facts = {member.key: f"{member.phase} {member.alert.fired_at} {member.withdrawals}" for member in fresh or visible}
+    repeated_id = group.notification_id if group and not fresh else ""
     place = {"receiver": identity.receiver, "route": identity.route, **tenant_field(tenant)}
     notification_id = fingerprint({**facts, **place, "repeats": repeated_id})
     while notification_id in state[Notification]:  # Another program can send an alert again with the same start.
@@ -148,7 +148,7 @@ def _notification(
         title=incident.title if incident else "",
         cause=incident.cause.summary if incident and incident.cause else "",
         retry_interval=members[0].node.group_interval,
-        changes=tuple(_change(member, group, now) for member in news or visible),
+        changes=tuple(_change(member, group, now) for member in fresh or visible),
         route_labels=members[0].node.labels,
         alertmanager_reason=_alertmanager_reason(members, visible),
     )
@@ -156,7 +156,7 @@ def _notification(
 
 def _change(member: Member, group: NotificationGroup | None, now: int) -> Change:
     start = member.alert.fired_at or 0
-    if member.is_news:
+    if member.is_update:
         since = member.changed_at if member.announced or member.withdrawals else start
     else:  # Members repeat at different times.
         since = now if member.is_urgent or group is None else (group.notified_at + now) // 2
@@ -180,7 +180,7 @@ def _common_incident(alerts: Sequence[Alert], state: TenantState) -> Incident | 
 
 
 def _reason(visible: Sequence[Member]) -> Reason:
-    changes = {(member.announced, member.phase) for member in visible if member.is_news}
+    changes = {(member.announced, member.phase) for member in visible if member.is_update}
     if visible[0].node.escalation and any(announced is None for announced, _ in changes):
         return "escalated"
     if any(phase == "flapping" for _, phase in changes):
@@ -198,7 +198,7 @@ def _alertmanager_reason(members: Sequence[Member], visible: Sequence[Member]) -
         return ALL_RESOLVED
     if not any(member.announced for member in members):
         return FIRST_NOTIFICATION
-    if any(member.is_news or member.is_urgent for member in firing):
+    if any(member.is_update or member.is_urgent for member in firing):
         return NEW_ALERTS
     return SOME_RESOLVED if len(firing) < len(visible) else REPETITION
 
@@ -208,10 +208,10 @@ def _record_announcement(
 ) -> NotificationGroup:
     """Put what a notification says into the announcements of its alerts, and return the new version of its group."""
     identity = members[0].group
-    # For the recipient, the whole group ends. Alerts that are suppressed and still fire will therefore be news again.
+    # For the recipient, the whole group ends. Alerts that are suppressed and still fire are therefore announced again.
     is_resolved = notification.status == "resolved"
     for member in members:
-        if (is_resolved and member.announced) if member.is_suppressed else member.is_news:
+        if (is_resolved and member.announced) if member.is_suppressed else member.is_update:
             announcement = changed.get(member.key) or state[Announcement][member.key]
             announced = {**announcement.announced, identity.id: member.phase}
             if is_resolved or member.phase == "resolved":

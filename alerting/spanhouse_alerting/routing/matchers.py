@@ -98,7 +98,7 @@ def _unquote(text: str) -> str:
 
 def _parse_list(items: object) -> object:
     if not isinstance(items, list | tuple) or not all(isinstance(item, str | Matcher) for item in items):
-        raise ValueError("""matchers are a list of texts, such as ['severity="critical"']""")
+        raise ValueError("""matchers are a list of strings, such as ['severity="critical"']""")
     return tuple(matcher for item in items for matcher in (parse_matchers(item) if isinstance(item, str) else [item]))
 
 
@@ -107,4 +107,4 @@ Matchers = Annotated[
     BeforeValidator(_parse_list),
     PlainSerializer(lambda matchers: [str(matcher) for matcher in matchers]),
 ]
-"""Matchers, which files write as a list of texts."""
+"""Matchers, which files write as a list of strings."""

@@ -35,7 +35,7 @@ class Member:
     withdrawals: int
 
     @property
-    def is_news(self) -> bool:
+    def is_update(self) -> bool:
         return self.phase != self.announced
 
 

@@ -50,7 +50,7 @@ class Announcement(Record):
     changed_at: when dispatch saw its phase change or its suppression end. announced: the phase that each group has
     reported, unless that was `resolved`. missed_by: receivers that must still hear that it fired in the past.
     hold: what suppresses it. released_at: when a suppression last ended. withdrawals: how often a group has ended
-    while it was suppressed, after which it is news again.
+    while it was suppressed, after which it is an update again.
     """
 
     kind: ClassVar[str] = "announcement"

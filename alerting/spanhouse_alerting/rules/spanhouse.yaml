@@ -1,4 +1,4 @@
-# Rules for the metrics of Spanhouse itself (docs/operate/monitoring.md), which it stores under the tenant `_spanhouse`.
+# Rules for the metrics of Spanhouse itself (docs/reference/own-metrics.md), stored under the tenant `_spanhouse`.
 # To use them with Prometheus, add this file to `rule_files`, and scrape Spanhouse with the job name `spanhouse`.
 # Rules use `rate` even for rare events, because those with the same function and window share one query.
 groups:
@@ -82,7 +82,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: The log of {{ $labels.instance }} is almost full
+      summary: The WAL of {{ $labels.instance }} is almost full
       description: At log_quota, requests are rejected as retryable. Check why data is not stored.
   # Bursts that are stored again within five minutes do not count.
   - alert: SpanhouseQuotaReachedWithinAnHour
@@ -91,7 +91,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: The log of {{ $labels.instance }} will be full within an hour
+      summary: The WAL of {{ $labels.instance }} will be full within an hour
       description: Estimated from the last 15 minutes. Check whether data is stored, or increase log_quota.
   # Merges need space for some minutes, and release it again.
   - alert: SpanhouseDiskNear
@@ -110,7 +110,7 @@ groups:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.instance }} cannot read a segment of its log"
+      summary: "{{ $labels.instance }} cannot read a segment of its WAL"
       description: >-
         Acknowledged data is not stored. Check file permissions and the disk; the log of Spanhouse shows the file, which
         is read again after the next start.

@@ -19,7 +19,7 @@ from spanhouse_alerting.state import TenantState
 _TOLERANCE = 300_000
 _PATIENCE = 3_600_000
 _RETENTION = 7 * 86_400_000
-_OBSOLETE = "the primary did not send it within an hour, and it is no longer news"
+_OBSOLETE = "the primary did not send it within an hour, and it is out of date"
 
 
 class _Delivery(NamedTuple):

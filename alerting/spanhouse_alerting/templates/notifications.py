@@ -49,7 +49,7 @@ class NotificationTemplates:
             self._definitions |= _parse(text)[1]
 
     def check(self, text: str) -> None:
-        """Raise TemplateError if a text cannot be parsed, or leads to a template that is not defined."""
+        """Raise TemplateError if a template cannot be parsed, or leads to a template that is not defined."""
         template, own_definitions = _parse(text)
         definitions = {**self._definitions, **own_definitions}
         pending, seen = [template], set()
@@ -64,7 +64,7 @@ class NotificationTemplates:
                     pending.append(definitions[include.name])
 
     def find_problems(self, text: str) -> list[str]:
-        """Return the mistakes that would make a text fail, in all its branches and the definitions that it includes."""
+        """Return the mistakes that would make a template fail, in all its branches and included definitions."""
         return self._inspect(text)[0]
 
     def find_route_label_problems(self, labels: Labels) -> Iterator[tuple[str, str]]:
@@ -80,7 +80,7 @@ class NotificationTemplates:
             yield from ((name, f"the route labels form a cycle: {' -> '.join(cycle)}") for name in cycle[:-1])
 
     def _inspect(self, text: str) -> tuple[list[str], list[str]]:
-        """Return the problems of a text, and the route labels that it refers to."""
+        """Return the problems of a template, and the route labels that it refers to."""
         try:
             template, own_definitions = _parse(text)
         except TemplateError as error:
@@ -103,7 +103,7 @@ class NotificationTemplates:
         json: bool = False,
         escape: Callable[[str], str] | None = None,
     ) -> str:
-        """Expand a text. Raises TemplateError.
+        """Expand a template. Raises TemplateError.
 
         html, json: escape values for this format. escape: applied to the values that it writes, except for
         the parts that come from string constants, `safeHtml` or `safeUrl`.

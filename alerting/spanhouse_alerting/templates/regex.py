@@ -16,7 +16,7 @@ _CONTINUATION_BYTES = range(0x80, 0xC0)
 
 
 def matches(pattern: str, text: str) -> bool:
-    """Return whether a part of a text matches."""
+    """Return whether a part of a string matches."""
     return _search(_compile(pattern), encode(text), 0) is not None
 
 
@@ -48,7 +48,7 @@ def replace_all(pattern: str, replacement: str, text: str) -> str:
 
 
 def _character_offsets(text: str, data: bytes) -> Sequence[int]:
-    """Return the offset in a text for each offset in its bytes."""
+    """Return the offset in a string for each offset in its bytes."""
     if len(text) == len(data):
         return range(len(data) + 1)
     return list(accumulate((byte not in _CONTINUATION_BYTES for byte in data), initial=0))

@@ -52,13 +52,13 @@ _environment: ContextVar[_Environment] = ContextVar("environment")
 
 
 def check_rule_template(text: str) -> None:
-    """Raise TemplateError if a text cannot be parsed."""
+    """Raise TemplateError if a template cannot be parsed."""
     if "{{" in text:
         _parse(text)
 
 
 def find_rule_template_problems(text: str, check_query: Callable[[str], Sequence[str]]) -> list[str]:
-    """Return the mistakes that would make a text fail, in all its branches. Raises TemplateError for its syntax.
+    """Return the mistakes that would make a template fail, in all its branches. Raises TemplateError for its syntax.
 
     check_query: returns the problems of a PromQL expression, and raises QueryError if it cannot be parsed.
     """

@@ -29,7 +29,7 @@ _NUMBERS = {"1": "month", "2": "day", "3": "hour", "4": "minute", "5": "second"}
 
 
 def parse_time(layout: str, text: str) -> Time:
-    """Return the time that a text has in a layout, by default in UTC. Raises ValueError."""
+    """Return the time that a string in a layout stands for, by default in UTC. Raises ValueError."""
     try:
         return _time(_read_fields(layout, text))
     except ValueError:

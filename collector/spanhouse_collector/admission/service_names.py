@@ -1,4 +1,4 @@
-"""Renaming of services whose name is only unique within their `service.namespace` (docs/guides/sending-data.md).
+"""Renaming of services whose name is only unique within their `service.namespace` (docs/reference/ingest.md).
 
 This happens before the write-ahead log, so that a repeated insert stores the same rows, and no table or query needs
 the namespace. Protobuf's C parser extracts the resources of a request without decoding its spans.
@@ -101,7 +101,7 @@ class ServiceNames:
 
 
 def _read_identity(resource: bytes) -> tuple[str, str]:
-    """Return name and namespace of a service, or empty texts if one is missing or the name has the namespace."""
+    """Return name and namespace of a service, or empty strings if one is missing or the name has the namespace."""
     try:
         message = Resource.FromString(resource)
     except DecodeError:

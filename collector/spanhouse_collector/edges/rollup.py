@@ -121,7 +121,7 @@ class EdgeRollup(BackgroundJob):
         self._postponed_spans = 0
         self._last_tier_step = 0
         self._tiers_until = 0
-        self._earliest_change: int | None = None  # since the last step of the tiers
+        self._earliest_change: int | None = None  # since the last step of the rollup tiers
 
     async def step(self) -> list[Unit]:
         """Update the service map's edges for all minutes in which they may have changed, and return these minutes."""

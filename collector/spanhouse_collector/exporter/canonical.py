@@ -23,7 +23,7 @@ def canonicalize_request(signal: OtlpSignal, body: bytes) -> bytes:
 
 
 def canonicalize_frame(signal: OtlpSignal, data: memoryview, frame: Frame) -> bytes | None:
-    """Convert the request in a frame of a log segment. Return it as a new frame, or None if nothing changes."""
+    """Convert the request in a frame of a WAL segment. Return it as a new frame, or None if nothing changes."""
     original_body = bytes(data[frame.body : frame.end])
     body = canonicalize_request(signal, original_body)
     if body == original_body:

@@ -1,4 +1,4 @@
-"""Record of inserted log segments, which keeps a segment from being stored twice in ClickHouse.
+"""Record of inserted WAL segments, which keeps a segment from being stored twice in ClickHouse.
 
 ClickHouse ignores data that is inserted again, but only if the first insert is among the last 10,000 parts of a table
 (`non_replicated_deduplication_window`). A segment makes up to 31 parts, so ClickHouse recognizes at least the last 320
@@ -27,7 +27,7 @@ _REWRITE_INTERVAL = 64  # stored segments
 
 
 class DeduplicationWindow:
-    """Records which log segments were inserted into ClickHouse, or may have been.
+    """Records which WAL segments were inserted into ClickHouse, or may have been.
 
     A file keeps the records for the next start. The file has a line for each event: `?NAME` for the first attempt to
     insert a segment, `NAME` once it is stored, `-NAME` if it will not be stored under this name. Methods run in the
@@ -65,7 +65,7 @@ class DeduplicationWindow:
 
     @property
     def overtaking_token(self) -> str | None:
-        """The name of the last log segment that was inserted before older ones, perhaps by an earlier process."""
+        """The name of the last WAL segment that was inserted before older ones, perhaps by an earlier process."""
         try:
             return self._overtaking_path.read_text("ascii", "replace") or None
         except FileNotFoundError:
@@ -75,7 +75,7 @@ class DeduplicationWindow:
             return None
 
     def record_overtaking(self, segment: Segment) -> bool:
-        """Record on disk that a log segment is inserted before older ones, and return whether this succeeded.
+        """Record on disk that a WAL segment is inserted before older ones, and return whether this succeeded.
 
         After a crash this segment has to be inserted first, while ClickHouse still recognizes it.
         """
@@ -95,7 +95,7 @@ class DeduplicationWindow:
         return True
 
     def record_attempt(self, segment: Segment) -> int:
-        """Record that a log segment is about to be inserted.
+        """Record that a WAL segment is about to be inserted.
 
         Return how many segments were stored since its first attempt, up to `MAX_SEGMENTS`. If the segment was stored,
         but its file reappeared after a power failure, the count starts when it was stored.
@@ -117,12 +117,12 @@ class DeduplicationWindow:
             self._warn(error)
 
     def discard(self, segment: Segment) -> None:
-        """Forget the insert attempts of a log segment that will not be inserted under this name again."""
+        """Forget the insert attempts of a WAL segment that will not be inserted under this name again."""
         if segment.token in self._attempts:
             self._record(f"-{segment.token}")
 
     def remove_stored(self, segment: Segment) -> None:
-        """Record that a log segment is stored in ClickHouse, and delete its file.
+        """Record that a WAL segment is stored in ClickHouse, and delete its file.
 
         Raises OSError if the file remains. The deletion is synced to disk, because ClickHouse does not sync its
         deduplication log. If the file reappeared after a power failure, its data could be stored twice.

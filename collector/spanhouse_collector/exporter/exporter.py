@@ -38,12 +38,12 @@ _Replacements = list[Segment] | None
 
 
 class Exporter:
-    """Inserts log segments one at a time, and retries failures."""
+    """Inserts WAL segments one at a time, and retries failures."""
 
     def __init__(
         self,
         signal: OtlpSignal,
-        log: WriteAheadLog,
+        wal: WriteAheadLog,
         store: Store,
         quarantine: Quarantine,
         metrics: SignalMetrics,
@@ -52,7 +52,7 @@ class Exporter:
         window: DeduplicationWindow,
     ) -> None:
         self._signal = signal
-        self._log = log
+        self._wal = wal
         self._store = store
         self._isolation = FaultIsolation(signal, store, quarantine)
         self._metrics = metrics
@@ -71,10 +71,10 @@ class Exporter:
         return self._error or self._shards.error
 
     async def run(self) -> None:
-        """Export until the log is closed and empty, or until `stop`. Cancelling does not interrupt an insert."""
+        """Export until the WAL is closed and empty, or until `stop`. Cancelling does not interrupt an insert."""
         self._loop = asyncio.get_running_loop()
         try:
-            while not self._stopping.is_set() and (entry := await self._log.queue.take()):
+            while not self._stopping.is_set() and (entry := await self._wal.queue.take()):
                 segment, is_ahead = entry
                 if self._shards.must_wait(segment):
                     self._waiting_for_shards.append(segment)
@@ -93,20 +93,20 @@ class Exporter:
     def _retry_waiting_segments(self) -> None:
         segments, self._waiting_for_shards = self._waiting_for_shards, []
         for segment in segments:
-            self._log.retry(segment)
+            self._wal.retry(segment)
 
     async def _export(self, segment: Segment, *, is_ahead: bool) -> None:
         """Try to insert a segment until it is stored or replaced. is_ahead: whether older segments still wait."""
         while not self._stopping.is_set():
             try:
                 replacements = await to_thread.run_sync(self._insert, segment, is_ahead, limiter=self._insert_limiter)
-            except Exception as error:  # any error, because without the exporter the log would only grow
+            except Exception as error:  # any error, because without the exporter the WAL would only grow
                 self._record_failure(segment, error)
                 await self._pause()
                 continue
-            self._log.replace(segment, replacements)
+            self._wal.replace(segment, replacements)
             if segment in replacements and not self._shards.must_wait(segment):
-                await self._pause(self._log.queue.has_fresh)
+                await self._pause(self._wal.queue.has_fresh)
             return
 
     def _insert(self, segment: Segment, is_ahead: bool) -> list[Segment]:

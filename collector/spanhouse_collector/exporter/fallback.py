@@ -34,13 +34,13 @@ GROUP BY tenant, minute, arrived
 
 
 def count_stored_spans(store: Store, frames: Sequence[Frame]) -> int:
-    """Return how many spans of a log segment were inserted as a native block. Raises StoreError."""
+    """Return how many spans of a WAL segment were inserted as a native block. Raises StoreError."""
     (row,) = store.rows(f"SELECT count() AS spans {_SEGMENT_SPANS}", {"arrived": frames[0].received_at})
     return int(row["spans"])
 
 
 def count_valid_spans(data: memoryview, frames: Sequence[Frame]) -> int:
-    """Return how many spans the block of a log segment has. Unlike `Frame.items`, this includes too old ones."""
+    """Return how many spans the block of a WAL segment has. Unlike `Frame.items`, this includes too old ones."""
     return sum(
         has_valid_ids(span)
         for frame in frames
@@ -51,7 +51,7 @@ def count_valid_spans(data: memoryview, frames: Sequence[Frame]) -> int:
 
 
 def insert_other_tables(store: Store, token: str, data: memoryview, frames: Sequence[Frame]) -> None:
-    """Insert the missing rows of a log segment whose spans are stored, except `rejects`. Raises StoreError or OSError.
+    """Insert the missing rows of a WAL segment whose spans are stored, except `rejects`. Raises StoreError or OSError.
 
     The inserts have the same tables and token as the native blocks, so ClickHouse skips those that it has.
     """

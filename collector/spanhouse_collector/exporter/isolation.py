@@ -28,7 +28,7 @@ _MAX_CONSECUTIVE_REFUSALS = 20
 
 @dataclass(slots=True)
 class _MemoryFailures:
-    """How often ClickHouse ran out of memory while inserting a log segment.
+    """How often ClickHouse ran out of memory while inserting a WAL segment.
 
     stored_before: number of other segments that were stored before the first failure.
     """
@@ -40,7 +40,7 @@ class _MemoryFailures:
 class FaultIsolation:
     """Finds requests that ClickHouse cannot store, and moves them to the quarantine directory.
 
-    A log segment that ClickHouse refuses is first rewritten as the protobuf library would write it. If it is refused
+    A WAL segment that ClickHouse refuses is first rewritten as the protobuf library would write it. If it is refused
     again, or exceeds the memory limit several times, it is split in halves, and so on down to single requests. A single
     request that is refused goes to quarantine at once. One that exceeds the memory limit goes there only if other
     segments were stored meanwhile. Segments that are too large for a proxy are split at once.
@@ -64,7 +64,7 @@ class FaultIsolation:
         self._memory_failures.pop(segment.token, None)
 
     def replace(self, segment: Segment, error: StoreError) -> list[Segment]:
-        """Return the log segments to export instead of a segment whose insert failed.
+        """Return the WAL segments to export instead of a segment whose insert failed.
 
         These are the rewritten segment or its two halves, none if the data was moved to quarantine, or the same segment
         if it should be retried later. Raises `error` if the data is not the cause.
@@ -88,7 +88,7 @@ class FaultIsolation:
         return self._split_or_quarantine(segment, error, is_data_at_fault=has_stored_others)
 
     def quarantine_if_stored(self, segment: Segment) -> bool:
-        """Move a log segment to quarantine if at least a part of it is stored, and return whether this was done.
+        """Move a WAL segment to quarantine if at least a part of it is stored, and return whether this was done.
 
         Used if the first insert was so long ago that ClickHouse may no longer recognize the segment, and would store it
         twice. Raises StoreError.
@@ -101,7 +101,7 @@ class FaultIsolation:
         return True
 
     def quarantine_partial(self, segment: Segment, frames: Sequence[Frame], reason: str) -> None:
-        """Move a partly stored log segment to quarantine, because another insert could store spans twice."""
+        """Move a partly stored WAL segment to quarantine, because another insert could store spans twice."""
         logger.error("segment %s: %s, moving it to quarantine", segment.path.name, reason)
         self._move_to_quarantine(segment, Counter(frame.tenant for frame in frames), QuarantineKind.PARTIAL, reason)
 

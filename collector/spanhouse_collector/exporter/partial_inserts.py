@@ -1,4 +1,4 @@
-"""Detection of log segments that are partly stored in ClickHouse although their insert failed.
+"""Detection of WAL segments that are partly stored in ClickHouse although their insert failed.
 
 An insert writes to several tables, one after the other. If it fails late, a retry with the same deduplication token
 continues, but with another token it would store the spans again. All spans of a day are stored, or none. A single
@@ -53,7 +53,7 @@ SETTINGS skip_unavailable_shards = 1
 
 
 def are_spans_stored(signal: OtlpSignal, store: Store, data: memoryview, frames: Sequence[Frame]) -> bool:
-    """Return whether ClickHouse has the spans of a log segment.
+    """Return whether ClickHouse has the spans of a WAL segment.
 
     Always returns False for metrics, which may be stored twice. Looks for the first and last span of up to 500
     requests, on the day that most of these spans belong to. Raises StoreError.
@@ -82,7 +82,7 @@ def may_have_forgotten(store: Store, age: float, shards: Collection[int] | None)
 
 
 def have_shards_spans(store: Store, frames: Sequence[Frame], shards: Collection[int]) -> bool:
-    """Return whether one of some shards of a cluster has spans of a log segment. See `_is_true_anywhere`."""
+    """Return whether one of some shards of a cluster has spans of a WAL segment. See `_is_true_anywhere`."""
     return _is_true_anywhere(store, _SEGMENT_SPANS, shards, arrived=frames[0].received_at)
 
 

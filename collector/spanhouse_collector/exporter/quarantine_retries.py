@@ -21,12 +21,12 @@ _INTERVAL = 1.0
 class QuarantineRetries:
     """Checks every second for files that an operator selected with `spanhouse quarantine retry`, and stores them again.
 
-    A file becomes a log segment under its former name, so that ClickHouse recognizes data that it has already.
+    A file becomes a WAL segment under its former name, so that ClickHouse recognizes data that it has already.
     """
 
-    def __init__(self, quarantine: Quarantine, log: WriteAheadLog) -> None:
+    def __init__(self, quarantine: Quarantine, wal: WriteAheadLog) -> None:
         self._quarantine = quarantine
-        self._log = log
+        self._wal = wal
         self._stopping = anyio.Event()
         self._error: str | None = None
 
@@ -48,21 +48,21 @@ class QuarantineRetries:
 
     async def _queue_files(self) -> None:
         for path in await to_thread.run_sync(self._quarantine.retry_paths):
-            segment = await to_thread.run_sync(self._move_to_log, path)
+            segment = await to_thread.run_sync(self._move_to_wal, path)
             if segment is not None:
-                self._log.add_quarantined(segment)
+                self._wal.add_quarantined(segment)
                 logger.info("segment %s: taken out of quarantine, storing it again", segment.path.name)
 
-    def _move_to_log(self, path: Path) -> Segment | None:
-        """Move a quarantined file into the log. If it is damaged, put it back and return None."""
+    def _move_to_wal(self, path: Path) -> Segment | None:
+        """Move a quarantined file into the WAL. If it is damaged, put it back and return None."""
         data, frames, damage = read_segment(path)
         if damage or not frames:
             reason = "damaged while in quarantine"
             self._quarantine.add(f"{path.stem}.torn", data, kind=QuarantineKind.DAMAGED, reason=reason)
             path.unlink()
             return None
-        segment_path = self._log.directory / f"{path.stem}{SEGMENT_SUFFIX}"
+        segment_path = self._wal.directory / f"{path.stem}{SEGMENT_SUFFIX}"
         path.rename(segment_path)
-        sync_directory(self._log.directory)
+        sync_directory(self._wal.directory)
         self._quarantine.remove_metadata(path)
         return Segment(segment_path, len(data), sum(frame.items for frame in frames), was_quarantined=True)

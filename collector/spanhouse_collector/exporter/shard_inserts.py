@@ -1,4 +1,4 @@
-"""Inserts of log segments into the shards of a cluster, side by side.
+"""Inserts of WAL segments into the shards of a cluster, side by side.
 
 Each shard takes one segment at a time, and repeats it until it is stored. So only the inserts of other collectors can
 make ClickHouse forget its token. Meanwhile, other segments are only inserted into the other shards.

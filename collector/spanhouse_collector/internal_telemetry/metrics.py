@@ -1,4 +1,4 @@
-"""The Prometheus metrics that the collector reports about itself. docs/operate/monitoring.md is generated from them."""
+"""The collector's own Prometheus metrics. docs/reference/own-metrics.md is generated from them."""
 
 from __future__ import annotations
 
@@ -107,13 +107,13 @@ class CollectorMetrics(DeclaredMetrics):
     group_requests = histogram(
         "spanhouse_log_group_requests",
         "requests",
-        "Requests that were written to the log together, and with `log_sync: always` share one fsync.",
+        "Requests that were written to the WAL together, and with `log_sync: always` share one fsync.",
         (1, 2, 4, 8, 16, 32, 64, 128, 256, 512),
     )
     write_seconds = histogram(
         "spanhouse_log_write_seconds", "seconds", "Time to write such a group, including its fsync.", _SHORT
     )
-    fsync_seconds = histogram("spanhouse_log_fsync_seconds", "seconds", "Time to fsync the log.", _SHORT)
+    fsync_seconds = histogram("spanhouse_log_fsync_seconds", "seconds", "Time to fsync the WAL.", _SHORT)
     write_failures = counter(
         "spanhouse_log_write_failures_total",
         "groups",
@@ -149,7 +149,7 @@ class CollectorMetrics(DeclaredMetrics):
         ("signal",),
     )
     free_disk_bytes = gauge(
-        "spanhouse_log_disk_free_bytes", "bytes", "Free space on the disk of the log; NaN if it is unknown."
+        "spanhouse_log_disk_free_bytes", "bytes", "Free space on the disk of the WAL; NaN if it is unknown."
     )
     disk_reserve = gauge(
         "spanhouse_log_disk_reserve_bytes",
@@ -214,7 +214,7 @@ class CollectorMetrics(DeclaredMetrics):
     quarantined_requests = counter(
         "spanhouse_frames_quarantined_total",
         "requests",
-        "Requests and damaged ranges of the log that were moved to quarantine.",
+        "Requests and damaged ranges of the WAL that were moved to quarantine.",
         ("tenant", "reason"),
     )
     quarantine_files = gauge(

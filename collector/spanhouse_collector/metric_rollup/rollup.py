@@ -163,7 +163,7 @@ class MetricRollup(BackgroundJob):
         await self._wait_for_replicas(table)
 
     async def _wait_for_replicas(self, table: str) -> None:
-        """Wait until the next tier and the queries of users can read the new rows from any replica."""
+        """Wait until the next rollup tier and the queries of users can read the new rows from any replica."""
         if not await self._store.queries.wait_for_replicas(table, _REPLICA_WAIT_SECONDS):
             raise StoreUnavailable(f"a replica of the table {table} lags")
 

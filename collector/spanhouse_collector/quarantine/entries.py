@@ -93,9 +93,9 @@ class QuarantineDirectory:
         sync_directory(entry.path.parent)
 
 
-def is_in_log(log_directory: Path, entry: QuarantineEntry) -> bool:
-    """Return whether a quarantined file waits in the log to be stored again, perhaps split into several files."""
-    return any((log_directory / entry.signal).glob(f"{entry.id}*{SEGMENT_SUFFIX}"))
+def is_in_wal(wal_directory: Path, entry: QuarantineEntry) -> bool:
+    """Return whether a quarantined file waits in the WAL to be stored again, perhaps split into several files."""
+    return any((wal_directory / entry.signal).glob(f"{entry.id}*{SEGMENT_SUFFIX}"))
 
 
 def _metadata_path(directory: Path, path: Path) -> Path:

@@ -29,7 +29,7 @@ class Quarantine:
     """A directory for data that cannot be stored.
 
     Each data file has a `.json` file beside it that states the reason. A `.frame` file has one refused request, a
-    `.frames` file several, and a `.torn` file damaged bytes of the log. Files in `retry/` were selected by an operator
+    `.frames` file several, and a `.torn` file damaged bytes of the WAL. Files in `retry/` were selected by an operator
     to be stored again. on_add: function that is called for new files with the tenant ("" if unknown), the reason and
     the number of requests.
     """

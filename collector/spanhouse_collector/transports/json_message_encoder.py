@@ -128,7 +128,7 @@ def _number_encoder(field: Any, encode_number: Encoder) -> Encoder:
     """Return a function that encodes a JSON number as a protobuf field of a oneof.
 
     A number that does not fit is stored in another field of the same oneof. JavaScript writes NaN as null. An integer
-    that is too large becomes a double, or a text if that keeps more digits.
+    that is too large becomes a double, or a string if that keeps more digits.
     """
     fields_by_type = {other.type: other for other in field.containing_oneof.fields}
 

@@ -71,7 +71,7 @@ def _skip_blank(text: str, position: int) -> int:
 
 
 def _check_density(text: str) -> None:
-    """Raise PayloadTooLarge if a text has too many objects, attributes or values, estimated by counting characters."""
+    """Raise PayloadTooLarge if JSON has too many objects, attributes or values, estimated by counting characters."""
     max_objects = _ALWAYS_ALLOWED + len(text) // _CHARACTERS_PER_OBJECT
     max_attributes = _ALWAYS_ALLOWED + len(text) // _CHARACTERS_PER_ATTRIBUTE
     objects = attributes = values = 0

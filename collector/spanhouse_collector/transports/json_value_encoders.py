@@ -1,6 +1,6 @@
 """Functions that encode single JSON values for protobuf fields.
 
-Values of another type are converted if nothing is lost: numbers in texts, texts in place of numbers, names of enums.
+Values of another type are converted if nothing is lost: numbers in strings, strings instead of numbers, names of enums.
 Ids may be hexadecimal as in OTLP, or base64 as in protobuf's JSON mapping. For other values the functions raise one of
 `INVALID_VALUE_ERRORS`.
 """
@@ -53,7 +53,7 @@ def with_length(tag: bytes, encode: Encoder) -> Encoder:
 
 
 def text_field_encoder(tag: bytes) -> Encoder:
-    """Return a function that encodes a text field, and null as no bytes. Optimized, as most fields are texts."""
+    """Return a function that encodes a string field, and null as no bytes. Optimized, as most fields are strings."""
     prefixes = [tag + encode_varint(size) for size in range(_SHORT)]
 
     def encode(value: Any, repairs: Repairs) -> bytes:
@@ -147,7 +147,7 @@ def _encode_double(value: Any, _: Repairs) -> bytes:
 
 
 def _to_integer(value: Any) -> int:
-    """Convert a number or a text to an integer. Raises ValueError for a fraction."""
+    """Convert a number or a string to an integer. Raises ValueError for a fraction."""
     if isinstance(value, str):
         value = int(value) if value.strip("+-").isdecimal() else float(value)
     if value != int(value):

@@ -52,7 +52,7 @@ def request_from_zipkin(body: bytes, repairs: Repairs, recent: RecentSpans | Non
     """
 
     def convert(document: JsonObject) -> Any:
-        # An object with only texts may be the tags of a span.
+        # An object with only strings may be the tags of a span.
         is_span = "traceId" in document and "id" in document and any(type(v) is not str for v in document.values())
         return _parse_record(document, repairs) if is_span else document
 

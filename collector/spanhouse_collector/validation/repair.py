@@ -1,7 +1,7 @@
 """Repair of OTLP requests that protobuf's parser refuses because of single values.
 
-These are texts that are not UTF-8 and attribute values that are nested too deeply. Such a request is parsed with a
-lenient schema, in which texts and nested values are bytes, and serialized again.
+These are strings that are not UTF-8 and attribute values that are nested too deeply. Such a request is parsed with a
+lenient schema, in which strings and nested values are bytes, and serialized again.
 """
 
 from __future__ import annotations

@@ -48,13 +48,13 @@ class LogCapacity:
         return None
 
     def record_outage(self) -> float:
-        """Record that the log cannot be written. Return how long senders should wait, about as long as the outage."""
+        """Record that the WAL cannot be written. Return how long senders should wait, about as long as the outage."""
         return retry_delay(self._outage.record_failure())
 
     def check(self, size: int) -> None:
         """Raise RetryableError if a request of `size` bytes exceeds the limits on memory and disk space.
 
-        If no other data waits, a request of any size fits into the memory limit and the log's quota.
+        If no other data waits, a request of any size fits into the memory limit and the WAL's quota.
         """
         if self.bytes_in_memory and self.bytes_in_memory + size > self._config.pending_bytes:
             delay = retry_delay(self._write_rate.seconds_for(self.bytes_in_memory))
@@ -80,7 +80,7 @@ class LogCapacity:
         write.add_done_callback(lambda future: self._finish_write(size, future))
 
     def add_segment(self, size: int) -> None:
-        """Count the bytes of a log file that an earlier process has written, or that comes back from quarantine."""
+        """Count the bytes of a WAL file that an earlier process has written, or that comes back from quarantine."""
         self.bytes_on_disk += size
 
     def replace_segment(self, size: int, replacement_size: int) -> None:
@@ -93,11 +93,11 @@ class LogCapacity:
         try:
             free = self.free_bytes
         except OSError as error:
-            message = f"cannot write to the log: {error.strerror}"
+            message = f"cannot write to the WAL: {error.strerror}"
             raise RetryableError(message, self.record_outage(), RetryCause.WRITE) from error
         missing = self._config.disk_reserve + size - free
         if missing > 0:
-            # Exports free as much as the logs have. If that is too little, the delay grows with the outage.
+            # Exports free as much as the WALs have. If that is too little, the delay grows with the outage.
             is_enough = missing <= self.bytes_on_disk
             raise RetryableError(
                 f"the disk has {free} bytes free, and disk_reserve is {self._config.disk_reserve}",

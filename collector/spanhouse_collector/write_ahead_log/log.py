@@ -25,7 +25,7 @@ logger = logging.getLogger(__name__)
 
 
 class WriteAheadLog:
-    """The log files ("segments") of one signal: the open one, and complete ones that wait for export.
+    """The WAL files ("segments") of one signal: the open one, and complete ones that wait for export.
 
     on_written: function that gets the keys of requests once they are on disk. segment_age: function that returns the
     seconds after which the open segment is closed. queue: the segments to export. All callers must use the same event
@@ -57,9 +57,9 @@ class WriteAheadLog:
         self._segment_replaced = asyncio.Event()
 
     async def open(self, on_frame: Callable[[Frame], None], first_token: str | None = None) -> None:
-        """Recover the log files of an earlier process, and start to write new ones. Raises OSError.
+        """Recover the WAL files of an earlier process, and start to write new ones. Raises OSError.
 
-        on_frame: function that is called for each recovered request, in a thread. first_token: name of the log file to
+        on_frame: function that is called for each recovered request, in a thread. first_token: name of the WAL file to
         export before all others.
         """
         self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -97,7 +97,7 @@ class WriteAheadLog:
 
     @property
     def error(self) -> str | None:
-        """The reason why the last write to the log failed, None after a success."""
+        """The reason why the last write to the WAL failed, None after a success."""
         return self._writer.error if self._writer is not None else None
 
     @property
@@ -108,7 +108,7 @@ class WriteAheadLog:
 
     @property
     def waiting_segments(self) -> int:
-        """Number of complete log files that are not exported to ClickHouse yet."""
+        """Number of complete WAL files that are not exported to ClickHouse yet."""
         return len(self._sealed_segments)
 
     @property
@@ -123,7 +123,7 @@ class WriteAheadLog:
         return max((segment.age for segment in segments if not segment.was_quarantined), default=0.0)
 
     async def catch_up(self) -> None:
-        """Wait until all data is exported that has been in the log for longer than `segment_age` currently allows."""
+        """Wait until all data is exported that has been in the WAL for longer than `segment_age` currently allows."""
         if self._writer is None:
             return
         await self._writer.seal_if_due()
@@ -134,7 +134,7 @@ class WriteAheadLog:
             await self._segment_replaced.wait()
 
     def replace(self, segment: Segment, replacements: Sequence[Segment]) -> None:
-        """Remove a log file from the list of waiting ones, and queue its replacements for export.
+        """Remove a WAL file from the list of waiting ones, and queue its replacements for export.
 
         replacements: empty if the file was exported, the file itself if it has to be retried, or new files with its
         content. A file that was just rewritten or assigned to shards is exported next. All others come after the files
@@ -150,11 +150,11 @@ class WriteAheadLog:
             self._put(replacement, Priority.FIRST if is_new_version or is_assigned else Priority.FAILED)
 
     def retry(self, segment: Segment) -> None:
-        """Queue a log file again that was taken from the queue, after all files that have not failed."""
+        """Queue a WAL file again that was taken from the queue, after all files that have not failed."""
         self.queue.put(segment, Priority.FAILED)
 
     def add_quarantined(self, segment: Segment) -> None:
-        """Queue a log file from quarantine for export, after all files that have not failed."""
+        """Queue a WAL file from quarantine for export, after all files that have not failed."""
         self._capacity.add_segment(segment.size)
         self._put(segment, Priority.FAILED)
 
@@ -181,4 +181,4 @@ def _log_recovery(recovered_segments: Sequence[RecoveredSegment]) -> None:
                 damage.reason,
             )
     if requests := sum(recovered_segment.frames for recovered_segment in recovered_segments):
-        logger.info("recovered the log of the previous run requests=%d segments=%d", requests, len(recovered_segments))
+        logger.info("recovered the WAL of the previous run requests=%d segments=%d", requests, len(recovered_segments))

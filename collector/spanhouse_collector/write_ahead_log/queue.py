@@ -1,4 +1,4 @@
-"""The queue of complete log files ("segments") that wait to be exported to ClickHouse."""
+"""The queue of complete WAL files ("segments") that wait to be exported to ClickHouse."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _BACKLOG_INTERVAL = 3
 
 
 class Priority(IntEnum):
-    """Priorities with which log files are exported to ClickHouse, highest first."""
+    """Priorities with which WAL files are exported to ClickHouse, highest first."""
 
     FIRST = 0
     NORMAL = 1
@@ -23,7 +23,7 @@ class Priority(IntEnum):
 
 
 class SegmentQueue:
-    """A priority queue of log files ("segments") that wait for export. All callers must use the same event loop.
+    """A priority queue of WAL files ("segments") that wait for export. All callers must use the same event loop.
 
     When more than eight segments of normal priority wait, they become the backlog. Later segments then get two of three
     turns, so that new data becomes queryable soon. When these are more than eight too, they join the backlog.
@@ -53,7 +53,7 @@ class SegmentQueue:
 
     @property
     def has_next(self) -> bool:
-        """Whether a log file will be exported soon. The backlog, and files whose export has failed, do not count."""
+        """Whether a WAL file will be exported soon. The backlog, and files whose export has failed, do not count."""
         return bool(self._segments[Priority.FIRST] or self._segments[Priority.NORMAL])
 
     async def take(self) -> tuple[Segment, bool] | None:

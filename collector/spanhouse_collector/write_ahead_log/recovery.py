@@ -1,4 +1,4 @@
-"""Recovery of log files that an earlier process left. The last file may be incomplete after a crash."""
+"""Recovery of WAL files that an earlier process left. The last file may be incomplete after a crash."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class RecoveredSegment:
-    """A log file of an earlier process. frames: number of valid requests. damage: ranges that were removed."""
+    """A WAL file of an earlier process. frames: number of valid requests. damage: ranges that were removed."""
 
     segment: Segment
     frames: int
@@ -29,7 +29,7 @@ class RecoveredSegment:
 def recover_segments(
     directory: Path, quarantine: Quarantine, on_frame: Callable[[Frame], None]
 ) -> Iterator[RecoveredSegment]:
-    """Remove damaged data from all log files in a directory, and yield these files, oldest first. Raises OSError.
+    """Remove damaged data from all WAL files in a directory, and yield these files, oldest first. Raises OSError.
 
     Damaged ranges go to the quarantine, although most are requests that were never acknowledged, because a crash
     interrupted the write. Files without a valid request are removed. A file that cannot be read or repaired is left for
@@ -70,7 +70,7 @@ def _recover(path: Path, quarantine: Quarantine, on_frame: Callable[[Frame], Non
 
 
 def quarantine_damage(path: Path, data: memoryview, damage: Sequence[DamagedRange], quarantine: Quarantine) -> None:
-    """Copy the damaged ranges of a log file into quarantine. Raises OSError."""
+    """Copy the damaged ranges of a WAL file into quarantine. Raises OSError."""
     for part in damage:
         name = f"{path.stem}-{part.start}.torn"
         quarantine.add(name, data[part.start : part.end], kind=QuarantineKind.DAMAGED, reason=part.reason)

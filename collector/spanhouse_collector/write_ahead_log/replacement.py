@@ -1,4 +1,4 @@
-"""Replacement of a log file ("segment") by two halves, or by a rewritten file with the same requests.
+"""Replacement of a WAL file ("segment") by two halves, or by a rewritten file with the same requests.
 
 The original is removed last. While it exists, its replacements do not count (`original_path`), so a crash leaves
 either the original or the replacements. Repeating the replacement gives the same names.
@@ -62,7 +62,7 @@ def _rename(segment: Segment, path: Path) -> Segment:
 
 
 def original_path(path: Path) -> Path:
-    """Return the path of the log file that this one replaces. If it replaces none, the returned path does not exist."""
+    """Return the path of the WAL file that this one replaces. If it replaces none, the returned path does not exist."""
     return path.with_stem(path.stem.rpartition("-")[0] or "-")
 
 

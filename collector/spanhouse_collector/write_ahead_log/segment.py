@@ -62,7 +62,7 @@ class Segment:
 
     @property
     def token(self) -> str:
-        """The name by which ClickHouse recognizes that this log file was inserted before."""
+        """The name by which ClickHouse recognizes that this WAL file was inserted before."""
         return SHARDS_MARK.sub("", self.path.stem)
 
     @property
@@ -90,7 +90,7 @@ class Segment:
         return max(0.0, (time.time_ns() - int(creation_time)) / 1e9) if creation_time.isdecimal() else 0.0
 
     def truncate_to_size(self) -> None:
-        """Cut off incomplete data that a failed write has left at the end of the log file. Raises OSError."""
+        """Cut off incomplete data that a failed write has left at the end of the WAL file. Raises OSError."""
         if self.path.stat().st_size != self.size:
             os.truncate(self.path, self.size)
 
@@ -128,7 +128,7 @@ class OpenSegment:
             raise
 
     def append(self, buffers: Sequence[bytes], items: int, *, sync: bool = True) -> None:
-        """Append data to the log file. sync: whether to wait until the data is safe on disk.
+        """Append data to the WAL file. sync: whether to wait until the data is safe on disk.
 
         After an error `size` is unchanged, and nothing may be appended any more. Incomplete data of a failed write is
         removed either here or before the file is exported.
@@ -141,7 +141,7 @@ class OpenSegment:
             if sync:
                 self._fsync(self._file)
             if not os.fstat(self._file).st_nlink:
-                raise FileNotFoundError(errno.ENOENT, "the log was removed while it was written", str(self.path))
+                raise FileNotFoundError(errno.ENOENT, "the WAL was removed while it was written", str(self.path))
         except BaseException:
             with suppress(OSError):
                 os.ftruncate(self._file, self.size)

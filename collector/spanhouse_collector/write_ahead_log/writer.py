@@ -31,7 +31,7 @@ def max_busy_size(segment_bytes: int) -> int:
 
 @dataclass(frozen=True, slots=True)
 class PendingFrame:
-    """A request that waits to be written to the log. key: hash to recognize repetitions."""
+    """A request that waits to be written to the WAL. key: hash to recognize repetitions."""
 
     header: bytes
     body: bytes
@@ -45,7 +45,7 @@ class PendingFrame:
 
 
 class SegmentWriter:
-    """Writes requests to the current log file ("segment") in a thread of its own.
+    """Writes requests to the current WAL file ("segment") in a thread of its own.
 
     A segment is closed at `segment_bytes` or after `segment_age()` seconds. While the exporter is busy with others
     (`is_exporter_busy`) it grows beyond that, because it would only wait, and larger inserts cost less.
@@ -131,7 +131,7 @@ class SegmentWriter:
             self._run_due_work()
 
     def _run_due_work(self) -> None:
-        """Sync the current log file to disk, and close it, if it is time for that."""
+        """Sync the current WAL file to disk, and close it, if it is time for that."""
         with self._condition:
             checks, self._seal_checks = self._seal_checks, []
         if self._next_sync is not None and time.monotonic() >= self._next_sync:
@@ -163,7 +163,7 @@ class SegmentWriter:
         return None
 
     def _seconds_until_due(self) -> float | None:
-        """Return the seconds until the current log file has to be synced or closed, None if there is none."""
+        """Return the seconds until the current WAL file has to be synced or closed, None if there is none."""
         if self._segment is None:
             return None
         now = time.monotonic()
@@ -186,7 +186,7 @@ class SegmentWriter:
                 self._segment.sync()
             except OSError as error:
                 self._metrics.shared.sync_failures.inc()
-                logger.error("cannot sync the log, a power failure would lose acknowledged data: %s", error)
+                logger.error("cannot sync the WAL, a power failure would lose acknowledged data: %s", error)
 
     def _fsync(self, file: int) -> None:
         with self._metrics.shared.fsync_seconds.time():

@@ -46,7 +46,7 @@ def find_name(claims: Claims) -> str | None:
 
 
 def find_groups(claims: Claims, name: str) -> list[str] | None:
-    """Return the groups in a claim, or None if it is missing. A text is one group, because names can have commas."""
+    """Return the groups in a claim, or None if it is missing. A string is one group, because names can have commas."""
     value = _find(claims, name)
     # Some providers let users enter any address.
     if value is None or (name == "email" and claims.get("email_verified") not in (True, "true")):

@@ -11,7 +11,7 @@ from urllib3.util import parse_url
 from spanhouse_access.errors import ProviderError
 from spanhouse_access.oidc.transport import Transport, is_loopback
 
-# Short, because this request also shows whether the provider is away before a browser is sent there.
+# Short, because this request also shows whether the provider is unavailable before a browser is sent there.
 _MAX_AGE = 10_000
 
 

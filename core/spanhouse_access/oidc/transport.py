@@ -44,9 +44,9 @@ class Reply:
             detail = f": {self.error!r:.80} {self.document.get('error_description', '')!r:.300}"
         else:
             detail = "; redirects are not followed" if 300 <= self.status < 400 else " without the expected JSON"
-        is_away = self.status >= 500 or self.status in (408, 429)
+        is_unavailable = self.status >= 500 or self.status in (408, 429)
         raise ProviderError(
-            "unavailable" if is_away else "expired" if self.error == "invalid_grant" else "invalid",
+            "unavailable" if is_unavailable else "expired" if self.error == "invalid_grant" else "invalid",
             f"{self.url} has answered {self.status}{detail}",
         )
 

@@ -23,7 +23,7 @@ RESPONDING_SERVERS: Mapping[str, str | int] = {
 _CLUSTER_SETTINGS: Mapping[str, str | int] = {
     # A subquery sees the rows of all shards, so results do not depend on where rows are.
     "distributed_product_mode": "global",
-    # Missing data looks like good news.
+    # Missing data would look like an absence of problems.
     "skip_unavailable_shards": 0,
     "max_replica_delay_for_distributed_queries": MAX_REPLICA_DELAY,
     # A background insert is acknowledged while only one server has it, in a queue.

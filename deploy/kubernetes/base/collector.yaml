@@ -1,4 +1,4 @@
-# A StatefulSet, because each collector needs a volume for its log: acknowledged data waits there while ClickHouse is
+# A StatefulSet, because each collector needs a volume for its WAL: acknowledged data waits there while ClickHouse is
 # unavailable or the pod moves. Any replica accepts any request.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -64,7 +64,7 @@ spec:
             path: /healthz
             port: http
           periodSeconds: 2
-          failureThreshold: 900  # the collector first recovers its log, which can have the size of the quota
+          failureThreshold: 900  # the collector first recovers its WAL, which can have the size of the quota
         livenessProbe:
           httpGet:
             path: /healthz

@@ -35,7 +35,7 @@ def create_hash(key: bytes) -> Action:
 
 
 def create_truncate(length: int) -> Action:
-    """Create a function that shortens a text or bytes to a length, and returns other values unchanged."""
+    """Create a function that shortens a string or bytes to a length, and returns other values unchanged."""
     return lambda value: value[:length] if isinstance(value, (str, bytes)) else value
 
 

@@ -14,7 +14,7 @@ from typing import Any
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.privacy.censor import MASK
 
-# Returns the value to send instead of a text, bytes, a number or a boolean. Equal values have equal results.
+# Returns the value to send instead of a string, bytes, a number or a boolean. Equal values have equal results.
 Action = Callable[[Any], Any]
 
 _MAX_CACHED_KEYS = 10_000  # programs have some hundred
@@ -71,7 +71,7 @@ class Rules:
 
     @suppress_errors(default=MASK)
     def text(self, value: str) -> str:
-        """Replace secrets within a text, such as the name of a span, if any privacy rule has the action `scrub`."""
+        """Replace secrets within a string, such as the name of a span, if any privacy rule has the action `scrub`."""
         return str(self._text_rule.apply(value)) if self._text_rule else value
 
     def current(self) -> Rules:

@@ -90,7 +90,7 @@ def _iterate_entries(node: yaml.Node) -> Iterator[tuple[str, tuple[str, ...]]]:
 
 
 def _iterate_patterns(node: yaml.Node) -> Iterator[str]:
-    """Yield the attribute patterns in a YAML text or list of texts, and an empty pattern for anything invalid."""
+    """Yield the attribute patterns in a YAML string or list of strings, and an empty pattern for anything invalid."""
     for item in node.value if isinstance(node, yaml.SequenceNode) else [node]:
         yield from split_list(item.value) or ("",) if isinstance(item, yaml.ScalarNode) else ("",)
 

@@ -1,4 +1,4 @@
-"""Removal of secrets from texts, and of user ids from URLs."""
+"""Removal of secrets from strings, and of user ids from URLs."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import re
 
 _URL_PASSWORD = re.compile(r"(?<=://)[^/\s:]{0,256}:[^/\s]{1,256}@")
 _BEARER = re.compile(r"\b(bearer|basic)(\s+)[A-Za-z0-9._~+/=-]{8,}", re.IGNORECASE)
-# The lookarounds at the start keep both searches linear in texts without spaces. Characters attached to a token or an
+# The lookarounds at the start keep both searches linear in strings without spaces. Characters attached to a token or an
 # address are replaced with it.
 _JWT = re.compile(r"(?<![\w-])(?=[\w-]+\.[\w-])[\w-]*\beyJ[\w-]{8,}\.[\w-]+(?:\.[\w-]*)?", re.ASCII)
 _MAIL = re.compile(r"(?<![\w.+-])[\w.+-]+@[\w-]+(?:\.[\w-]+)+(?:[\w.+@-]*[\w+@-])?")

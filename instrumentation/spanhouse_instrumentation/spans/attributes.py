@@ -1,4 +1,4 @@
-"""Encoding of attributes and texts in OTLP, with privacy rules and a cache for values that recur in many spans."""
+"""Encoding of attributes and strings in OTLP, with privacy rules and a cache for values that recur in many spans."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _MIN_INTEGER, _MAX_INTEGER = -(1 << 63), (1 << 63) - 1
 
 
 class AttributeEncoder:
-    """An encoder for the attributes and texts of spans, which also applies the privacy rules.
+    """An encoder for the attributes and strings of spans, which also applies the privacy rules.
 
     Encoded values are cached, except large ones. cache_size: bytes of memory, after which the cache is cleared.
     """
@@ -49,7 +49,7 @@ class AttributeEncoder:
         return tag + tag.join(fields) if fields else b""
 
     def encode_text(self, tag: bytes, text: str | None) -> bytes:
-        """Encode a text, such as a span's name, after the protobuf tag of its field."""
+        """Encode a string, such as a span's name, after the protobuf tag of its field."""
         if not text:
             return b""
         field = self._cache.get(text)

@@ -32,5 +32,5 @@ def length_delimited(content: bytes) -> bytes:
 
 
 def text(value: str) -> bytes:
-    """Encode a text as UTF-8 after its length. Invalid characters, such as half a surrogate pair, become `?`."""
+    """Encode a string as UTF-8 after its length. Invalid characters, such as half a surrogate pair, become `?`."""
     return length_delimited(value.encode("utf-8", "replace"))

@@ -1,4 +1,4 @@
-"""Reading of the past of checks, from the tiers of metrics where they exist."""
+"""Reading of the past of checks, from the rollup tiers of metrics where they exist."""
 
 from __future__ import annotations
 

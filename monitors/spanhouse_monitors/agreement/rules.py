@@ -1,4 +1,4 @@
-"""The rules of agreement, as pure functions from results to timelines (docs/guides/checks.md)."""
+"""The rules of agreement, as pure functions from results to timelines (docs/reference/checks.md)."""
 
 from __future__ import annotations
 

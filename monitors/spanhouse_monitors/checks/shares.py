@@ -1,4 +1,4 @@
-"""Which agents run which checks, and which watch which peers. Constructors are slow, lookups are fast."""
+"""Which agents run which checks, and which watch which other agents. Constructors are slow, lookups are fast."""
 
 from __future__ import annotations
 

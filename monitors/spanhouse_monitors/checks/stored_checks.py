@@ -39,7 +39,7 @@ class StoredChecks:
         if row["digest"] == self._digest:
             return set()
         rows = await select_rows(self._pool, _DEFINITIONS, may_be_large=True) if row["digest"] else []
-        tenants = self._apply(await to_thread.run_sync(self._parse_news, rows))
+        tenants = self._apply(await to_thread.run_sync(self._parse_updates, rows))
         self._digest = row["digest"]
         return tenants
 
@@ -50,26 +50,26 @@ class StoredChecks:
         content = definition.to_json() if definition else ""
         row = {"tenant": tenant, "name": name, "definition": content, "version": version}
         await insert_rows(self._pool, "check_definitions", [row], {"version": "UInt64"})
-        self._apply(self._parse_news([row]))
+        self._apply(self._parse_updates([row]))
 
-    def _parse_news(self, rows: Iterable[Mapping[str, Any]]) -> list[tuple[Mapping[str, Any], Check | None]]:
+    def _parse_updates(self, rows: Iterable[Mapping[str, Any]]) -> list[tuple[Mapping[str, Any], Check | None]]:
         """Return the rows that are new, each with its check. A replica that lags behind may still have older ones."""
-        news = []
+        updates = []
         for row in rows:
             known = self._versions.get((row["tenant"], row["name"]), (0, ""))
             if row["version"] >= known[0] and (row["version"], row["definition"]) != known:
-                news.append((row, _parse(row["tenant"], row["name"], row["definition"])))
-        return news
+                updates.append((row, _parse(row["tenant"], row["name"], row["definition"])))
+        return updates
 
-    def _apply(self, news: list[tuple[Mapping[str, Any], Check | None]]) -> set[str]:
-        for row, check in news:
+    def _apply(self, updates: list[tuple[Mapping[str, Any], Check | None]]) -> set[str]:
+        for row, check in updates:
             self._versions[row["tenant"], row["name"]] = row["version"], row["definition"]
             checks = self.by_tenant.setdefault(row["tenant"], {})
             if check:
                 checks[check.name] = check
             else:
                 checks.pop(row["name"], None)
-        return {row["tenant"] for row, _ in news}
+        return {row["tenant"] for row, _ in updates}
 
 
 def _parse(tenant: str, name: str, text: str) -> Check | None:

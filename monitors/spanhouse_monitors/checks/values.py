@@ -1,4 +1,4 @@
-"""Types of the values in a definition. Files have only texts, while JSON also has numbers and booleans."""
+"""Types of the values in a definition. Files have only strings, while JSON also has numbers and booleans."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Regions and zones in one view, from local nodes and from the histograms of lower tiers."""
+"""Regions and zones in one view, from local hosts and from the histograms of downstream tiers."""

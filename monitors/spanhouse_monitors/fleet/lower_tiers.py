@@ -1,4 +1,4 @@
-"""The last snapshot of each sender in the lower tiers."""
+"""The last snapshot of each sender in the downstream tiers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The present state of the nodes and checks of this store, as histograms that tiers can merge."""
+"""The present state of the hosts and checks of this store, as histograms that upstream tiers can merge."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def build_snapshot(
         if value is not None:
             rollups[build_key(metric, unit, attributes)].record(value)
 
-    # Also without nodes, so that the next tier learns that they are gone.
+    # Also without hosts, so that the upstream tier learns that they are gone.
     record(REPORT, {})
     zones = {node.agent.id: Place(node.agent.region, node.agent.zone) for node in nodes}
     groups = merge_small_places(Counter(zones.values()), min_nodes)

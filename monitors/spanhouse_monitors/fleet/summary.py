@@ -26,7 +26,7 @@ from spanhouse_monitors.upstream.histogram import Histogram
 from spanhouse_monitors.upstream.places import Place
 from spanhouse_monitors.upstream.rollups import Key, Origin
 
-# A snapshot is taken once a minute, and can wait a minute in each further tier.
+# A snapshot is taken once a minute, and can wait a minute in each upstream tier.
 _OLD_AGE = 5 * MINUTE_MS
 
 
@@ -39,7 +39,7 @@ class _Group:
 
 
 def summarize(histograms: Iterable[tuple[Key, Histogram]], level: Level, now: int) -> FleetAnswer:
-    """Merge the snapshots of this store and of lower tiers."""
+    """Merge the snapshots of this store and of downstream tiers."""
     total = _Group()
     groups: defaultdict[Place, _Group] = defaultdict(_Group)
     links: defaultdict[tuple[Place, Place], defaultdict[str, Histogram]] = defaultdict(lambda: defaultdict(Histogram))

@@ -1,4 +1,4 @@
-"""Response models of the endpoints for nodes."""
+"""Response models of the endpoints for hosts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rules for the health of nodes (docs/guides/hosts.md)."""
+"""Rules for the health of hosts (docs/reference/hosts.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Endpoints that list nodes."""
+"""Endpoints that list hosts."""
 
 from __future__ import annotations
 

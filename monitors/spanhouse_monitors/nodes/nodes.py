@@ -1,4 +1,4 @@
-"""The nodes of each tenant with their health, and the conditions that become alerts."""
+"""The hosts of each tenant with their health, and the conditions that become alerts."""
 
 from __future__ import annotations
 

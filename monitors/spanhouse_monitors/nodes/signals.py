@@ -1,4 +1,4 @@
-"""Queries for the points from which the health of nodes is derived."""
+"""Queries for the points from which the health of hosts is derived."""
 
 from __future__ import annotations
 

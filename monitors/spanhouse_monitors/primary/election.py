@@ -14,7 +14,7 @@ _GRACE_SECONDS = 0.3
 
 @dataclass(frozen=True, slots=True)
 class Primary:
-    """The primary as far as a member knows. until: when it is forgotten without further news."""
+    """The primary as far as a member knows. until: when it is forgotten without further updates."""
 
     name: str
     epoch: int

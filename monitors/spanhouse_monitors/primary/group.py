@@ -188,7 +188,7 @@ class Group:
                 problem = str(error) if isinstance(error, MemberError) else "its response is not that of a member"
             else:
                 problem = "" if members == list(self.members) else f"its list of members differs: {', '.join(members)}"
-                if self._shared.has_news_for(name):
+                if self._shared.has_updates_for(name):
                     link.awake.set()
             if problem and not link.error:
                 logger.warning("problem with the member %s: %s", name, problem)

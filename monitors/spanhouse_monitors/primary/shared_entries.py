@@ -50,7 +50,7 @@ class SharedEntries:
             self._numbers.pop((entry.topic, entry.key), None)
             self._numbers[entry.topic, entry.key] = self._last
 
-    def has_news_for(self, member: str) -> bool:
+    def has_updates_for(self, member: str) -> bool:
         return self._confirmed.get(member, 0) < self._last
 
     def batch_for(self, member: str) -> Batch:

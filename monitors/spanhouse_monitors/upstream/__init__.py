@@ -1,1 +1,1 @@
-"""Histograms of groups of nodes, which a region sends to the next tier (docs/operate/regions.md)."""
+"""Histograms of groups of hosts, which a region sends to the upstream tier (docs/reference/regions.md)."""

@@ -1,4 +1,4 @@
-"""Which resources the sent minutes cover, so that a late node does not need the points of all others."""
+"""Which resources the sent minutes cover, so that a late host does not need the points of all others."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Delivery of stored batches to the next tier, in order and until they are accepted or refused as invalid."""
+"""Delivery of stored batches to the upstream tier, in order and until they are accepted or refused as invalid."""
 
 from __future__ import annotations
 

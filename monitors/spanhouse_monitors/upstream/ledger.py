@@ -115,7 +115,7 @@ class Ledger:
         head.batch = batch
 
     async def list_waiting(self, limit: int) -> list[int]:
-        """Return the oldest batches that the next tier has not accepted."""
+        """Return the oldest batches that the upstream tier has not accepted."""
         return [row["batch"] for row in await self._rows(_WAITING, limit=limit)]
 
     async def read_body(self, batch: int) -> bytes | None:

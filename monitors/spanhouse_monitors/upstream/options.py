@@ -1,4 +1,4 @@
-"""What is sent to the next tier, and where."""
+"""What is sent to the upstream tier, and where."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Regions and zones, and the merging of those that have too few nodes to be sent."""
+"""Regions and zones, and the merging of those that have too few hosts to be sent."""
 
 from __future__ import annotations
 

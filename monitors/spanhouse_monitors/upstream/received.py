@@ -1,4 +1,4 @@
-"""Histograms that lower tiers have sent to this store."""
+"""Histograms that downstream tiers have sent to this store."""
 
 from __future__ import annotations
 

@@ -25,7 +25,7 @@ class Origin(NamedTuple):
 
 
 class Key(NamedTuple):
-    """What distinguishes a histogram. metric: without PREFIX. origin: None unless it is from a lower tier."""
+    """What distinguishes a histogram. metric: without PREFIX. origin: None unless it is from a downstream tier."""
 
     metric: str
     unit: str
@@ -59,7 +59,7 @@ def build_buckets(zeros: int, positive: tuple[int, Sequence[int]], negative: tup
 def encode_rollups(rollups: Mapping[Key, Histogram], own: Origin) -> bytes:
     """Return an OTLP request.
 
-    Histograms from lower tiers keep their series and time. So they count once, on however many ways they arrive.
+    Histograms from downstream tiers keep their series and time. So they count once, on however many ways they arrive.
     """
     grouped: defaultdict[tuple[str, str], defaultdict[tuple[str, str], list[Key]]]
     grouped = defaultdict(lambda: defaultdict(list))

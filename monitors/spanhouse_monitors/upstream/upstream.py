@@ -1,4 +1,4 @@
-"""The leader's work for the next tier: it stores a revision for each minute that has changed, and sends it."""
+"""The leader's work for the upstream tier: it stores a revision for each minute that has changed, and sends it."""
 
 from __future__ import annotations
 

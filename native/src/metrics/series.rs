@@ -176,7 +176,7 @@ fn end_of_hour(time: u64) -> u32 {
     (hours * (HOUR / SECOND) as u64) as u32
 }
 
-/// Returns the size of the texts that a request has once for a metric, but that are stored for each of its series.
+/// Returns the size of the strings that a request has once for a metric, but that are stored for each of its series.
 fn repeated_bytes(metric: &Metric) -> usize {
     metric.unit.len() + metric.description.len() + metric.resource.service.len() + metric.scope_name.len()
 }

@@ -1,4 +1,4 @@
-//! The roles of spans in calls between services (docs/guides/service-map.md).
+//! The roles of spans in calls between services (docs/reference/service-map.md).
 //!
 //! These are the rules of the views in storage's 0019_long_and_nested_spans.sql. `spanhouse_calls` turns the columns
 //! that they yield into the rows that those views write.

@@ -47,7 +47,7 @@ pub fn check(validator: &mut Validator, body: &[u8], too_old: Range<u64>) -> Res
     Ok(counts)
 }
 
-/// Validates an event, a link or a status, given the numbers of its fields for a text and for attributes.
+/// Validates an event, a link or a status, given the numbers of its fields for a string and for attributes.
 fn check_part(validator: &mut Validator, message: &[u8], text: u32, attributes: Option<u32>) -> Result<()> {
     validator.message(message, |validator, field| match field {
         (number, Wire::Bytes(bytes)) if number == text => validate_text(bytes),

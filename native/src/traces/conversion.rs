@@ -1,4 +1,4 @@
-//! Conversion of a log segment with traces to blocks.
+//! Conversion of a WAL segment with traces to blocks.
 //!
 //! The first pass only reads what is needed to sort the spans. The second pass decodes a few spans at a time, and adds
 //! them to all tables while they are in the processor's cache.

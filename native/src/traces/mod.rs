@@ -1,4 +1,4 @@
-//! Traces: validation of requests, and conversion of log segments to the rows that the materialized views create.
+//! Traces: validation of requests, and conversion of WAL segments to the rows that the materialized views create.
 
 mod arrivals;
 mod attribute_keys;

@@ -77,7 +77,7 @@ fn other_host<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
         })
 }
 
-/// Returns a part of a text, unless there is none or it is empty.
+/// Returns a part of a string, unless there is none or it is empty.
 fn select<'a>(text: Text<'a>, part: fn(&[u8]) -> Option<&[u8]>) -> Option<Text<'a>> {
     let part = match text {
         Cow::Borrowed(text) => Cow::Borrowed(part(text)?),

@@ -1,1 +1,1 @@
-"""Endpoints for signing in, and for users, tokens and the audit log (docs/operate/access.md)."""
+"""Endpoints for signing in, and for users, tokens and the audit log (docs/reference/access.md)."""

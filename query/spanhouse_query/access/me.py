@@ -65,5 +65,5 @@ async def _readable_tenants(context: RequestContext) -> list[str]:
 async def _has_users(context: RequestContext) -> bool:
     try:
         return bool(await context.access.directory.users.all())
-    except StoreError:  # the page needs the other fields, also to report that the store is away
+    except StoreError:  # the page needs the other fields, also to report that the store is unavailable
         return True

@@ -1,4 +1,4 @@
-"""Replacement of the values in statements by `?`, and patterns that find the original texts again.
+"""Replacement of the values in statements by `?`, and patterns that find the original query texts again.
 
 ClickHouse applies the replacements, in order, as regular expressions of RE2. Its function `normalizeQuery` only knows
 its own dialect, and keeps lists of different lengths apart.
@@ -98,9 +98,9 @@ def normalize_sql(text: str, system: str, bind: Bindings) -> str:
 
 
 def build_pattern(statement: str, dialect: Dialect, *, has_comments: bool, is_cut: bool) -> str:
-    """Return a regular expression for the texts that have a statement as their normal form.
+    """Return a regular expression for the query texts that have a statement as their normal form.
 
-    has_comments: whether a text may contain comments. is_cut: whether a text was longer than MAX_LENGTH.
+    has_comments: whether a query text may contain comments. is_cut: whether a query text was longer than MAX_LENGTH.
     """
     space = rf"(?:\s|{_COMMENT})*" if has_comments else r"\s*"
     special = {"?": dialect.value, " ": space, "(?)": r"\(.*\)", "[?]": r"\[.*\]"}

@@ -11,7 +11,7 @@ from spanhouse_query.store_access.time_range import TimeRange
 MAX_SPANS = 1_000_000
 """Spans of any kind in the periods. Their attributes are decompressed."""
 MAX_CALLS = 50_000
-"""Calls to the database in the periods. Each may have a text of its own, which must be normalized."""
+"""Calls to the database in the periods. Each may have a query text of its own, which must be normalized."""
 # Spans are sorted by periods of this length, so shorter ones cost as much.
 _UNIT = 10 * SECOND_NS
 _MAX_PERIODS = 60

@@ -53,7 +53,7 @@ def _calls_sql(periods: Sequence[TimeRange], bind: Bindings) -> str:
 def statements_sql(periods: Sequence[TimeRange], bind: Bindings) -> str:
     """Return an SQL query for the first {limit} statements by time, calls, p95 and errors.
 
-    Equal texts are grouped first, so that each is normalized once.
+    Equal query texts are grouped first, so that each is normalized once.
     `source` is the position of the attribute in TEXT_KEYS from 1 on, or 0 for the name of the span.
     """
     levels = ", ".join(map(str, STANDARD_QUANTILES))

@@ -38,7 +38,7 @@ def _text_filter(source: int, row: Mapping[str, Any]) -> str:
         if dialect is KEY_VALUE and statement.endswith(" ?"):
             conditions.append(f"{key} !~ " + _quote(rf"^\s*\S+\s+{KEY_PREFIX}\S"))
     if not source or key == TEXT_KEYS[-1]:
-        # Spans with a text have a name and a summary too, but belong to the statement of their text.
+        # Spans with a query text have a name and a summary too, but belong to the statement of their text.
         conditions += [f"not {other} exists" for other in TEXT_KEYS if other != key]
     return " and ".join(conditions)
 

@@ -114,7 +114,7 @@ class Exists:
 
 @dataclass(frozen=True, slots=True)
 class Contains:
-    """Condition that a text occurs in any name, attribute or id of a span, of its events or of its resource."""
+    """Condition that a string occurs in any name, attribute or id of a span, of its events or of its resource."""
 
     text: str
 

@@ -79,7 +79,7 @@ class Comparisons:
     def attribute_in(self, key: str, values: tuple[Value, ...]) -> str:
         """Return an SQL condition that an attribute has one of the given values.
 
-        Texts are compared with a single IN, because the index on values can answer it.
+        Strings are compared with a single IN, because the index on values can answer it.
         key: SQL placeholder for the key of the attribute.
         """
         texts = [_stored_text(value) for value in values if isinstance(value, str | bool)]
@@ -102,7 +102,7 @@ class Comparisons:
         return any_value_satisfies(stored_text, lambda text: self._text(text, operator, value))
 
     def number(self, text: str, operator: Operator, value: float) -> str:
-        """Return an SQL expression that compares a text with a number. It is NULL if the text is no number."""
+        """Return an SQL expression that compares a string with a number. It is NULL if the string is no number."""
         doubles = operation(f"toFloat64OrNull({text})", operator, self._bind(value, "Float64"))
         if not isinstance(value, int):
             return doubles

@@ -17,7 +17,7 @@ TokenKind = Literal["string", "duration", "number", "attribute", "name", "sign",
 class FilterError(ValueError):
     """Syntax error in a filter or TraceQL query.
 
-    position: index of the character where the error is. expected: texts or descriptions of what could be there instead.
+    position: index of the erroneous character. expected: strings or descriptions of what could be there instead.
     """
 
     def __init__(self, position: int, text: str, expected: Sequence[str], *, hint: str = "") -> None:

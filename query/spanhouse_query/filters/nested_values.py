@@ -49,7 +49,7 @@ def plain_value(message: Message | AnyValue) -> Any:
 
 
 def inner_values(message: Message) -> Iterator[str]:
-    """Yield all values inside a list or map, at any depth. Each is a text that begins with a letter for its type."""
+    """Yield all values inside a list or map, at any depth. Each is a string that begins with a letter for its type."""
     for entry in message.values:
         value = entry if isinstance(entry, AnyValue) else entry.value
         kind = value.WhichOneof("value")
@@ -88,7 +88,7 @@ def shown_value(typed_value: str) -> str:
 # step of the fold in `any_value_satisfies` takes the engine 0.2 ms, for a block of rows as for one row.
 _MAX_VALUES = 100
 
-# Tags of OTLP's messages: number of the field and wire type. Entries, keys and texts share one.
+# Tags of OTLP's messages: number of the field and wire type. Entries, keys and strings share one.
 _TEXT, _BOOL, _INTEGER, _MEMBER, _DOUBLE, _LIST, _MAP = 10, 16, 24, 18, 33, 42, 50
 
 

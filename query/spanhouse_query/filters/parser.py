@@ -41,21 +41,21 @@ class Tokens:
         return token
 
     def accept(self, *texts: Text) -> Text | None:
-        """Read the next token if its text is one of the given texts. Returns this text, otherwise None."""
+        """Read the next token if its text is one of the given strings. Returns this text, otherwise None."""
         text = next((text for text in texts if text == self.next.text), None)
         if text is not None:
             self.take()
         return text
 
     def expect(self, *texts: Text) -> Text:
-        """Read the next token, and return its text. Raises FilterError if it is none of the given texts."""
+        """Read the next token, and return its text. Raises FilterError if it is none of the given strings."""
         text = self.accept(*texts)
         if text is None:
             raise self.next.error(*texts)
         return text
 
     def expect_end(self, *others: str) -> None:
-        """Raise FilterError if the query continues. others: texts that could also have been next."""
+        """Raise FilterError if the query continues. others: strings that could also have been next."""
         if self.next.kind != "end":
             raise self.next.error(*others, "the end")
 

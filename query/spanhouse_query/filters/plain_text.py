@@ -63,7 +63,7 @@ SEARCH = replace(FILTER, plain_text_at=_plain_text_at)
 
 
 def parse_plain_text(token: Token) -> Node:
-    """Return the condition that a span matches all words and quoted texts. Raises FilterError for an invalid one."""
+    """Return the condition that a span matches all words and quoted strings. Raises FilterError for an invalid one."""
     words = [Token("plain", word["word"], token.position + word.start("word")) for word in _WORD.finditer(token.text)]
     conditions = tuple(map(_word_condition, words))
     node = conditions[0] if len(conditions) == 1 else And(conditions)

@@ -1,4 +1,4 @@
-"""SQL condition that a text occurs anywhere in a span. No index answers it, so it reads the attributes of all spans."""
+"""SQL condition that a string occurs anywhere in a span. No index answers it, so it reads every span's attributes."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def contains_text(text: str, bind: Bindings) -> str:
 
 
 def _ids(text: str) -> list[str]:
-    """Return the hexadecimal ids, or starts of ids, for which a text can stand."""
+    """Return the hexadecimal ids, or starts of ids, for which a string can stand."""
     ids = [text.lower()] if _ID_PREFIX.fullmatch(text) else []
     if (trace_id := parse_trace_id(text)) and trace_id not in ids:
         ids.append(shorten_trace_id(trace_id))
@@ -48,7 +48,7 @@ def _ids(text: str) -> list[str]:
 
 
 def _pattern(text: str) -> str:
-    """Return the regular expression for a text. A number must stand alone, because long ids contain most short ones."""
+    """Return the regular expression for a string. A number must stand alone: long ids contain most short ones."""
     if _NUMBER.fullmatch(text):
         return f"(?:^|[^0-9A-Za-z]){re.escape(text)}(?:$|[^0-9A-Za-z])"
     if sum(not character.isascii() or character in _ESCAPED_SIGNS for character in text) > _MAX_ESCAPES:

@@ -38,7 +38,7 @@ _BASE64 = re.compile(r"(?![0-9a-fA-F]+$)[\w+/-]{21}[AQgw](?:==)?|[\w+/-]{10}[AEI
 
 
 def parse_trace_id(text: str) -> str | None:
-    """Return the 32 hexadecimal digits of a complete trace id in any common form, or None for other texts."""
+    """Return the 32 hexadecimal digits of a complete trace id in any common form, or None for other strings."""
     if len(text) > _MAX_LENGTH:
         return None
     text = strip_quotes(text)

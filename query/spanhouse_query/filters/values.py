@@ -1,6 +1,6 @@
 """SQL expressions for the fields and attributes of a span, to group by them, to aggregate them and to return them.
 
-A value is a text that begins with a letter for its type, as in the column `attribute_types` (s string, i int, d double,
+A value is a string that begins with a letter for its type, as in `attribute_types` (s string, i int, d double,
 b bool, x bytes, a list, k map). If the span lacks the field or attribute, the text is empty.
 """
 

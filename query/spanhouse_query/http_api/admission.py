@@ -81,7 +81,7 @@ class Admission:
             await self.access.authorization.authorize(self.identity, self.permission, self.tenant, self.target)
 
     async def may_still_read(self) -> bool:
-        """Check the credentials again. While the store is away, they count as valid."""
+        """Check the credentials again. While the store is unavailable, they count as valid."""
         try:
             identity = await _identify(self.access, self.origin, Action.READ)
         except Unauthenticated:

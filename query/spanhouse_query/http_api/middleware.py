@@ -12,7 +12,7 @@ from spanhouse_query.http_api.problems import Problem, body_too_large
 
 MAX_BODY = 1 << 20
 _LARGER_BODIES = {"/alertmanager/api/v2/alerts": 16 << 20, "/api/v1/alerts/replay": 4 << 20}
-SPLIT_DASHBOARD = "remove panels or long texts, or split it into several dashboards"
+SPLIT_DASHBOARD = "remove panels or long text, or split it into several dashboards"
 # By a part of the path.
 _ADVICE = {
     "/dashboards/import": f"remove the white space from the file, {SPLIT_DASHBOARD}",

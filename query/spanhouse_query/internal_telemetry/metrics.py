@@ -1,4 +1,4 @@
-"""Metrics of the query service. docs/operate/monitoring.md is generated from these declarations."""
+"""Metrics of the query service. docs/reference/own-metrics.md is generated from these declarations."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The service map, a graph of the calls between services, and its analyses (docs/guides/service-map.md)."""
+"""The service map, a graph of the calls between services, and its analyses (docs/reference/service-map.md)."""

@@ -1,4 +1,4 @@
-"""Assignment of calls without a server span to the service behind their address (docs/guides/service-map.md)."""
+"""Assignment of calls without a server span to the service behind their address (docs/reference/service-map.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rules that mark a service or operation as failing, silent, slower or new, and rank it (docs/reference/api.md)."""
+"""Rules that mark a service or operation as failing, silent, slower or new, and rank it (docs/reference/health.md)."""
 
 from __future__ import annotations
 

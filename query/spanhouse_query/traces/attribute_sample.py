@@ -31,7 +31,7 @@ def values_sql(where: SpanFilter, value: str) -> str:
 
     value: SQL expression for a span's value with a letter for its type as prefix, or '' if the span has no value.
 
-    The column `is_cut` tells whether a value was truncated. A text that also occurs with other types has the type
+    The column `is_cut` tells whether a value was truncated. A string that also occurs with other types has the type
     string. Lists and maps are complete, and the parameter {prefix} does not apply to them.
     """
     return f"""

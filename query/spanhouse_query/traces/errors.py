@@ -69,7 +69,7 @@ class ErrorsAnswer(BaseModel):
     meta: Meta
 
 
-# Parts of messages that differ between equal exceptions: quoted texts, ids, addresses and numbers.
+# Parts of messages that differ between equal exceptions: quoted strings, ids, addresses and numbers.
 _VARIABLE = "|".join(
     [
         r"(?:\b[bru]|\B)'[^'\n]*'",  # an apostrophe within a word does not start a quotation

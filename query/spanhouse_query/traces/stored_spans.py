@@ -24,7 +24,7 @@ Pairs = list[tuple[str, str]]
 class TypedAttributes(NamedTuple):
     """Attributes of a span, an event, a link, a scope or a resource.
 
-    pairs: keys and values. All values are texts.
+    pairs: keys and values. All values are strings.
     types: string with one letter for the type of each value (schema/0001_traces.sql).
     """
 

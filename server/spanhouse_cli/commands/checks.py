@@ -1,4 +1,4 @@
-"""The commands that list checks and nodes, and those that start the agent."""
+"""The commands that list checks and hosts, and those that start the agent."""
 
 from __future__ import annotations
 

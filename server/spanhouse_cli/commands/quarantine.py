@@ -65,7 +65,7 @@ def list_(configuration: Configuration, as_json: bool) -> None:
     """List the quarantine, oldest entries first.
 
     REASON begins with the kind of problem: `refused` (invalid data), `memory` (`engine_memory` does not suffice),
-    `partial` (the spans are stored, but not their rollups) or `damaged` (the log file is corrupt).
+    `partial` (the spans are stored, but not their rollups) or `damaged` (the WAL file is corrupt).
     """
     entries = _read_entries(configuration.settings)
     if as_json:
@@ -105,7 +105,7 @@ def show(configuration: Configuration, identity: str) -> None:
 def retry(configuration: Configuration, identities: Sequence[str], retry_all: bool, wait: float) -> None:
     """Try once more to store entries.
 
-    The data returns to the log. A Spanhouse that runs on --data-dir stores it within a second, otherwise the next one
+    The data returns to the WAL. A Spanhouse that runs on --data-dir stores it within a second, otherwise the next one
     does. Requests are never stored twice. Entries that fail again return to the quarantine, and the exit code is 1.
     Damaged and partially stored entries cannot be retried.
     """
@@ -183,13 +183,13 @@ def _select(settings: Settings, identities: Sequence[str], *, select_all: bool) 
 
 def _wait_until_stored(settings: Settings, entry: QuarantineEntry, deadline: float) -> bool:
     """Print what becomes of a retried entry, and return False if it failed again before the deadline."""
-    from spanhouse_collector.quarantine.entries import is_in_log
+    from spanhouse_collector.quarantine.entries import is_in_wal
     from spanhouse_storage import DataDirectory
 
-    directory, log = _open_quarantine(settings), DataDirectory(settings.data_dir).log
+    directory, wal = _open_quarantine(settings), DataDirectory(settings.data_dir).log
     while True:
         current = directory.find(entry.id)
-        is_loading = is_in_log(log, entry)
+        is_loading = is_in_wal(wal, entry)
         if current is not None and not current.is_retry_pending and not is_loading:
             reason = escape_control_characters(_shorten(current.reason))
             click.echo(f"{entry.id}: failed again ({current.kind}: {reason})")

@@ -147,7 +147,7 @@ class Settings:
     data_dir: Path = STORE.option(
         types.DIRECTORY,
         None,
-        "Directory for the log of received data and the database of the embedded engine. Only one process can use it. "
+        "Directory for the write-ahead log (WAL) and the database of the embedded engine. Only one process can use it. "
         "With the embedded engine, its path must not contain { } * ?.",
         default_factory=default_data_dir,
         default_text="$XDG_DATA_HOME/spanhouse or ~/.local/share/spanhouse",
@@ -190,7 +190,7 @@ class Settings:
     store_quorum: int = STORE.option(
         types.count(0, 9),
         0,
-        "Replicas of a shard that must have spans or points before they leave the log. 0: two if the shard has at "
+        "Replicas of a shard that must have spans or points before they leave the WAL. 0: two if the shard has at "
         "least three replicas, otherwise one.",
     )
     store_ca_cert: Path | None = STORE.option(
@@ -257,13 +257,13 @@ class Settings:
     segment_bytes: int = INGEST.option(
         types.size(64 * KIB, 256 * MIB),
         16 * MIB,
-        "Size at which a log segment is inserted into the store. While other segments wait, a segment grows to twice "
+        "Size at which a WAL segment is inserted into the store. While other segments wait, a segment grows to twice "
         "this size, but not beyond 64MiB unless this option is larger.",
     )
     segment_age: float = INGEST.option(
         types.duration(0.01, 60.0),
         1.0,
-        "Age at which a log segment with spans is inserted into the store, unless another segment waits. Determines "
+        "Age at which a WAL segment with spans is inserted into the store, unless another segment waits. Determines "
         "how soon queries find new spans. With the embedded engine, it is ten seconds while there are no queries, "
         "five while an open page only refreshes itself, and the next query inserts the data at once.",
     )
@@ -373,7 +373,7 @@ class Settings:
     upstream: tuple[str, ...] = MONITORS.option(
         types.HTTP_URLS,
         (),
-        "Collectors of the next tier, which get histograms every minute. The first that accepts is used.",
+        "Collectors of the upstream tier, which get histograms every minute. The first that accepts is used.",
     )
     upstream_key_file: Path | None = MONITORS.option(types.READABLE_FILE, None, "File with the API key for `upstream`.")
     upstream_tenant: str = MONITORS.option(types.TENANT, "default", "Tenant whose data is sent upstream.")
@@ -386,7 +386,7 @@ class Settings:
         types.count(1), 5, "Zones and regions with fewer nodes are sent upstream as part of the next larger group."
     )
     upstream_link: str | None = MONITORS.option(
-        types.HTTP_URL, None, "URL of this instance's web UI, to which the upper tiers link."
+        types.HTTP_URL, None, "URL of this instance's web UI, to which the upstream tiers link."
     )
 
     log_level: str = OPERATION.option(

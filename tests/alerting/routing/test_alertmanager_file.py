@@ -54,7 +54,7 @@ def test_default_file_groups_by_incident_and_sends_to_the_log():
         ("{repeat_interval: 0s}", "cannot be zero"),
         ("{routes: [{match_re: {a: '(?=b)'}}]}", r"yml:\d+: route.routes\[0\].match_re.a: invalid regular expression"),
         ("{routes: [{matchers: [severity]}]}", "'severity' is not a matcher"),
-        ("{routes: [{matchers: [{a: b}]}]}", "a list of texts"),
+        ("{routes: [{matchers: [{a: b}]}]}", "a list of strings"),
     ],
 )
 def test_invalid_route(route, problem):

@@ -27,7 +27,7 @@ def test_members_agree_after_lost_replies_and_restarts_of_a_relay(seed):
         batches = [exchange(members, name, "w") for name in "ab"]
     assert [member.of("topic") for member in members.values()] == [latest] * 3
     assert [batch.entries for batch in batches] == [[], []]
-    assert not members["a"].has_news_for("w")
+    assert not members["a"].has_updates_for("w")
 
 
 def test_expired_entries_are_removed():

@@ -15,7 +15,7 @@ from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.standby.deliveries import Deliveries
-from spanhouse_alerting.standby.shared_acts import SharedActs
+from spanhouse_alerting.standby.shared_changes import SharedChanges
 from spanhouse_alerting.state import TenantState
 from spanhouse_monitors.primary.shared_entries import SharedEntries
 
@@ -164,7 +164,7 @@ def test_nothing_is_dropped_while_there_is_no_primary():
 
 def test_withdrawn_acknowledgement_replaces_the_stored_one_and_is_not_written_again():
     shared, state = SharedEntries(), TenantState()
-    first, second = SharedActs(Member("a", shared)), SharedActs(Member("b", shared))
+    first, second = SharedChanges(Member("a", shared)), SharedChanges(Member("b", shared))
     given = Acknowledgement(target="t", by="kim", at=NOON, until=NOON + 60_000)
     withdrawn = replace(given, at=NOON + 1, until=NOON + 1)
     first.share("acme", [withdrawn])
@@ -252,7 +252,7 @@ async def test_deliveries_and_silences_of_another_member_apply(start, webhook):
     instance, other = start(), Member("a", SharedEntries())
     other.share, other.entries = instance.shared.put, instance.shared.of
     silence = Silence(id="s", matchers=parse_matchers("alertname=B"), starts_at=NOON, ends_at=NOON + 60_000)
-    SharedActs(other).share("default", [silence])
+    SharedChanges(other).share("default", [silence])
     await instance.fire("A")
     [due] = instance.alerting.state("default")[Notification].values()
     Deliveries(other, "default").share(replace(due, outcome="delivered", finished_at=instance.now))

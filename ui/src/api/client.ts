@@ -64,7 +64,7 @@ export async function sendJson<T>(method: string, path: string, body?: object): 
   if (!response) return { error: "the query service cannot be reached: it may be restarting" };
   const json: unknown = await response.json().catch(() => undefined);
   if (response.ok) return { result: json as T };
-  // The native API has `detail`, and Alertmanager's has `message` or only a text.
+  // The native API has `detail`, and Alertmanager's has `message` or only a string.
   const { detail, message, parameter } = (json ?? {}) as { detail?: string; message?: string; parameter?: string };
   const reason = typeof json === "string" ? json : (detail ?? message);
   return { error: reason || `the service responded with status ${response.status}`, parameter };

@@ -1,4 +1,4 @@
-/** Copy a text to the clipboard. Pages without TLS have no clipboard API and need the older command. */
+/** Copy a string to the clipboard. Pages without TLS have no clipboard API and need the older command. */
 export async function copyText(text: string): Promise<boolean> {
   if (navigator.clipboard) {
     return navigator.clipboard.writeText(text).then(

@@ -13,7 +13,7 @@ interface ColumnWidths {
   containerRef: RefObject<HTMLDivElement | null>;
   /** The CSS width of each column. */
   widths: (string | undefined)[];
-  /** The columns of the lowest priority that make room for long texts. */
+  /** The columns of the lowest priority that make room for long content. */
   omitted: readonly number[];
 }
 

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 
 import { copyText } from "./clipboard";
 
-/** Copies a text and shows whether that worked. */
+/** Copies a string and shows whether that worked. */
 export function CopyButton({ text }: { text: string }) {
   const [message, setMessage] = useState("");
   const handleClick = async () => {

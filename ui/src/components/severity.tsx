@@ -7,7 +7,7 @@ export function SeverityBadge({ severity }: { severity: Severity }) {
   return <span class={`badge severity-${severity}`}>{severity}</span>;
 }
 
-/** The severity of the alerts of a service or other node, linked to its incidents. Empty without alerts. */
+/** The severity of the alerts of a service or other map node, linked to its incidents. Empty without alerts. */
 export function NodeAlertLink({ name }: { name: string }) {
   const severity = nodeSeverity(name);
   return severity ? (

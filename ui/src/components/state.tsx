@@ -1,4 +1,4 @@
-/** States of checks, nodes, databases and queues. Each has a word and a symbol, which colour only emphasizes. */
+/** States of checks, hosts, databases and queues. Each has a word and a symbol, which colour only emphasizes. */
 import { formatCount } from "../format";
 import { parameter, setParameters } from "../state/location";
 import { Icon } from "./icon";

@@ -13,7 +13,7 @@ export interface Column<Row> {
   sortValue?: (row: Row) => number | string;
   /** In rem. Columns with "auto" hold names or lists and share the remaining width. */
   width?: number | "auto";
-  /** The number of characters in a cell. Set it on all "auto" columns to fit their widths to their texts. */
+  /** The number of characters in a cell. Set it on all "auto" columns to fit their widths to their content. */
   length?: (row: Row) => number;
   /** Narrow tables hide the columns with the highest priority number first. Columns without one are always visible. */
   priority?: 2 | 3 | 4;

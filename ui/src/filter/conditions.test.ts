@@ -107,7 +107,7 @@ test("the filter for a service can include operation, kind and duration", () => 
   expect(spanFilter("cart", { minDuration: null })).toBe('service = "cart"');
 });
 
-test("ids and headers lead to a trace, and other texts do not", () => {
+test("ids and headers lead to a trace, and other strings do not", () => {
   const id = "7cff3e01d24b4a9f8c15e6a0b93d72f4";
   const forms = ["7CFF3E01", `0x${id}`, `traceparent: 00-${id}-1f2e3d4c5b6a7988-01`, `${id}/12;o=1`];
   for (const text of [...forms, `Root=1-${id.slice(0, 8)}-${id.slice(8)}`, "fP8+AdJLSp+MFeaguT1y9A=="]) {

@@ -56,7 +56,7 @@ export function serviceInFilter(filter: string): string | undefined {
   return extractScope(filter).service;
 }
 
-/** Return the path of the trace if a text looks like an id, its start, or a header with it. The API reads the id. */
+/** Return the path of the trace if a string looks like an id, its start, or a header with it. The API reads the id. */
 export function tracePath(text: string): string | undefined {
   const id = text.replace(/^[\s"']+|[\s"']+$/g, "");
   return TRACE_ID.test(id) ? `/traces/${encodeURIComponent(id)}` : undefined;

@@ -1,4 +1,4 @@
-/** The fields and operators of filters, as described in docs/reference/api.md. */
+/** The fields and operators of filters, as described in docs/reference/filter-language.md. */
 
 export interface FieldSchema {
   description: string;

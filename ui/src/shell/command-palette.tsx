@@ -103,7 +103,7 @@ function peerTargets({ name, type }: MapNode): Target[] {
   ];
 }
 
-/** Return the destinations whose name or kind contains all words of a text, then a trace and a search for traces. */
+/** Return the destinations whose name or kind contains all words of a string, then a trace and a search for traces. */
 function findTargets(text: string, destinations: readonly Target[]): readonly Target[] {
   const lowerText = text.toLowerCase();
   const words = lowerText.split(/\s+/);

@@ -4,7 +4,7 @@ import { useEffect } from "preact/hooks";
 
 export const contentTitle = signal("");
 
-/** Put a text before the name of the page in the tab's title, as long as the component is shown. */
+/** Put a string before the name of the page in the tab's title, as long as the component is shown. */
 export function useTitle(text: string | undefined): void {
   useEffect(() => {
     contentTitle.value = text ?? "";

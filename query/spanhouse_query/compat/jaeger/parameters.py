@@ -28,7 +28,7 @@ def _tags(value: Any) -> dict[str, str]:
     except ValueError:
         tags = None
     if not isinstance(tags, dict) or not all(isinstance(text, str) for text in tags.values()):
-        raise ValueError('expected a JSON object of texts, such as {"http.response.status_code":"500"}')
+        raise ValueError('expected a JSON object of strings, such as {"http.response.status_code":"500"}')
     return tags
 
 

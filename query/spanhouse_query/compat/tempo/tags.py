@@ -81,7 +81,7 @@ async def tempo_tag_values_v2(context: RequestContext, parameters: ValuesParamet
 
 
 async def _values(context: RequestContext, parameters: ValuesParameters, name: Field | Attribute) -> list[str]:
-    """Return the values of a field or attribute. Each is a text that begins with a letter for its type."""
+    """Return the values of a field or attribute. Each is a string that begins with a letter for its type."""
     if name in _WORDS:
         return [f"s{word}" for word in _WORDS[name]]
     node = _selected_spans(parameters.q)

@@ -1,4 +1,4 @@
-"""The label that the regular expression of a variable takes from texts such as `up{job="api"} 1`."""
+"""The label that the regular expression of a variable takes from strings such as `up{job="api"} 1`."""
 
 from __future__ import annotations
 

@@ -55,7 +55,7 @@ class Variables:
                 notes.left_out(f"the variable {quote(definition['name'].text)}", error)
 
     def rewrite(self, text: str) -> str:
-        """Return a text with the values of constants, and with other references in the syntax of Spanhouse.
+        """Return a string with the values of constants, and with other references in the syntax of Spanhouse.
 
         Raises Problem (413) before the values take much more memory than a dashboard can have.
         """

@@ -92,8 +92,8 @@ panels:
   queries:
   - expr: histogram_quantile(0.95, sum by (signal, le) (rate(spanhouse_ingest_lag_seconds_bucket[$__rate_interval])))
 - type: promql
-  title: Data that waits in the log
-  description: Of the collector with the fullest log. At log_quota, it refuses requests.
+  title: Data that waits in the WAL
+  description: Of the collector with the fullest WAL. At log_quota, it refuses requests.
   width: 4
   unit: By
   own_metrics: true
@@ -115,7 +115,7 @@ panels:
     legend: Rows
 - type: promql
   title: Free disk space
-  description: On the disk of the log. Below the reserve, requests are refused.
+  description: On the disk of the WAL. Below the reserve, requests are refused.
   width: 4
   unit: By
   own_metrics: true

@@ -207,7 +207,7 @@ def _constant(left: Literal, operator: Token, right: Literal) -> Literal:
 def _term(operand: Operand, operator: Token) -> Term:
     """Check that a query can calculate with an operand, or compare it with another field or attribute.
 
-    Raises FilterError for texts, and for fields and attributes that a span can have several times.
+    Raises FilterError for strings, and for fields and attributes that a span can have several times.
     """
     if isinstance(operand, Literal) and operand.is_number:
         return float(operand.value)

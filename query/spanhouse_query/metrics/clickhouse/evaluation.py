@@ -150,7 +150,7 @@ class Evaluation:
                 rows * rows_per_window(query),
                 partial(evaluate_tiers, self.reader, slices, query, self.budget),
             ),
-            # Tiers keep two points of histograms for each window.
+            # Rollup tiers keep two points of histograms for each window.
             _Strategy(
                 lambda series: can_use_histogram_points(series, query),
                 2 * rows,

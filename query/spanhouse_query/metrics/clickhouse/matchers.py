@@ -131,7 +131,7 @@ def _anchor(expression: str) -> str:
 
 
 async def match_groups(reader: Reader, values: Sequence[str], expression: str) -> list[list[str] | None]:
-    """Match a regular expression against several texts, and return the groups of each match.
+    """Match a regular expression against several strings, and return the groups of each match.
 
     Each result begins with the whole match. It is None if the expression does not match the whole text. ClickHouse
     evaluates the expression with RE2, whose time is proportional to the text for every expression. Python's `re` does

@@ -17,7 +17,7 @@ from spanhouse_query.metrics.series.steps import Steps
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import TierName
 
-# Data points of shorter ranges are read as fast as tiers.
+# Data points of shorter ranges are read as fast as rollup tiers.
 _MIN_RANGE = 12 * HOUR_MS
 # The rollup does not repeat an hour that ends so soon after the oldest data points that are still stored.
 _NOT_REPEATED = 2 * HOUR_MS
@@ -65,7 +65,7 @@ def points_per_series(milliseconds: int) -> int:
     return milliseconds // _USUAL_INTERVAL
 
 
-# The end of the first window with data points that are not in the tier, unix seconds; 0 if there is none.
+# The end of the first window with data points that are not in the rollup tier, unix seconds; 0 if there is none.
 _FIRST_MISSING_WINDOW = """
 SELECT toUnixTimestamp(minOrDefault(a.window)) AS first
 FROM

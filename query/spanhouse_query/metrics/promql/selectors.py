@@ -38,7 +38,7 @@ class SelectorReader:
         self._selections: dict[tuple[Selector, int, int], Selection] = {}
 
     def match_groups(self, texts: Sequence[str], expression: str) -> Mapping[str, Sequence[str] | None]:
-        """Match a regular expression against several texts, and return the groups of each match.
+        """Match a regular expression against several strings, and return the groups of each match.
 
         Each result begins with the whole match. It is None if the expression does not match the whole text.
         """

@@ -1,1 +1,1 @@
-"""Spanhouse's own HTTP API for metrics, under /api/v1/metrics (docs/guides/metrics.md)."""
+"""Spanhouse's own HTTP API for metrics, under /api/v1/metrics (docs/reference/metrics.md)."""

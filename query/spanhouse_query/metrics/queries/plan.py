@@ -39,7 +39,7 @@ def quantile_of(aggregation: str) -> float | None:
 
 
 def is_aggregation(text: str) -> bool:
-    """Return whether a text is the name of an aggregation that any metric type supports, such as avg or p95."""
+    """Return whether a string is the name of an aggregation that any metric type supports, such as avg or p95."""
     return quantile_of(text) is not None or (text in AGGREGATIONS and text != "pNN")
 
 

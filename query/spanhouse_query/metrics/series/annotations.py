@@ -1,6 +1,6 @@
 """Warnings and notices (infos) about a PromQL query.
 
-Prometheus' API returns them beside the result, and Grafana shows them. The texts are Prometheus' own, without the
+Prometheus' API returns them beside the result, and Grafana shows them. The messages are Prometheus' own, without the
 position in the expression, because the parser does not report the position.
 """
 

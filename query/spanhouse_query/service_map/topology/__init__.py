@@ -1,1 +1,1 @@
-"""The topology: a map of service instances with location and health, and their calls (docs/guides/service-map.md)."""
+"""The topology: service instances with location and health, and their calls (docs/reference/service-map.md)."""

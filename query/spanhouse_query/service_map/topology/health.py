@@ -1,4 +1,4 @@
-"""Rules for the health of service instances, databases, queues and regions (docs/guides/service-map.md)."""
+"""Rules for the health of service instances, databases, queues and regions (docs/reference/health.md)."""
 
 from __future__ import annotations
 

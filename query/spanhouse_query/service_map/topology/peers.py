@@ -31,7 +31,7 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, r
 INSTANCE = "service.instance.id"
 _NOWHERE = Location(region=None, zone=None, host=None)
 _COST = 100_000
-"""Operations that a peer or an edge costs, see `compute_budget`."""
+"""Operations that a peer of the topology or an edge costs, see `compute_budget`."""
 
 # The name of each resource's peer, as `value`. Resources without the attribute are named by their service. Instance ids
 # are only unique within a service: if several services have the same one, the service is put before it (cart/0).

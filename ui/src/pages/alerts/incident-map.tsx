@@ -14,7 +14,7 @@ const PADDING = 16;
 const MIN_SCALE = 0.7;
 const ERRORS = MEASURES.find(({ name }) => name === "errors")!;
 
-/** Return the names of the nodes of an incident, its cause first. */
+/** Return the names of the map nodes of an incident, its cause first. */
 export const incidentNodes = ({ cause, services }: Incident) => [
   ...new Set([...(cause ? [cause.node] : []), ...services]),
 ];

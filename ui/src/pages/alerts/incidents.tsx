@@ -12,7 +12,7 @@ import { listRange, useAlertQuery } from "./requests";
 import { TruncationNotice } from "./text";
 import type { Incident } from "./types";
 
-/** The value of the parameter `incident` that keeps the incident of a node closed. */
+/** The value of the parameter `incident` that keeps the incident of a map node closed. */
 const NONE = "none";
 
 /** Open incidents, those of the time range, and the alerts that do not fire yet. */

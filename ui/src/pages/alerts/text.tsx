@@ -1,4 +1,4 @@
-/** Small texts that all views of alerts use. */
+/** Short labels that all views of alerts use. */
 import { formatCount } from "../../format";
 import type { ListMeta } from "./types";
 

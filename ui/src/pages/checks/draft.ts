@@ -1,7 +1,7 @@
-/** Converts between the texts of the form and the definition of a check. The server validates the values. */
+/** Converts between the strings of the form and the definition of a check. The server validates the values. */
 import type { Definition } from "./types";
 
-/** The texts of the form by key. Keys in `expect` are written as `expect.status`. */
+/** The strings of the form by key. Keys in `expect` are written as `expect.status`. */
 export type Draft = Readonly<Record<string, string>>;
 
 export interface Field {
@@ -22,7 +22,7 @@ export const FIELDS: readonly Field[] = [
   { key: "group", label: "Consumer group", placeholder: "", types: ["kafka_consumer"] },
   { key: "expect.status", label: "Expected status", placeholder: "such as 200, 3xx", types: HTTP },
   { key: "expect.body", label: "Response contains", placeholder: "any text", types: HTTP },
-  { key: "expect.body_excludes", label: "Response does not contain", placeholder: "a text", types: HTTP },
+  { key: "expect.body_excludes", label: "Response does not contain", placeholder: "a string", types: HTTP },
   { key: "expect.body_matches", label: "Response matches", placeholder: "a regular expression", types: HTTP },
   { key: "expect.body_json", label: "Values in JSON", placeholder: "such as status == ok", types: HTTP },
   { key: "expect.reads", label: "Response begins with", placeholder: "any text", types: ["tcp"] },

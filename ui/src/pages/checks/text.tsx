@@ -1,4 +1,4 @@
-/** Texts that the list and the panel share. */
+/** Labels that the list and the panel share. */
 import { formatDuration, plural, formatTime } from "../../format";
 import type { Result } from "./types";
 

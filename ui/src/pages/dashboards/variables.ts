@@ -13,12 +13,12 @@ const TOKEN = /(=~|!~|!=|=)?(\s*)("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`)|#
 const BARE_VALUE = /^(?:[\w.:-]|, ?)*$/;
 const REGEX_SYNTAX = /[\\.*+?^${}()|[\]]/g;
 
-/** Replace variables in a title, a text or a list of names. `all` is what All becomes. */
+/** Replace variables in a title, panel text or a list of names. `all` is what All becomes. */
 export function expandText(text: string, values: Values, all = "All"): string {
   return replaceReferences(text, values, (selected) => (selected.includes(ALL) ? all : selected.join(", ")));
 }
 
-/** Return the names that a text stands for, one for each selected value. All gives none. */
+/** Return the names that a string stands for, one for each selected value. All gives none. */
 export function expandNames(text: string, values: Values): string[] {
   const combinations = usedVariables(text, values).reduce<Values[]>(
     (earlier, name) => earlier.flatMap((each) => values.get(name)!.map((value) => new Map(each).set(name, [value]))),
@@ -27,7 +27,7 @@ export function expandNames(text: string, values: Values): string[] {
   return combinations.map((each) => expandText(text, each, "")).filter(Boolean);
 }
 
-/** Return the names of the variables that a text refers to. */
+/** Return the names of the variables that a string refers to. */
 export function usedVariables(text: string, values: Values): string[] {
   const names = [...text.matchAll(REFERENCE)].map(([, plain, braced]) => plain ?? braced!);
   return [...new Set(names)].filter((name) => values.has(name));

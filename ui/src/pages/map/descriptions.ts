@@ -1,4 +1,4 @@
-/** Texts about nodes and edges, for labels, tooltips and screen readers. */
+/** Descriptions of map nodes and edges, for labels, tooltips and screen readers. */
 import type { MapEdge, MapNode, NodeType } from "../../api/types";
 import { ratePeriod } from "../../components/rate";
 import {

@@ -67,7 +67,7 @@ function GroupCard({ group }: { group: Group }) {
   );
 }
 
-/** How well the nodes of one group reach those of another, worst first. Folded while all are reachable. */
+/** How well the hosts of one group reach those of another, worst first. Folded while all are reachable. */
 export function Links({ links }: { links: readonly Link[] }) {
   const share = ({ reachable, watchers }: Link) => (watchers ? reachable / watchers : 1);
   const failing = links.filter((link) => share(link) < 1).length;

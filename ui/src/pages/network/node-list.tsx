@@ -15,7 +15,7 @@ import { Usage } from "./usage";
 
 const MAX_NODES = 10_000;
 
-/** The nodes of this instance, worst first. `fallback` is shown if there are none. */
+/** The hosts of this instance, worst first. `fallback` is shown if there are none. */
 export function NodeList({ fallback }: { fallback: ComponentChildren }) {
   const query = usePresent<Nodes>("/api/v1/nodes", { limit: MAX_NODES });
   return <QueryContent query={query}>{(data) => (data.nodes.length ? <NodeTable {...data} /> : fallback)}</QueryContent>;

@@ -12,7 +12,7 @@ import { type NodeDetails, RESOURCES } from "./types";
 
 const MINUTE_NS = 60e9;
 
-/** A node with the reasons for its health, its last hour and its watchers. */
+/** A host with the reasons for its health, its last hour and its watchers. */
 export function NodePanel({ id }: { id: string }) {
   const query = usePresent<NodeDetails>(`/api/v1/nodes/${encodeURIComponent(id)}`);
   return <QueryContent query={query}>{(node) => <Details node={node} />}</QueryContent>;

@@ -15,7 +15,7 @@ const LEVELS = [
   ["zone", "Zones"],
 ] as const;
 
-/** Regions or zones, their nodes, and the instances of Spanhouse. The parameter `node` opens the side panel. */
+/** Regions or zones, their hosts, and the instances of Spanhouse. The parameter `node` opens the side panel. */
 export function NetworkPage() {
   const level = parameter("level");
   const query = usePresent<Fleet>("/api/v1/fleet", { level: level || "region" });

@@ -1,4 +1,4 @@
-/** Regions and zones, and the one to which the list of nodes is limited. */
+/** Regions and zones, and the one to which the list of hosts is limited. */
 import { displayName } from "../../format";
 import { parameter } from "../../state/location";
 import type { Place } from "./types";
@@ -12,7 +12,7 @@ export function placeKey({ region, zone }: Place): string {
   return [region, zone].map(encodeURIComponent).join("/");
 }
 
-/** Return whether a node is in the selected place. Regions include all their zones. */
+/** Return whether a host is in the selected place. Regions include all their zones. */
 export function isInSelectedPlace({ region, zone }: Place): boolean {
   return ["", placeKey({ region, zone: parameter("level") ? zone : "" })].includes(parameter("place"));
 }

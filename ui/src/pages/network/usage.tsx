@@ -1,7 +1,7 @@
 /** Bars for used shares from 0 to 1. */
 import type { Distribution } from "./types";
 
-/** From these shares, a node is degraded and unhealthy. */
+/** From these shares, a host is degraded and unhealthy. */
 const [DEGRADED, UNHEALTHY] = [0.9, 0.97];
 
 export const formatShare = (share: number): string => `${Math.round(share * 100)} %`;

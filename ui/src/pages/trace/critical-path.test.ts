@@ -4,7 +4,7 @@ import vectors from "../../../../docs/reference/critical-path-vectors.json";
 import { criticalPath, mergeSegments } from "./critical-path";
 import { type SpanTuple, buildLargeTrace, buildTrace } from "./test-traces";
 
-/** The critical path as texts such as "a 0–10", earliest first. */
+/** The critical path as strings such as "a 0–10", earliest first. */
 function describePath(...spans: SpanTuple[]): string[] {
   const trace = buildTrace(...spans);
   return criticalPath(trace)

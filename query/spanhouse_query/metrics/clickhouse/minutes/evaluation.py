@@ -17,7 +17,7 @@ from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS
 from spanhouse_query.metrics.series.source import Series, WindowQuery
 from spanhouse_query.store_access.reader import Reader
 
-# Data points of shorter ranges are read as fast. For longer ranges, coarser tiers are faster, where they fit.
+# Data points of shorter ranges are read as fast. For longer ranges, coarser rollup tiers are faster, where they fit.
 _MIN_RANGE, _MAX_RANGE = 2 * HOUR_MS, 8 * DAY_MS
 
 

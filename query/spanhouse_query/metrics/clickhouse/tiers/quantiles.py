@@ -25,7 +25,7 @@ from spanhouse_query.services.percentiles import SKETCH_ERROR
 from spanhouse_query.store_access.reader import Reader
 
 BUCKETS_PER_WINDOW = 32
-"""Usual number of buckets in a tier window."""
+"""Usual number of buckets in a window of a rollup tier."""
 
 _RATIO = 2 ** (1 / 32)
 # The value 2 * low * high / (low + high) of the bounds of bucket k. Bucket -32768 counts zeros.

@@ -54,7 +54,7 @@ def _set_label(labels: Labels, name: str, value: str) -> Labels:
 
 
 def _expand(replacement: str, groups: Sequence[str], names: Mapping[str, int]) -> str:
-    """Replace `$1`, `${1}` and `${name}` in a text by the groups of a regular expression.
+    """Replace `$1`, `${1}` and `${name}` in a string by the groups of a regular expression.
 
     Groups that do not exist are empty. `$$` stands for a dollar sign.
     """

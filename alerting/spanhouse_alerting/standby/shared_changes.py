@@ -17,7 +17,7 @@ _TYPES: tuple[type[Acknowledgement | Silence], ...] = (Acknowledgement, Silence)
 _REMEMBER_EXPIRED = 7 * 86_400_000
 
 
-class SharedActs:
+class SharedChanges:
     def __init__(self, member: GroupMember) -> None:
         self._member = member
         self._decoder = RecordDecoder(_TYPES)
@@ -34,17 +34,17 @@ class SharedActs:
 
     def exchange(self, states: Mapping[str, TenantState], now: int) -> dict[str, list[Record]]:
         """Share the stored records, and return the newer versions of other members by tenant."""
-        news: defaultdict[str, list[Record]] = defaultdict(list)
+        updates: defaultdict[str, list[Record]] = defaultdict(list)
         for record_type in _TYPES:
             for tenant, state in states.items():
                 self.share(tenant, state[record_type].values())
             for entry in self._member.entries(record_type.kind).values():
                 key, _, tenant = entry.key.partition(" ")
                 stored = states[tenant][record_type].get(key) if tenant in states else None
-                is_news = _version(stored) < entry.version if stored else now < entry.expires_at - _REMEMBER_EXPIRED
-                if is_news and (record := self._decoder.decode(entry.topic, entry.value)):
-                    news[tenant].append(record)
-        return news
+                is_update = _version(stored) < entry.version if stored else now < entry.expires_at - _REMEMBER_EXPIRED
+                if is_update and (record := self._decoder.decode(entry.topic, entry.value)):
+                    updates[tenant].append(record)
+        return updates
 
 
 def _version(record: Acknowledgement | Silence) -> int:
