@@ -9,7 +9,7 @@ from typing import Any, Literal, NamedTuple, cast
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
-from spanhouse_runtime.concurrently import both, every
+from spanhouse_runtime.concurrently import run_all, run_both
 from spanhouse_storage.columns import Columns, Flags, Names, columns_of
 
 from spanhouse_calls.calls import CONNECTIONS, Calls
@@ -76,10 +76,10 @@ class EdgeTable:
         def build_sketches(name: str) -> Sketches:
             return Sketches.build(getattr(calls, name), weights, group, groups)
 
-        counts, (latencies, exemplars) = await both(
+        counts, (latencies, exemplars) = await run_both(
             to_thread.run_sync(_count, calls, group, groups),
-            both(
-                every([to_thread.run_sync(build_sketches, name) for name in LATENCIES]),
+            run_both(
+                run_all([to_thread.run_sync(build_sketches, name) for name in LATENCIES]),
                 to_thread.run_sync(_choose_exemplars, calls, group, groups),
             ),
         )

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
-from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.concurrently import run_both
 from spanhouse_storage.columns import Flags, Names
 from spanhouse_storage.errors import QueryTooLarge
 
@@ -168,7 +168,7 @@ class Matching:
         async with self.many:
             for part in parts:
                 reader = replace(reader, part=part, names=Names(*FIRST_NAMES))
-                yield await self._match(reader, *await both(reader.spans(), reader.callee_keys_nearby(max_spans)))
+                yield await self._match(reader, *await run_both(reader.spans(), reader.callee_keys_nearby(max_spans)))
 
     async def _match(
         self, reader: SpanReader, spans: CallSpans, callee_keys: NDArray[np.uint64] | None

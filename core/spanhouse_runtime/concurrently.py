@@ -32,7 +32,3 @@ async def run_both(first: Awaitable[A], second: Awaitable[B]) -> tuple[A, B]:
     awaitables: list[Awaitable[Any]] = [first, second]
     results = await run_all(awaitables)
     return results[0], results[1]
-
-
-# Former names.
-both, every = run_both, run_all

@@ -40,8 +40,8 @@ def humanize_size(size: int) -> str:
     return f"{size} B"
 
 
-def format_time(unix_nanoseconds: str) -> str:
-    """Return a time in a response of the API as RFC 3339."""
+def format_time(unix_nanoseconds: str | int) -> str:
+    """Return a time as RFC 3339."""
     return f"{datetime.fromtimestamp(int(unix_nanoseconds) // 10**9, UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 

@@ -8,10 +8,11 @@ from ipaddress import ip_address, ip_network
 from urllib.parse import unquote
 from urllib.request import getproxies_environment
 
+from spanhouse_runtime.loopback import is_loopback
 from urllib3.util import Url, parse_url
 
 from spanhouse_alerting.delivery.exchange import DeliveryError, Exchange
-from spanhouse_alerting.files.connections import PORTS, Connection, check_proxy_url, is_loopback
+from spanhouse_alerting.files.connections import PORTS, Connection, check_proxy_url
 
 _NO_LOGIN, _LOGIN = b"\x05\x00", b"\x05\x02"
 _IPV4, _NAME, _IPV6 = 1, 3, 4

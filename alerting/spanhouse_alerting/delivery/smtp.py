@@ -11,8 +11,10 @@ import ssl
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress
 
+from spanhouse_runtime.loopback import is_loopback
+
 from spanhouse_alerting.delivery.exchange import DeliveryError, Exchange, create_tls_context
-from spanhouse_alerting.files.connections import SmtpConfig, is_loopback
+from spanhouse_alerting.files.connections import SmtpConfig
 
 SESSION_SECONDS = 1800.0
 _COMMAND_SECONDS, _MESSAGE_SECONDS = 300, 600

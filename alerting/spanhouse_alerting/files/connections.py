@@ -6,7 +6,6 @@ import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from ipaddress import ip_address
 from pathlib import Path
 from typing import Annotated, ClassVar, Literal, Self
 from urllib.parse import urlsplit
@@ -44,13 +43,6 @@ def check_url(url: str, schemes: Sequence[str] = ("http", "https")) -> str:
 
 def check_proxy_url(url: str) -> str:
     return check_url(url if "://" in url else f"http://{url}", tuple(PORTS))
-
-
-def is_loopback(host: str) -> bool:
-    try:
-        return ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"
 
 
 def _check_address(address: str) -> str:

@@ -11,16 +11,9 @@ from urllib.parse import urlsplit
 
 from pydantic import Field, SecretStr, model_validator
 from spanhouse_runtime.config_file import Duration, Problem
+from spanhouse_runtime.loopback import is_loopback
 
-from spanhouse_alerting.files.connections import (
-    Address,
-    File,
-    HttpConfig,
-    SecretUrl,
-    SectionWithSecrets,
-    TlsConfig,
-    is_loopback,
-)
+from spanhouse_alerting.files.connections import Address, File, HttpConfig, SecretUrl, SectionWithSecrets, TlsConfig
 
 PAGERDUTY_URL = "https://events.pagerduty.com/v2/enqueue"
 

@@ -6,10 +6,11 @@ from collections.abc import Callable
 
 import anyio
 from pydantic import BaseModel, ValidationError
+from spanhouse_runtime.loopback import is_loopback
 from urllib3.util import parse_url
 
 from spanhouse_access.errors import ProviderError
-from spanhouse_access.oidc.transport import Transport, is_loopback
+from spanhouse_access.oidc.transport import Transport
 
 # Short, because this request also shows whether the provider is unavailable before a browser is sent there.
 _MAX_AGE = 10_000
@@ -68,5 +69,5 @@ class Discovery:
             url = parse_url(text)
         except ValueError:
             return False
-        is_local = url.scheme == "http" and is_loopback(url) and is_loopback(parse_url(self._issuer))
+        is_local = url.scheme == "http" and is_loopback(url.host) and is_loopback(parse_url(self._issuer).host)
         return bool(url.host) and (url.scheme == "https" or is_local)

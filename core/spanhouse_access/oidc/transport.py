@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
-from ipaddress import ip_address
 from typing import Any
 from urllib.parse import unquote, urlencode
 from urllib.request import getproxies_environment, proxy_bypass_environment  # type: ignore[attr-defined]
@@ -14,6 +13,7 @@ import anyio
 import orjson
 import urllib3
 from anyio import to_thread
+from spanhouse_runtime.loopback import is_loopback
 from urllib3.util import Url, parse_url
 
 from spanhouse_access.errors import ProviderError
@@ -76,14 +76,6 @@ class Transport:
             raise ProviderError("unavailable", f"cannot reach {url}: {error}") from None
 
 
-def is_loopback(url: Url) -> bool:
-    host = (url.host or "").strip("[]")
-    try:
-        return ip_address(host).is_loopback
-    except ValueError:
-        return host == "localhost"
-
-
 def parse_object(text: bytes) -> dict[str, Any] | None:
     """Return a JSON object, or None for anything else."""
     try:
@@ -111,7 +103,7 @@ def _send(url: str, headers: Mapping[str, str], body: str | None) -> Reply:
 
 def _create_pool(target: Url) -> urllib3.PoolManager:
     address = getproxies_environment().get("https")
-    if not address or is_loopback(target) or proxy_bypass_environment(target.netloc):
+    if not address or is_loopback(target.host) or proxy_bypass_environment(target.netloc):
         return urllib3.PoolManager()
     try:
         proxy = parse_url(address if "://" in address else f"http://{address}")

@@ -22,7 +22,7 @@ from spanhouse_query.service_map.topology.answer import Status
 from spanhouse_query.service_map.topology.health import find_problems
 from spanhouse_query.service_map.topology.usual_latency import read_usual_p95
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import MILLISECOND_NS, unix_milliseconds
 
 from spanhouse_monitors.agreement.agreement import Agreement
@@ -59,7 +59,7 @@ class HealthApi:
         reader, now = context.reader, self.clock()
         end = now * MILLISECOND_NS
         window = align_window(TimeRange(max(0, end - parameters.window), end), reader.now, context.settings.retention)
-        map_edges, services = await both(read_map_edges(context, window, None), read_services(context, window))
+        map_edges, services = await run_both(read_map_edges(context, window, None), read_services(context, window))
         nodes = {node.place: node for node in list_nodes(services, map_edges.table, ObservedNode)}
         edges = build_edges(map_edges, reader.now)
         all_checks = self.agreement.catalogue.of(reader.tenant).values()

@@ -7,7 +7,7 @@ from typing import Literal
 from anyio import to_thread
 from pydantic import BaseModel, Field
 from spanhouse_calls import EdgeTable
-from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.concurrently import run_both
 
 from spanhouse_query.databases.calls import no_calls, read_calls
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -110,7 +110,7 @@ async def _read_databases(
 ) -> tuple[MapEdges, list[Database]]:
     now, node_names = context.reader.now, await context.reader.fetch_node_names()
     before = align_window(TimeRange(2 * window.start - window.end, window.start), now, context.settings.retention)
-    (edges, _), (previous, _) = await both(
+    (edges, _), (previous, _) = await run_both(
         read_calls(context, window, node_names, name, step), read_calls(context, before, node_names, name)
     )
     return edges, await to_thread.run_sync(_build_databases, edges, previous.table.merge("server"), now)

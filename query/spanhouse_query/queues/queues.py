@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 
 from anyio import to_thread
-from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -39,7 +39,7 @@ async def get_queue(context: RequestContext, parameters: PeerParameters) -> Queu
     extended = Timeline(TimeRange(timeline.window.start - earlier * timeline.step, timeline.window.end), timeline.step)
     window = align_window(parameters.range, context.reader.now, context.settings.retention)
     edges, queues = await read_queues(context, window, name)
-    steps, backlogs = await both(read_steps(context, extended, name), read_backlogs(context.reader, timeline, name))
+    steps, backlogs = await run_both(read_steps(context, extended, name), read_backlogs(context.reader, timeline, name))
     queue = next((queue for queue in queues if queue.name == name), None)
     if queue is None:
         raise not_found(f"no queue named {name!r} has messages or metrics in this time range")

@@ -13,7 +13,7 @@ from spanhouse_calls.addresses import ServiceAddress
 from spanhouse_calls.edges import LATENCIES
 from spanhouse_calls.nested_clients import MAX_LEVELS
 from spanhouse_calls.reading import READ_SETTINGS
-from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, MINUTE_S, SECOND_NS
 from spanhouse_storage import QueryTooLarge, Retention
 
@@ -120,7 +120,7 @@ async def read_edges(
     # This comes first, so that `read_rollup` misses no version of a minute, hour or day.
     live_range, rolled_up = await _read_progress(context, window)
     live_start = live_range.start if live_range else window.end
-    (tables, ranges), live_edges = await both(
+    (tables, ranges), live_edges = await run_both(
         read_rollup(context, TimeRange(window.start, live_start), query, can_use, use_cache=use_cache),
         _match_live(context, live_range, is_required=live_range == window),
     )

@@ -9,7 +9,7 @@ from typing import TypeVar
 import numpy as np
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.spans import SERVICE
-from spanhouse_runtime.concurrently import every
+from spanhouse_runtime.concurrently import run_all
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -123,7 +123,7 @@ async def read_services(context: RequestContext, window: TimeRange) -> list[Obse
         tables.append(_read_cached(context, TimeRange(window.start, settled_until)))
     if settled_until < window.end:
         tables.append(_read(context, _red(context, TimeRange(settled_until, window.end))))
-    services = EdgeTable.concatenate(await every(tables)).merge("server")
+    services = EdgeTable.concatenate(await run_all(tables)).merge("server")
     rows = zip(
         services.edges(),
         *(services.counts[name].tolist() for name in ("stored", "calls", "errors")),

@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EDGE
 from spanhouse_calls.rollup_tables import DAYS, DURATION_SUMS, HOURS, MINUTES, EdgeTier
-from spanhouse_runtime.concurrently import every
+from spanhouse_runtime.concurrently import run_all
 from spanhouse_runtime.units import DAY_NS, DAY_S, HOUR_S, SECOND_NS
 from spanhouse_storage import StoreUnavailable
 
@@ -151,7 +151,7 @@ async def _read_units(reader: Reader, window: TimeRange) -> dict[Tier, Units]:
         return await _read_versions(reader, sql, since=since, until=until)
 
     tiers = [tier for tier in TIERS if -(-window.start // tier.unit) < window.end // tier.unit]
-    return dict(zip(tiers, await every([fetch(tier) for tier in tiers]), strict=True))
+    return dict(zip(tiers, await run_all([fetch(tier) for tier in tiers]), strict=True))
 
 
 def _current_predicate(units: Mapping[Tier, Units]) -> TierPredicate:
@@ -230,5 +230,5 @@ async def read_rollup(
         return await context.cache.get_or_load(key, EdgeTable, load)
 
     conditions = conditions_by_tier(ranges)
-    tables = await every([read(tier, condition.sql, condition.parameters) for tier, condition in conditions.items()])
+    tables = await run_all([read(tier, condition.sql, condition.parameters) for tier, condition in conditions.items()])
     return tables, ranges

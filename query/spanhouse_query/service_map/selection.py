@@ -12,7 +12,7 @@ from typing import Any
 from anyio import to_thread
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EDGE
-from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.concurrently import run_both
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.filters.related_spans import spans_with
@@ -168,7 +168,7 @@ async def read_map_edges(
     if selection and selection.group_by is not None:
         groups = ResourceGroups(await context.reader.rows(selection.groups, selection.parameters | parameters))
     reading = _match_edges(context, selection, groups, parameters) if selection else read_edges(context, window)
-    edges, node_names = await both(reading, context.reader.fetch_node_names())
+    edges, node_names = await run_both(reading, context.reader.fetch_node_names())
     table, recent = edges.table, edges.addresses
     if selection and selection.traces and is_unanswered(table).any():
         recent |= await read_live_addresses(context, window)  # the answers may be in other traces

@@ -17,7 +17,7 @@ from anyio import to_thread
 from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_calls import EdgeTable
-from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import SECOND_NS
 from starlette.responses import Response
 
@@ -87,7 +87,7 @@ async def _read_map_fields(context: RequestContext, parameters: ServiceMapParame
     """Return the fields of a ServiceMap as values of JSON."""
     window = align_window(parameters.range, context.reader.now, context.settings.retention)
     selection = await parse_selection(context, window, group_by=parameters.group_by, q=parameters.q)
-    map_edges, services = await both(
+    map_edges, services = await run_both(
         read_map_edges(context, window, selection),
         read_selected_services(context, selection) if selection else read_services(context, window),
     )

@@ -14,7 +14,7 @@ from typing import Annotated, Any, Literal
 
 from anyio import to_thread
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
-from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage.span_columns import HAS_FAILED
 
@@ -216,7 +216,7 @@ async def latency(context: RequestContext, parameters: LatencyParameters) -> Lat
         query = read_rollups(context, parameters, parameters.step, sql, series=parameters.limit + 1)
     else:
         query = _read_spans(context, parameters)
-    result, _ = await both(query, context.reader.freshness())  # `meta` needs the freshness
+    result, _ = await run_both(query, context.reader.freshness())  # `meta` needs the freshness
     rows = result.rows[: parameters.limit]
     points = len(rows) * (result.effective.end - result.effective.start) // result.step
     if points > MAX_POINTS:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Sequence
-from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -16,7 +15,7 @@ from spanhouse_server.terminal import escape_control_characters
 
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import CommandGroup, GroupedCommand, with_configuration
-from spanhouse_cli.output import format_json, format_table, humanize_size
+from spanhouse_cli.output import format_json, format_table, format_time, humanize_size
 
 if TYPE_CHECKING:
     from spanhouse_collector.quarantine.entries import QuarantineDirectory, QuarantineEntry
@@ -207,7 +206,7 @@ def _wait_until_stored(settings: Settings, entry: QuarantineEntry, deadline: flo
 def _format_row(entry: QuarantineEntry) -> tuple[str, ...]:
     return (
         entry.id,
-        _format_time(entry.quarantined_at),
+        format_time(entry.quarantined_at),
         entry.tenant or "?",
         entry.signal,
         "?" if entry.items is None else str(entry.items),
@@ -219,7 +218,7 @@ def _format_row(entry: QuarantineEntry) -> tuple[str, ...]:
 def _describe(entry: QuarantineEntry) -> dict[str, Any]:
     return {
         "id": entry.id,
-        "when": _format_time(entry.quarantined_at),
+        "when": format_time(entry.quarantined_at),
         "tenant": entry.tenant,
         "signal": entry.signal,
         "requests": entry.requests,
@@ -229,10 +228,6 @@ def _describe(entry: QuarantineEntry) -> dict[str, Any]:
         "waits_for_retry": entry.is_retry_pending,
         "reason": entry.reason,
     }
-
-
-def _format_time(nanoseconds: int) -> str:
-    return datetime.fromtimestamp(nanoseconds // 10**9, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def _shorten(reason: str) -> str:
@@ -254,7 +249,7 @@ def _format_content(entry: QuarantineEntry) -> Iterator[str]:
             yield f"\nbytes {part.start} to {part.end}: {escape_control_characters(part.reason)}"
             yield _hex_dump(body)
             continue
-        yield f"\nrequest of tenant {part.tenant}, received {_format_time(part.received_at)}"
+        yield f"\nrequest of tenant {part.tenant}, received {format_time(part.received_at)}"
         try:
             for request in split_request(signal, body, _SPLIT_BYTES):
                 yield format_json(request_to_json(signal.request_type.FromString(request)))

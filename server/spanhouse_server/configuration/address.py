@@ -8,6 +8,8 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
+from spanhouse_runtime.loopback import is_loopback
+
 _ADDRESS = re.compile(r"(?:\[(?P<ipv6>[0-9a-fA-F:.]+)\]|(?P<host>[A-Za-z0-9._-]+)):(?P<port>[0-9]{1,5})")
 _UNIX = "unix:"
 _MAX_UNIX_PATH_BYTES = 107  # sockaddr_un on Linux, without the terminating zero
@@ -35,11 +37,7 @@ class Address:
 
     @property
     def is_loopback(self) -> bool:
-        """Whether only programs on this machine can connect. `localhost` is the only name for which this is True."""
-        try:
-            return ipaddress.ip_address(self.host).is_loopback
-        except ValueError:
-            return self.host == "localhost"
+        return is_loopback(self.host)
 
     @property
     def reachable(self) -> Address:

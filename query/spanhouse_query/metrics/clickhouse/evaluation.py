@@ -11,7 +11,7 @@ from functools import partial
 from typing import TypeVar
 
 from anyio import to_thread
-from spanhouse_runtime.concurrently import every
+from spanhouse_runtime.concurrently import run_all
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_query.metrics.clickhouse.minutes.evaluation import (
@@ -124,7 +124,7 @@ class Evaluation:
             ]
         groups = GroupAggregator(steps, self.grouping)
         for first in range(0, len(reads), _CONCURRENT_READS):
-            for matrix in await every([read() for read in reads[first : first + _CONCURRENT_READS]]):
+            for matrix in await run_all([read() for read in reads[first : first + _CONCURRENT_READS]]):
                 await to_thread.run_sync(groups.add, matrix)
             self.budget.check_cells(groups.rows, steps)
         return groups.matrix()

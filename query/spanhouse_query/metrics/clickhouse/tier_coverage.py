@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from spanhouse_runtime.concurrently import both
+from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
 
 from spanhouse_query.metrics.series.steps import Steps
@@ -99,7 +99,7 @@ async def split_by_tier(reader: Reader, steps: Steps, window: int) -> list[TierS
     tiers = [tier for tier in TIERS if not any(value % tier.window for value in multiples)]
     if until - after < _MIN_RANGE or not tiers:
         return []
-    hours_until, days_until = await both(
+    hours_until, days_until = await run_both(
         rolled_up_until(reader, HOUR_MS, after, until), rolled_up_until(reader, DAY_MS, after, until)
     )
     slices = _split(after, until, tiers, hours_until=hours_until, days_until=min(hours_until, days_until))

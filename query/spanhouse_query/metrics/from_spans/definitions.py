@@ -14,8 +14,6 @@ from spanhouse_query.metrics.series.metric import Metric
 from spanhouse_query.metrics.series.source import PointPart
 
 Measure = Literal["calls", "errors", "client_ns", "server_ns", "gap_ns", "spans", "duration_ns"]
-EDGE_LABELS = ("client", "server", "connection_type")
-SPAN_LABELS = ("service", "span_name", "span_kind", "status_code")
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_runtime.concurrently import every
+from spanhouse_runtime.concurrently import run_all
 
 from spanhouse_query.metrics.clickhouse.points.columns import (
     SERIES,
@@ -79,7 +79,7 @@ async def read_slices(
         )
         return decode_rows(reader, answer, columns, budget)
 
-    rows = np.concatenate(await every([read(part) for part in slices]))
+    rows = np.concatenate(await run_all([read(part) for part in slices]))
     row = RowIndex(ids).rows_of(rows["series"])
     order = np.lexsort((rows["ts"], row))
     dtype = [("row", "<i8"), ("ts", "<i8"), *((column.name, column.dtype) for column in row_format.point_columns)]
