@@ -1,5 +1,7 @@
 """The endpoints of the service map."""
 
+from functools import partial
+
 from spanhouse_access.roles import Action
 
 from spanhouse_query.http_api.endpoint import Endpoint
@@ -9,28 +11,23 @@ from spanhouse_query.service_map.edge_series import edge
 from spanhouse_query.service_map.service_map import service_map
 from spanhouse_query.service_map.topology.topology import topology
 
+_read = partial(Endpoint, permission=Action.READ)
+
 ENDPOINTS = [
-    Endpoint(
+    _read(
         "GET /service-map",
         service_map,
         "Which service calls which, how often and how fast",
-        Action.READ,
         media_types=MEDIA_TYPES,
         error_statuses=(404,),
         narrowing_hint="narrow the time range (from, to), or leave out q and group_by, which the rollup cannot answer",
     ),
-    Endpoint(
-        "GET /service-map/diff",
-        service_map_diff,
-        "What is new, gone and changed between two windows of time",
-        Action.READ,
-    ),
-    Endpoint("GET /edges/{client:path}/{server:path}", edge, "Calls from one node to another over time", Action.READ),
-    Endpoint(
+    _read("GET /service-map/diff", service_map_diff, "What is new, gone and changed between two windows of time"),
+    _read("GET /edges/{client:path}/{server:path}", edge, "Calls from one node to another over time"),
+    _read(
         "GET /topology",
         topology,
         "Location and health of all peers, and the calls between them",
-        Action.READ,
         media_types=MEDIA_TYPES,
     ),
 ]

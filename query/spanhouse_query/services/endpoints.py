@@ -1,5 +1,7 @@
 """The endpoints for services, their latency and their versions."""
 
+from functools import partial
+
 from spanhouse_access.roles import Action
 
 from spanhouse_query.http_api.endpoint import Endpoint
@@ -9,23 +11,23 @@ from spanhouse_query.services.releases import releases
 from spanhouse_query.services.services import operations, services
 from spanhouse_query.services.versions import versions
 
+_read = partial(Endpoint, permission=Action.READ)
+
 ENDPOINTS = [
-    Endpoint("GET /services", services, "Services with requests, errors and latency", Action.READ),
-    Endpoint(
+    _read("GET /services", services, "Services with requests, errors and latency"),
+    _read(
         "GET /services/{service:path}/operations",
         operations,
         "Operations of a service with requests, errors and latency",
-        Action.READ,
         error_statuses=(),
     ),
-    Endpoint("GET /latency", latency, "Latency percentiles over time", Action.READ),
-    Endpoint("GET /latency/heatmap", heatmap, "Latency heat map: numbers of spans by duration and time", Action.READ),
-    Endpoint("GET /releases", releases, "Times at which services changed their version", Action.READ),
-    Endpoint(
+    _read("GET /latency", latency, "Latency percentiles over time"),
+    _read("GET /latency/heatmap", heatmap, "Latency heat map: numbers of spans by duration and time"),
+    _read("GET /releases", releases, "Times at which services changed their version"),
+    _read(
         "GET /services/{service:path}/versions",
         versions,
         "Versions of a service with requests, errors and latency",
-        Action.READ,
         narrowing_hint="narrow the time range (from, to)",
         error_statuses=(),
     ),

@@ -1,5 +1,7 @@
 """The endpoints for traces and their analyses."""
 
+from functools import partial
+
 from spanhouse_access.roles import Action
 
 from spanhouse_query.http_api.endpoint import Endpoint
@@ -13,53 +15,41 @@ from spanhouse_query.traces.first_errors import first_errors
 from spanhouse_query.traces.search import search
 from spanhouse_query.traces.trace import MEDIA_TYPES, RESPONSE_HEADERS, trace
 
+_read = partial(Endpoint, permission=Action.READ)
+
 ENDPOINTS = [
-    Endpoint("GET /traces", search, "Search traces", Action.READ),
-    Endpoint(
-        "GET /attributes", span_attributes, "Attributes of spans and resources, as suggestions for filters", Action.READ
-    ),
-    Endpoint(
+    _read("GET /traces", search, "Search traces"),
+    _read("GET /attributes", span_attributes, "Attributes of spans and resources, as suggestions for filters"),
+    _read(
         "GET /attributes/{key:path}/values",
         attribute_values,
         "Values of an attribute, as suggestions for filters",
-        Action.READ,
         error_statuses=(),
     ),
-    Endpoint("GET /errors", error_groups, "Exceptions, grouped by type, message and stack frames", Action.READ),
-    Endpoint("GET /errors/first", first_errors, "First occurrences of each group of exceptions", Action.READ),
-    Endpoint(
+    _read("GET /errors", error_groups, "Exceptions, grouped by type, message and stack frames"),
+    _read("GET /errors/first", first_errors, "First occurrences of each group of exceptions"),
+    _read(
         "GET /traces/{trace_id}",
         trace,
         "A trace as OTLP; the Accept header selects JSON or protobuf",
-        Action.READ,
         media_types=MEDIA_TYPES,
         response_headers=RESPONSE_HEADERS,
         narrowing_hint="request it in pages (limit)",
         error_statuses=(404, 406),
     ),
-    Endpoint(
+    _read(
         "GET /traces/compare",
         trace_comparison,
         "How a trace differs from another one, or from others of its operation",
-        Action.READ,
         error_statuses=(404,),
     ),
-    Endpoint(
+    _read(
         "GET /traces/{trace_id}/analysis",
         trace_analysis,
         "Analysis of a trace: critical path, failures, retries, repeated calls and clock skew",
-        Action.READ,
     ),
-    Endpoint(
-        "GET /select/critical-path",
-        critical_paths,
-        "Services and operations on the critical paths of matching traces",
-        Action.READ,
+    _read(
+        "GET /select/critical-path", critical_paths, "Services and operations on the critical paths of matching traces"
     ),
-    Endpoint(
-        "GET /select/compare",
-        selection_comparison,
-        "Attributes in which selected spans differ from the rest",
-        Action.READ,
-    ),
+    _read("GET /select/compare", selection_comparison, "Attributes in which selected spans differ from the rest"),
 ]

@@ -1,5 +1,7 @@
 """The endpoints for metrics."""
 
+from functools import partial
+
 from spanhouse_access.roles import Action
 
 from spanhouse_query.http_api.endpoint import Endpoint
@@ -9,35 +11,25 @@ from spanhouse_query.metrics.queries.query import metrics_query
 from spanhouse_query.metrics.queries.query_range import metrics_query_range
 from spanhouse_query.metrics.queries.trend import metrics_trend
 
+_read = partial(Endpoint, permission=Action.READ)
+
 ENDPOINTS = [
-    Endpoint("GET /metrics", metrics_catalogue, "Metrics with type, unit and cardinality", Action.READ),
-    Endpoint("GET /metrics/attributes", metrics_attributes, "Attributes of series", Action.READ),
-    Endpoint(
+    _read("GET /metrics", metrics_catalogue, "Metrics with type, unit and cardinality"),
+    _read("GET /metrics/attributes", metrics_attributes, "Attributes of series"),
+    _read(
         "GET /metrics/attributes/{key:path}/values",
         metrics_attribute_values,
         "Values of an attribute of series",
-        Action.READ,
         error_statuses=(),
     ),
-    Endpoint(
-        "GET /metrics/query",
-        metrics_query,
-        "One number for each group of a metric's series",
-        Action.READ,
-        error_statuses=(404,),
+    _read("GET /metrics/query", metrics_query, "One number for each group of a metric's series", error_statuses=(404,)),
+    _read(
+        "GET /metrics/query_range", metrics_query_range, "Groups of a metric's series over time", error_statuses=(404,)
     ),
-    Endpoint(
-        "GET /metrics/query_range",
-        metrics_query_range,
-        "Groups of a metric's series over time",
-        Action.READ,
-        error_statuses=(404,),
-    ),
-    Endpoint(
+    _read(
         "GET /metrics/trend",
         metrics_trend,
         "Line, season, forecast and verdict of a metric's series",
-        Action.READ,
         error_statuses=(404,),
     ),
 ]
