@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import re
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -25,6 +24,7 @@ from spanhouse_runtime.config_file import (
     describe_problems,
     find_invisible_characters,
     read_document,
+    suggest,
 )
 
 from spanhouse_alerting.analysis import Count, Slo
@@ -125,14 +125,14 @@ class FileContents:
         for position, expression in self._expressions():
             for name in _metric_names(expression):
                 if name not in known and not name.startswith(prefixes):
-                    yield f"{position}: there is no metric {name}{_suggest(name, known)}"
+                    yield f"{position}: there is no metric {name}{suggest(name, known, 0.8)}"
 
     def find_missing_services(self, services: Collection[str]) -> Iterator[str]:
         """Yield a problem for each objective that counts the spans of a service that is not among the existing ones."""
         for path, settings in self.settings.items():
             for slo in settings.slos:
                 if not slo.total and slo.service not in services:
-                    yield f"{path}: {slo.id}: there is no service {slo.service}{_suggest(slo.service, services)}"
+                    yield f"{path}: {slo.id}: there is no service {slo.service}{suggest(slo.service, services, 0.8)}"
 
     def _expressions(self) -> Iterator[tuple[str, str]]:
         """Yield the PromQL of rules and analyses, each after its position."""
@@ -185,10 +185,6 @@ def _notification_problems(file: AlertmanagerFile) -> Iterator[Problem]:
         for name, problem in templates.find_route_label_problems(labels[location]) if route.labels else ():
             if name in route.labels:
                 yield (*location, "labels", name), problem
-
-
-def _suggest(name: str, names: Collection[str]) -> str:
-    return "".join(f"; did you mean {match}?" for match in difflib.get_close_matches(name, names, 1, cutoff=0.8))
 
 
 def _labels_with_value(labels: Mapping[str, str]) -> list[str]:

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Annotated, Any, Literal
 
 from pydantic import Field, field_validator, model_validator
-from spanhouse_runtime.config_file import Section, read_document
+from spanhouse_runtime.config_file import Keys, read_document
 from spanhouse_runtime.reloadable_file import ReloadableFile
 
 _Probability = Annotated[float, Field(ge=0, le=1)]
@@ -20,13 +20,13 @@ _PerSecond = Annotated[float, Field(ge=0, allow_inf_nan=False)]
 _MAX_PER_SECOND = 2**31 - 1  # an int32 in the response
 
 
-class _Operation(Section):
+class _Operation(Keys):
     operation: str
     type: Literal["probabilistic"] = "probabilistic"
     param: _Probability
 
 
-class _Strategy(Section):
+class _Strategy(Keys):
     """Tells a service how many of its traces to keep. lower_bound, upper_bound: per second of each operation."""
 
     type: Literal["probabilistic", "ratelimiting"]
@@ -71,7 +71,7 @@ class _ServiceStrategy(_Strategy):
     service: str
 
 
-class _Strategies(Section):
+class _Strategies(Keys):
     default_strategy: _Strategy
     service_strategies: tuple[_ServiceStrategy, ...] = ()
 

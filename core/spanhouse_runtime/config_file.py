@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from abc import abstractmethod
 from collections.abc import Iterable, Sequence
+from difflib import get_close_matches
 from pathlib import Path
 from typing import Annotated, Any, Self, TypeAlias, TypeVar, cast, get_args, get_origin
 
@@ -18,6 +19,7 @@ from pydantic import (
     ValidationInfo,
     WithJsonSchema,
     field_validator,
+    model_validator,
 )
 from pydantic_core import ErrorDetails, InitErrorDetails
 
@@ -54,6 +56,30 @@ class Section(BaseModel):
         if isinstance(value, str) and _is_list_of_texts(cls.model_fields[info.field_name or ""].annotation):
             return [value]
         return value
+
+
+def suggest(name: str, candidates: Iterable[str], cutoff: float = 0.7) -> str:
+    """Return `; did you mean NAME?`, or nothing if no candidate is similar."""
+    by_spelling = {candidate.casefold(): candidate for candidate in sorted(candidates)}
+    matches = get_close_matches(name.casefold(), by_spelling, n=1, cutoff=cutoff)
+    return "".join(f"; did you mean {by_spelling[match]}?" for match in matches)
+
+
+class Keys(Section):
+    """A section that suggests corrections for unknown keys."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _suggest_keys(cls, keys: object) -> object:
+        if isinstance(keys, dict):
+            hints = {key: cls.hint_for(key) for key in keys if key not in cls.model_fields and keys[key] is not None}
+            if any(hints.values()):
+                reject(((key,), f"this key is unknown{hint}") for key, hint in hints.items())
+        return keys
+
+    @classmethod
+    def hint_for(cls, key: str) -> str:
+        return suggest(key, cls.model_fields)
 
 
 class CombinedDocuments(Section):

@@ -38,7 +38,7 @@ class Job:
             return False
         except Exception as error:
             if not self.is_failing:
-                is_bug = not isinstance(error, OperationalError | TimeoutError)
+                is_bug = not isinstance(error, OperationalError | OSError)  # includes TimeoutError
                 level, reason = logging.ERROR if is_bug else logging.WARNING, str(error) or type(error).__name__
                 logger.log(level, "cannot %s, retrying: %s", self.task, reason, exc_info=is_bug, extra=self.log_fields)
             self.is_failing = True

@@ -4,17 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass
-from pathlib import Path
-from typing import TYPE_CHECKING
 
 from spanhouse_collector.admission.api_keys import ApiKeyError, ApiKeyFile
+from spanhouse_collector.sampling_file import SamplingFile
+from spanhouse_runtime.config_file import InvalidFile
 
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ConfigurationError
 from spanhouse_server.tls import Tls, TlsError
-
-if TYPE_CHECKING:
-    from spanhouse_collector.sampling_file import SamplingFile
 
 INTERVAL_SECONDS = 1.0
 
@@ -35,10 +32,12 @@ class ReloadedFiles:
             return cls(
                 tls=_load_tls(settings),
                 keys=ApiKeyFile(keys_file) if keys_file and for_collector else None,
-                sampling=_load_sampling(sampling_file) if sampling_file and for_collector else None,
+                sampling=SamplingFile(sampling_file) if sampling_file and for_collector else None,
             )
         except TlsError as error:
             raise ConfigurationError(f"cannot set up TLS: {error}") from error
+        except InvalidFile as error:
+            raise ConfigurationError(f"sampling_file: {error}") from error
         except ApiKeyError as error:
             raise ConfigurationError(f"keys_file: {error}; `spanhouse keys add` creates the first key") from error
 
@@ -49,16 +48,6 @@ class ReloadedFiles:
             await asyncio.sleep(INTERVAL_SECONDS)
             for file in files:
                 await asyncio.to_thread(file.refresh)
-
-
-def _load_sampling(path: Path) -> SamplingFile:
-    from spanhouse_collector.sampling_file import SamplingFile  # slow to import, and rarely used
-    from spanhouse_runtime.config_file import InvalidFile
-
-    try:
-        return SamplingFile(path)
-    except InvalidFile as error:
-        raise ConfigurationError(f"sampling_file: {error}") from error
 
 
 def _load_tls(settings: Settings) -> Tls | None:

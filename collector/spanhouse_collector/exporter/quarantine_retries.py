@@ -8,6 +8,7 @@ from pathlib import Path
 import anyio
 from anyio import to_thread
 from spanhouse_runtime.durable_files import sync_directory
+from spanhouse_runtime.periodic import Job
 from spanhouse_storage.frame import SEGMENT_SUFFIX, read_segment
 
 from spanhouse_collector.quarantine import Quarantine, QuarantineKind
@@ -28,18 +29,11 @@ class QuarantineRetries:
         self._quarantine = quarantine
         self._wal = wal
         self._stopping = anyio.Event()
-        self._error: str | None = None
 
     async def run(self) -> None:
+        job = Job("queue quarantined data", self._queue_files)
         while not self._stopping.is_set():
-            try:
-                if self._quarantine.has_retry_directory():  # costs much less than a worker thread
-                    await self._queue_files()
-                self._error = None
-            except OSError as error:
-                if str(error) != self._error:
-                    logger.warning("cannot retry quarantined data, trying again: %s", error)
-                self._error = str(error)
+            await job.attempt()
             with anyio.move_on_after(_INTERVAL):
                 await self._stopping.wait()
 
@@ -47,6 +41,8 @@ class QuarantineRetries:
         self._stopping.set()
 
     async def _queue_files(self) -> None:
+        if not self._quarantine.has_retry_directory():  # costs much less than a worker thread
+            return
         for path in await to_thread.run_sync(self._quarantine.retry_paths):
             segment = await to_thread.run_sync(self._move_to_wal, path)
             if segment is not None:

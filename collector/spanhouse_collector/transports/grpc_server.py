@@ -8,6 +8,7 @@ import grpc
 from grpc import aio
 from grpc_health.v1 import health, health_pb2, health_pb2_grpc
 from grpc_reflection.v1alpha import reflection
+from spanhouse_runtime.units import SECOND_MS
 
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.receiver import Receiver
@@ -17,7 +18,6 @@ from spanhouse_collector.transports.grpc_service import ExportService
 
 # The request limiter does not see data that arrives before a call is accepted.
 _STREAMS_PER_CONNECTION = 8
-_SECONDS = 1000
 _OTLP_SERVICES = tuple(signal.grpc_service for signal in SIGNALS.values())
 
 
@@ -86,10 +86,10 @@ def _channel_options(config: CollectorConfig) -> tuple[tuple[str, int], ...]:
         ("grpc.max_concurrent_streams", _STREAMS_PER_CONNECTION),
         ("grpc.so_reuseport", 0),
         ("grpc.enable_channelz", 0),
-        ("grpc.keepalive_time_ms", 60 * _SECONDS),
-        ("grpc.keepalive_timeout_ms", 20 * _SECONDS),
+        ("grpc.keepalive_time_ms", 60 * SECOND_MS),
+        ("grpc.keepalive_timeout_ms", 20 * SECOND_MS),
         ("grpc.keepalive_permit_without_calls", 1),
-        ("grpc.http2.min_ping_interval_without_data_ms", 5 * _SECONDS),
-        *(() if max_age is None else (("grpc.max_connection_age_ms", round(max_age * _SECONDS)),)),
-        ("grpc.max_connection_age_grace_ms", 10 * _SECONDS),
+        ("grpc.http2.min_ping_interval_without_data_ms", 5 * SECOND_MS),
+        *(() if max_age is None else (("grpc.max_connection_age_ms", round(max_age * SECOND_MS)),)),
+        ("grpc.max_connection_age_grace_ms", 10 * SECOND_MS),
     )

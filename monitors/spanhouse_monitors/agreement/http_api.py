@@ -17,6 +17,7 @@ from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.service_map.node_names import closest_names
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import finest_tier
+from spanhouse_runtime.config_file import suggest
 from spanhouse_runtime.units import MILLISECOND_NS, unix_milliseconds
 
 from spanhouse_monitors.agreement import history
@@ -36,7 +37,6 @@ from spanhouse_monitors.agreement.rules import assigned_until
 from spanhouse_monitors.agreement.state import CheckState, State, Vote
 from spanhouse_monitors.agreement.summaries import describe_vote, summarize, worst_first
 from spanhouse_monitors.checks.check import Check
-from spanhouse_monitors.checks.keys import suggest
 
 Primary: TypeAlias = Callable[[], tuple[str, int] | None]
 """Function that returns the name and the epoch of the primary, if there is one."""

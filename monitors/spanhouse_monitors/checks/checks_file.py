@@ -7,12 +7,11 @@ from typing import Annotated, Any, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
 from spanhouse_alerting.files.alerting_file import TenantName
-from spanhouse_runtime.config_file import reject
+from spanhouse_runtime.config_file import Keys, reject
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_monitors.checks.check import Check, offset_of
 from spanhouse_monitors.checks.definition import Defaults, Definition
-from spanhouse_monitors.checks.keys import Keys
 from spanhouse_monitors.checks.targets import join_address, parse_port
 from spanhouse_monitors.checks.values import Interval, Name, Timeout
 

@@ -6,10 +6,9 @@ from collections.abc import Iterator
 from typing import Annotated, Any, Literal, Self, TypeAlias, get_args
 
 from pydantic import AfterValidator, ConfigDict, Field, model_validator
-from spanhouse_runtime.config_file import Problem, reject
+from spanhouse_runtime.config_file import Keys, Problem, reject
 
 from spanhouse_monitors.checks import values
-from spanhouse_monitors.checks.keys import Keys
 from spanhouse_monitors.checks.targets import parse_address, parse_host, parse_topic, parse_url
 
 CheckType: TypeAlias = Literal["http", "tcp", "tls", "ping", "kafka_producer", "kafka_consumer"]

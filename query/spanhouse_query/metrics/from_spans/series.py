@@ -10,6 +10,7 @@ from typing import TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 from spanhouse_calls.sketches import BUCKETS_PER_OCTAVE, ZERO_BUCKET, bucket_midpoints
+from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.metrics.clickhouse.points.numbers import number_label
 from spanhouse_query.metrics.from_spans.counters import GROWTH_FUNCTIONS, RATES, Bools, Counters
@@ -30,7 +31,6 @@ from spanhouse_query.metrics.series.range_functions import apply_range_function
 from spanhouse_query.metrics.series.raw_samples import split_histogram_series, split_series
 from spanhouse_query.metrics.series.source import RawSeries, WindowQuery
 
-_SECOND = 1e9
 _NATIVE_SCHEMA = 8
 _MAX_CELLS = 4_000_000
 """Numbers that are computed at once: 32 MB."""
@@ -38,7 +38,7 @@ _MAX_CELLS = 4_000_000
 # Bounds of classic histograms: from 16 µs to 275 s, two for each octave. They are bounds of the sketch's buckets, too,
 # so that the counts are exact.
 _FIRST, _LAST, _STEP = 14 * BUCKETS_PER_OCTAVE, 38 * BUCKETS_PER_OCTAVE, BUCKETS_PER_OCTAVE // 2
-_BOUNDS = np.exp2(np.arange(_FIRST, _LAST + 1, _STEP) / BUCKETS_PER_OCTAVE) / _SECOND
+_BOUNDS = np.exp2(np.arange(_FIRST, _LAST + 1, _STEP) / BUCKETS_PER_OCTAVE) / SECOND_NS
 LE_VALUES = [number_label(float(f"{bound:.6g}")) for bound in _BOUNDS.tolist()] + ["+Inf"]
 """The values of the label `le`, ascending."""
 
@@ -230,5 +230,5 @@ def _to_native(bucket: NDArray[np.int64]) -> Integers:
 
     The native bucket is the one that contains the midpoint of the stored bucket.
     """
-    seconds = bucket_midpoints(bucket) / _SECOND
+    seconds = bucket_midpoints(bucket) / SECOND_NS
     return np.asarray(np.ceil(np.log2(seconds) * 2**_NATIVE_SCHEMA).astype(np.int64) - 1)
