@@ -146,8 +146,8 @@ def format_report(result: dict[str, Any]) -> str:
     lag, rate = result["lag_while_draining"], result["options"]["rate"]
     delay = f" New spans could be queried after {lag['median']:g} s ({lag['most']:g} s at most)." if lag else ""
     return (
-        f"`make bench-outage` stops ClickHouse for {result['outage_seconds']:,.0f} s at {rate:,.0f} spans per second. "
-        f"The log grew to {result['log_mb']:,} MB and was stored within {result['drain_seconds']:,.0f} s, at "
+        f"The outage run stops ClickHouse for {result['outage_seconds']:,.0f} s at {rate:,.0f} spans per second. "
+        f"The WAL grew to {result['log_mb']:,} MB and was stored within {result['drain_seconds']:,.0f} s, at "
         f"{result['drained_spans_per_second']:,} spans per second including new ones.{delay} Requests were "
         f"acknowledged after {result['p50_ms']:g} ms (p99 {result['p99_ms']:g} ms), "
         f"{result['requests_refused']} were rejected; {result['spans_missing']} of {result['spans']:,} spans are "
