@@ -80,8 +80,8 @@ async def test_only_process_reads_the_store_until_it_has_succeeded(shared_store,
 async def test_insert_whose_response_was_lost_takes_effect(shared_store, tenant, monkeypatch):
     catalogue, insert = Catalogue(shared_store, None, is_only_process=True), shared_store.queries.insert
 
-    async def insert_and_fail(*arguments):
-        await insert(*arguments)
+    async def insert_and_fail(*arguments, **options):
+        await insert(*arguments, **options)
         await unavailable()
 
     monkeypatch.setattr(shared_store.queries, "insert", insert_and_fail)
