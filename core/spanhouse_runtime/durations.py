@@ -33,7 +33,8 @@ def parse_duration_ns(value: object) -> int:
     text = str(value).strip().lower()
     if text != "0" and not re.fullmatch(DURATION_PATTERN, text):
         raise ValueError(f"{value!r:.100} is not a duration such as 30s or 1h30m; use ns, us, ms, s, m, h, d, w or y")
-    if "M" in str(value) and not re.search("h|s|min", text):  # Grafana writes months in this way
+    # Grafana writes months as M. It is clearly minutes only after hours or before seconds.
+    if re.search("M(?![sSiI])", str(value)) and not re.search(r"h[\d\s.]+m|m[\d\s.]+s", text):
         raise ValueError(f"M in {value!r:.100} can mean minutes or months; write m for minutes, or 30d for a month")
     nanoseconds = sum(Decimal(number) * _UNITS[unit] for number, unit in re.findall(rf"({_NUMBER})\s*({_UNIT})", text))
     if nanoseconds >= 1 << 63:

@@ -42,12 +42,12 @@ def test_agent_accepts_all_spellings_and_plain_seconds():
 
 @pytest.mark.parametrize("dialect", [FILTER, TRACEQL], ids=["filter", "TraceQL"])
 def test_each_spelling_is_one_token_of_a_query(dialect):
-    for text in VECTORS["seconds"].keys() - {"0"}:
+    for text in VECTORS["seconds"].keys() - {"0", ".5h" if dialect is TRACEQL else ""}:  # .5h is an attribute
         assert [token.kind for token in tokenize(f"duration > {text}", dialect)[2:]] == ["duration", "end"], text
 
 
 @pytest.mark.parametrize(
-    ("text", "message"), [("6M", "minutes or months"), ("1y6M", "minutes or months"), ("293y", "292 years")]
+    ("text", "message"), [("6M", "minutes or months"), ("1M12h", "minutes or months"), ("293y", "292 years")]
 )
 def test_ambiguous_or_huge_duration_is_rejected(text, message):
     with pytest.raises(ValueError, match=message):

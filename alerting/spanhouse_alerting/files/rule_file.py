@@ -9,13 +9,14 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import count
-from typing import Any, Self
+from typing import Annotated, Any, Self
 
 import promql_parser as nodes
-from pydantic import BaseModel, Field, ModelWrapValidatorHandler, field_validator, model_validator
+from pydantic import BaseModel, BeforeValidator, Field, ModelWrapValidatorHandler, field_validator, model_validator
 from spanhouse_query.metrics.promql import BadExpression, parse
 from spanhouse_query.metrics.promql.parser import is_range_vector, selectors_in, strip_parentheses
-from spanhouse_runtime.config_file import CombinedDocuments, Duration, Problem, Section, reject
+from spanhouse_runtime.config_file import CombinedDocuments, Duration, Problem, Section, format_duration, reject
+from spanhouse_runtime.durations import parse_duration_ms
 
 from spanhouse_alerting.templates import TemplateError, check_rule_template
 
@@ -24,6 +25,17 @@ DEFAULT_INTERVAL = 30_000
 _METRIC_NAME = re.compile(r"[a-zA-Z_:][a-zA-Z0-9_:]*")
 _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*")
 _STRING_OR_DOTTED_NAME = re.compile(r"""(["'`]).*?\1|\b([a-zA-Z_]\w*(?:\.\w+)+)""")
+
+
+def _check_grammar(value: object) -> object:
+    """Reject what Prometheus would reject, so that a file works in both programs."""
+    spelling = format_duration(parse_duration_ms(value))
+    if not re.fullmatch(r"0|(\d+y)?(\d+w)?(\d+d)?(\d+h)?(\d+m)?(\d+s)?(\d+ms)?", str(value)):
+        raise ValueError(f"{value!r} is not a duration of Prometheus; write {spelling}")
+    return value
+
+
+_Duration = Annotated[Duration, BeforeValidator(_check_grammar)]
 
 
 def suggest_underscores(expression: str) -> str:
@@ -38,8 +50,8 @@ class Rule(Section):
     alert: str = ""
     record: str = ""
     expr: str
-    for_: Duration = Field(0, alias="for")
-    keep_firing_for: Duration = 0
+    for_: _Duration = Field(0, alias="for")
+    keep_firing_for: _Duration = 0
     labels: dict[str, str] = Field(default_factory=dict)
     annotations: dict[str, str] = Field(default_factory=dict)
 
@@ -84,8 +96,8 @@ class RuleGroup(Section):
     """
 
     name: str = Field(min_length=1)
-    interval: Duration = DEFAULT_INTERVAL
-    query_offset: Duration | None = None
+    interval: _Duration = DEFAULT_INTERVAL
+    query_offset: _Duration | None = None
     limit: int = 0
     labels: dict[str, str] = Field(default_factory=dict)
     rules: tuple[Rule, ...] = ()

@@ -69,7 +69,7 @@ def _pattern(*, string: str = STRING, number_sign: str = "", attribute: str, nam
         rf"""
         (?P<space>\s+)
       | (?P<string>{string})
-      | (?P<duration>(?i:{DURATION_PATTERN})(?![\w.]))
+      | (?P<duration>(?!{attribute})(?i:{DURATION_PATTERN})(?![\w.]))
       | (?P<number>{number_sign}(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?(?![\w.]))
       | (?P<attribute>{attribute})
       | (?P<name>{name})

@@ -78,6 +78,8 @@ def _duration(token: Token) -> int:
     try:
         return parse_duration_ns(token.text)
     except ValueError:
+        if "M" in token.text:
+            raise token.error("a duration with m for minutes", hint="put text in double quotes") from None
         raise token.error("a duration of at most 292 years") from None
 
 

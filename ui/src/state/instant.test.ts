@@ -41,6 +41,6 @@ test.each(Object.entries(vectors.seconds))("the duration %j has %d seconds", (te
   expect(parseDuration(text)).toBeCloseTo(seconds, 9);
 });
 
-test.each([...vectors.invalid, "6M"])("%j is not a duration", (text) => {
+test.each([...vectors.invalid, "6M", "1M12h"])("%j is not a duration", (text) => {
   expect(parseDuration(text)).toBeNaN();
 });

@@ -27,7 +27,7 @@ const SCALES = [
 /** Return the seconds of a duration such as `90s` or `1h30m`, or NaN if it is invalid. */
 export function parseDuration(duration: string): number {
   const text = duration.trim().toLowerCase().replace(/[\u00b5\u03bc]/g, "u");
-  const canMeanMonths = duration.includes("M") && !/h|s|min/.test(text);
+  const canMeanMonths = /M(?![sSiI])/.test(duration) && !/h[\d\s.]+m|m[\d\s.]+s/.test(text);
   if (canMeanMonths || !DURATION.test(text)) return NaN;
   return [...text.matchAll(PART)].reduce((sum, [, size, unit = ""]) => sum + Number(size) * (UNITS[unit] ?? 0), 0);
 }
