@@ -30,7 +30,6 @@ FROM
             resource_id IN (
                 SELECT id FROM resources
                 WHERE tenant = {{tenant:String}} AND attributes['service.version'] = {{version:String}}
-                GROUP BY id HAVING toUnixTimestamp64Nano(min(first_seen)) >= {{start:Int64}}
             ) AS is_released,
             arrayJoin(arrayDistinct(arrayPushBack(
                 arrayMap((name, pairs) -> if(name = 'exception', pairs['exception.type'], ''),
@@ -66,12 +65,10 @@ class NewExceptionCounter:
         samples: list[Sample] = []
         with self._queries.context(now) as context:
             releases = await read_releases(context.reader, now * MILLISECOND_NS - _WATCH_NS)
-            # A version can be released twice, but has one series.
-            for release in {(run.service, run.version): run for run in releases[:_MAX_RELEASES]}.values():
+            for release in [run for run in releases if not run.is_rollback][:_MAX_RELEASES]:
                 names = {"service": release.service, "version": release.version}
                 time_range = TimeRange(release.start - _COMPARED_NS, now * MILLISECOND_NS)
-                parameters = range_parameters(time_range) | {"start": release.start}
-                for row in await context.reader.rows(_NEW_TYPES_SQL, parameters, **names):
+                for row in await context.reader.rows(_NEW_TYPES_SQL, range_parameters(time_range), **names):
                     labels = {METRIC_NAME: "traces_new_exceptions", **names, "exception_type": row["type"]}
                     samples.append((labels, now, row["exceptions"]))
         if samples:

@@ -92,6 +92,7 @@ class VersionRun:
     start: int
     end: int
     resources: list[int]
+    is_rollback: bool = False
 
 
 async def releases(context: RequestContext, parameters: ReleasesParameters) -> ReleasesAnswer:
@@ -127,7 +128,8 @@ def _merge_runs(rows: Iterable[dict[str, Any]]) -> list[VersionRun]:
     runs: list[VersionRun] = []
     for row in rows:
         run, last = VersionRun(**row), runs[-1] if runs else None
-        if last and (last.service, last.version) == (run.service, run.version) and run.start <= last.end + _MAX_PAUSE:
+        run.is_rollback = last is not None and (last.service, last.version) == (run.service, run.version)
+        if last and run.is_rollback and run.start <= last.end + _MAX_PAUSE:
             last.end = max(last.end, run.end)
             last.resources.extend(run.resources)
         else:

@@ -154,6 +154,9 @@ def test_exception_is_new_if_earlier_versions_did_not_raise_it(system):
     for service in ("web", "rare", "same", "first"):
         spans += raising(service, RECENT, 10, "KeyError")
     system.send(spans, RECENT, {"web": "2.0", "rare": "2.0"})
+    system.send(requests("rolled-back", earlier - 2 * HOUR, 1), earlier - 2 * HOUR)
+    system.send(requests("rolled-back", earlier, 100), earlier, {"rolled-back": "2.0"})
+    system.send(raising("rolled-back", RECENT, 10, "KeyError"), RECENT, instance="restarted")
 
     for minutes, expected in [(0, [{"service": "web", "version": "2.0", "exception_type": "KeyError"}]), (30, [])]:
         anyio.run(NewExceptionCounter(system.queries).update, AT + minutes * MINUTE)
