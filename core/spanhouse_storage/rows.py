@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from spanhouse_runtime.varint import encode_varint
 
-from spanhouse_storage.errors import QueryTooLarge, StoreUnavailable
+from spanhouse_storage.errors import StoreError, StoreUnavailable, is_out_of_memory
 from spanhouse_storage.pool import QueryPool
 
 Row = Mapping[str, Any]
@@ -38,8 +38,8 @@ async def select_rows(
     """
     try:
         return list((await select_row(pool, _AS_ONE_ROW.format(sql=sql), parameters))["rows"])
-    except QueryTooLarge:
-        if not may_be_large:
+    except StoreError as error:
+        if not (may_be_large and is_out_of_memory(error)):
             raise
         return (await pool.rows(sql, parameters)).rows
 
