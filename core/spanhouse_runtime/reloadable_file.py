@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import glob
 import logging
+import time
 from collections.abc import Iterable
 from pathlib import Path
+
+from spanhouse_runtime.units import SECOND_NS
 
 logger = logging.getLogger("spanhouse")
 
@@ -27,7 +30,10 @@ class ReloadableFile:
         self._load()
 
     def has_changed(self) -> bool:
-        return any(_read_versions(pattern) != versions for pattern, versions in self._versions.items())
+        """Wait while a file has just become empty, because `generate > file` truncates it before it writes."""
+        versions = {pattern: _read_versions(pattern) for pattern in self._versions}
+        emptied_at = (modified for files in versions.values() for _, modified, _, size in files.values() if not size)
+        return versions != self._versions and all(abs(time.time_ns() - at) > 5 * SECOND_NS for at in emptied_at)
 
     def refresh(self) -> None:
         if self.has_changed():
