@@ -34,10 +34,10 @@ class Operations:
         self.settings = settings
         self.access = access
         self.cache = QueryCache() if cache is None else cache
-        self._endpoints: dict[str, Endpoint] = {}
+        self._endpoints: list[Endpoint] = []
 
     def __iter__(self) -> Iterator[Endpoint]:
-        return iter(self._endpoints.values())
+        return iter(self._endpoints)
 
     def add(self, endpoints: Iterable[Endpoint]) -> None:
         """Register endpoints. Raises ValueError if a name, or a method of a path, is taken."""
@@ -46,10 +46,10 @@ class Operations:
                 if other.pattern == endpoint.pattern and set(other.methods) & set(endpoint.methods):
                     if not endpoint.replaces:
                         raise ValueError(f"{other.name} and {endpoint.name} have the same route {endpoint.route}")
-                    del self._endpoints[other.name]
-            if endpoint.name in self._endpoints:
+                    self._endpoints.remove(other)
+            if not endpoint.replaces and any(other.name == endpoint.name for other in self):
                 raise ValueError(f"two operations have the name {endpoint.name}")
-            self._endpoints[endpoint.name] = endpoint
+            self._endpoints.append(endpoint)
 
     def in_routing_order(self) -> list[Endpoint]:
         """Return literal paths before parameters, and longer paths first, because a parameter may contain slashes."""
@@ -61,7 +61,7 @@ class Operations:
         arguments: the parameters of the path and the query, `body`, and optionally `tenant`.
         origin: the connection and the credentials of the client.
         """
-        endpoint, values = self._endpoints[name], dict(arguments)
+        endpoint, values = {endpoint.name: endpoint for endpoint in self}[name], dict(arguments)
         tenant = str(values.pop(TENANT_PARAMETER, None) or "")
 
         async def parse(admission: Admission, now: int) -> Parameters:

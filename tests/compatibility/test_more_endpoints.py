@@ -8,10 +8,10 @@ from starlette.testclient import TestClient
 
 
 def test_endpoint_with_a_complete_path_and_separate_methods_is_served(open_shared_store):
-    async def tenant(context, parameters: NoParameters) -> Response:
+    async def search(context, parameters: NoParameters) -> Response:
         return Response(context.reader.tenant)
 
-    endpoint = Endpoint("/own/tenant", tenant, "The tenant", permission=Action.READ, methods=("GET", "POST"))
+    endpoint = Endpoint("/own/tenant", search, "The tenant", permission=Action.READ, methods=("GET", "POST"))
     with open_shared_store() as store:
         app = create_app(store, registry=CollectorRegistry(), more_endpoints={EndpointAdapter: [endpoint]})
         with TestClient(app) as client:
