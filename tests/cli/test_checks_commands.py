@@ -58,7 +58,7 @@ def test_unknown_name_and_invalid_file_are_explained(checks_file):
 def test_missing_agent_is_explained(checks_file, monkeypatch):
     monkeypatch.setitem(sys.modules, "spanhouse_agent", None)
     result = invoke_command("checks", "try", str(checks_file), "shop")
-    assert (result.returncode, "install the package spanhouse-agent" in result.stderr) == (1, True)
+    assert (result.returncode, "pip install ./instrumentation ./agent" in result.stderr) == (1, True)
 
 
 @pytest.mark.slow

@@ -116,7 +116,7 @@ def agent(arguments: Sequence[str]) -> None:
 
 def _agent_command() -> list[str]:
     if find_spec("spanhouse_agent") is None:
-        raise CommandError("the agent is not installed; install the package spanhouse-agent in this Python environment")
+        raise CommandError("the agent is not installed; run `pip install ./instrumentation ./agent` in the checkout")
     # -P: without it, modules in the working directory would replace installed ones.
     return [sys.executable, "-P", "-m", "spanhouse_agent"]
 
