@@ -20,7 +20,7 @@ export function AddDialog({ panel, close }: { panel: PanelDraft; close: () => vo
   const [title, setTitle] = useState(panel.title ?? "");
   const [opens, setOpens] = useState(true);
   const submit = async () => {
-    if (!data) return listError?.detail ?? "The dashboards are still loading.";
+    if (!data && selectedId !== "") return listError?.detail ?? "The dashboards are still loading.";
     const titled = { ...panel, title };
     const { result, error } = await (id
       ? appendPanel(id, titled)
