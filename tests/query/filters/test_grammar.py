@@ -78,7 +78,7 @@ def test_parses_filters(text, node):
         ("x = 5ms", 4, "a number"),
         ("x < true", 4, "a number"),
         ("x =~ 5", 5, "a regular expression (RE2) in double quotes"),
-        ("x = 1 y = 2", 6, "and"),
+        ("x = 1 z = 2", 6, "and"),
         ("x = 1 and", 9, "a field"),
         ("(x = 1", 6, ")"),
         ("x in ()", 6, "a number"),
@@ -111,7 +111,7 @@ def test_error_names_position_and_expected_tokens(text, position, expected):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("x = 1 y = 2", "at position 6: found y, expected 'and', 'or' or the end"),
+        ("x = 1 z = 2", "at position 6: found z, expected 'and', 'or' or the end"),
         ("(x = 1", "at position 6: found the end, expected ')'"),
         ('x = "a', "at position 4: found an unterminated string, expected a closing double quote"),
         (
