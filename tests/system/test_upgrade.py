@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from tests.support.command import SEGMENT_AGE, running_server
+from tests.support.command import SEGMENT_AGE, run_command, running_server
 from tests.support.polling import eventually
 from tests.support.spans import request
 from tests.system.api import get_spans, query_promql, wait_for_spans
@@ -49,10 +49,12 @@ def test_services_of_earlier_version_keep_working_during_an_upgrade(tmp_path, ea
     with running_server("up", tmp_path / "earlier data", *flags, **earlier) as earlier_server:
         earlier_server.export(request(calls[0]))
         wait_for_spans(earlier_server, 2 * CALLS)
+        assert run_command("migrate", *flags).returncode == 0
+        earlier_server.export(request(calls[1]))
+        wait_for_spans(earlier_server, 4 * CALLS)
+        assert calls_on_map(earlier_server) == [("shop", "stock", 2 * CALLS)]
+        # The earlier map cannot read the rollups of a new collector, so query services are upgraded first.
         with running_server("up", tmp_path / "data", *flags) as server:
-            earlier_server.export(request(calls[1]))
-            wait_for_spans(earlier_server, 4 * CALLS)
-            assert calls_on_map(earlier_server) == [("shop", "stock", 2 * CALLS)]
             earlier_server.export(request({"shop": calls[2]["shop"]}))
             server.export(request({"stock": calls[2]["stock"]}))
             wait_for_spans(server, 6 * CALLS)
