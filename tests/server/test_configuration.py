@@ -250,6 +250,6 @@ def test_only_rollups_by_day_can_be_stored_forever():
     assert load({}, None, {}).settings.retention_days is None
     assert load({"retention_days": "500d"}, None, {}).settings.retention_days == 500 * 86_400
     (days_error,) = load_errors({"retention_days": "for a while"})
-    assert days_error.endswith("such as 36h or 30d, or forever")
+    assert days_error.endswith("such as 36h, 30d or 2w, or forever")
     (spans_error,) = load_errors({"retention_spans": "forever"})
     assert "a time from 1d to 30d" in spans_error

@@ -34,4 +34,4 @@ def test_invalid_file_prevents_the_start(tmp_path):
     file.write_text(RATE_LIMIT.replace("5", "-5"))
     result = run_command("up", f"--data-dir={tmp_path}/data", *FREE_PORTS, f"--sampling-file={file}")
     assert (result.returncode, "Traceback" in result.stderr) == (2, False)
-    assert f"sampling_file: {file}: default_strategy.param: " in result.stderr
+    assert f"sampling_file: {file}:1: default_strategy.param: " in result.stderr
