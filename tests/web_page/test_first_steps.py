@@ -65,4 +65,4 @@ def test_lost_connection_is_reported(session: BrowserSession, server: RunningSer
     server.stop()
 
     expect(page.get_by_text("Connecting…")).to_be_visible()
-    expect(page.get_by_role("alert")).to_contain_text("cannot be reached")
+    expect(page.get_by_role("alert").filter(has_text="cannot be reached").first).to_be_visible()
