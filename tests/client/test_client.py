@@ -10,6 +10,8 @@ from urllib.request import Request, urlopen
 import pytest
 from spanhouse_client import ApiError, Spanhouse, expect_edge, expect_latency, expect_trace, temporary_spanhouse
 
+from tests.support.polling import eventually
+
 GUIDE = Path(__file__).parents[2] / "docs/guides/python-client.md"
 SHAPE = "web: GET /\n  web: GET\n    cart: GET /cart"
 
@@ -25,6 +27,7 @@ def trace_id(spanhouse, shop):
     trace_id = visit(shop)
     expect_trace(spanhouse, trace_id, SHAPE)
     expect_latency(spanhouse, "cart", "GET /cart", below=timedelta(seconds=1))
+    eventually(lambda: spanhouse.services().meta["freshness"])  # the last insert of a segment sets it
     return trace_id
 
 
