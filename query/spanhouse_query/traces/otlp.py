@@ -11,7 +11,7 @@ from spanhouse_query.traces.extent import TraceExtent
 from spanhouse_query.traces.merged_spans import read_spans
 from spanhouse_query.traces.otlp_json import encode_json
 from spanhouse_query.traces.otlp_protobuf import encode_protobuf
-from spanhouse_query.traces.resources import ResourceGroup, group_by_resource, read_resources
+from spanhouse_query.traces.resources import ResourceGroup, group_by_resource, read_span_resources
 from spanhouse_query.traces.span_ranges import RANGE_BYTES, SMALL_TRACE, SpanRange, split_spans
 
 # So many spans are encoded on the event loop, which takes one or two milliseconds. More are encoded in a thread.
@@ -58,7 +58,7 @@ async def _encode(
     span_range: SpanRange | None,
 ) -> bytes:
     spans = await read_spans(context, extent, span_range)
-    resources = await read_resources(context, {span.resource_id for span in spans})
+    resources = await read_span_resources(context, spans)
     if len(spans) <= MAX_ON_EVENT_LOOP:
         return encoder(group_by_resource(spans, resources))
     return await to_thread.run_sync(lambda: encoder(group_by_resource(spans, resources)))

@@ -55,6 +55,16 @@ async def read_resources(context: RequestContext, ids: Iterable[int]) -> dict[in
     return {resource_id: resource or _UNKNOWN for resource_id, resource in resources.items()}
 
 
+async def read_span_resources(context: RequestContext, spans: Iterable[StoredSpan]) -> dict[int, StoredResource]:
+    """Return the resources of spans by id. A new resource is stored after its spans, and has only a name until then."""
+    services = {span.resource_id: span.service for span in spans}
+    resources = await read_resources(context, services)
+    for resource_id, service in services.items():
+        if resources[resource_id] is _UNKNOWN:
+            resources[resource_id] = StoredResource(service, TypedAttributes([("service.name", service)], "s"), 0, "")
+    return resources
+
+
 # A resource and its spans by instrumentation scope, like ResourceSpans in OTLP.
 ResourceGroup = tuple[StoredResource, list[tuple[Scope, list[StoredSpan]]]]
 

@@ -55,3 +55,20 @@ def test_unknown_prefix_is_not_found(service, tenant):
     response = service.response(f"{PATH}/d9ed5abf03", tenant=tenant)
 
     assert (response.status_code, response.json()["detail"]) == (404, "there is no trace d9ed5abf03…")
+
+
+def test_trace_names_its_service_before_the_resource_is_stored(service):
+    tenant = fresh_tenant()
+    service.feed([request({"web": [span("GET", trace_id=FIRST, start=START)]}, version="1")], tenant=tenant)
+    service.store.command("DELETE FROM resources WHERE tenant = {tenant:String}", {"tenant": tenant})
+
+    def read_processes():
+        (trace,) = service.get(f"/api/traces/{FIRST.hex()}", tenant=tenant)["data"]
+        return [(process["serviceName"], len(process["tags"])) for process in trace["processes"].values()]
+
+    (sender,) = service.get(f"{PATH}/{FIRST.hex()}", tenant=tenant)["resourceSpans"]
+    assert sender["resource"] == {"attributes": [{"key": "service.name", "value": {"stringValue": "web"}}]}
+    assert read_processes() == [("web", 0)]
+
+    service.feed([request({"web": [span("GET", start=START)]}, version="1")], tenant=tenant)
+    assert read_processes() == [("web", 1)]

@@ -21,7 +21,7 @@ from spanhouse_query.traces.extent import TraceExtent
 from spanhouse_query.traces.merged_spans import read_spans
 from spanhouse_query.traces.otlp import MAX_ON_EVENT_LOOP
 from spanhouse_query.traces.otlp_json import json_double
-from spanhouse_query.traces.resources import StoredResource, read_resources
+from spanhouse_query.traces.resources import StoredResource, read_span_resources
 from spanhouse_query.traces.span_ranges import SMALL_TRACE, split_spans
 from spanhouse_query.traces.stored_spans import StoredSpan, TypedAttributes
 
@@ -43,7 +43,7 @@ async def traces_json(context: RequestContext, traces: Sequence[TraceExtent]) ->
         order = {trace_id: place for place, trace_id in enumerate(batch.trace_ids)}
         async for part in split_spans(context.reader, batch):
             spans = sorted(await read_spans(context, batch, part), key=lambda span: order[span.trace_id])
-            resources = await read_resources(context, {span.resource_id for span in spans})
+            resources = await read_span_resources(context, spans)
             if len(spans) <= MAX_ON_EVENT_LOOP:
                 yield writer.write(spans, resources)
             else:
