@@ -6,13 +6,17 @@ import shutil
 import subprocess
 import sys
 import tarfile
+import tomllib
 from pathlib import Path
+
+from spanhouse_storage import native
 
 from tests.support.programs import require_program, skip_or_fail
 
 ROOT = Path(__file__).parents[2]
 FIRST_COMMIT = "eb41e00c19b36ccff7d19a7a2f97b6ba2c0c540a"
 SECOND_COMMIT = "bbcd95a51f5a2cc05974cdcd741350cf2640ced2"
+THIRD_COMMIT = "080b59c00cbab759fd20976f87147dc0b67a1395"
 
 
 def extract_earlier_source(directory: Path, commit: str = FIRST_COMMIT) -> str:
@@ -20,8 +24,7 @@ def extract_earlier_source(directory: Path, commit: str = FIRST_COMMIT) -> str:
 
     This hides the installed native module, whose blocks do not fit the earlier tables.
     """
-    command = [require_program("git"), "-c", "safe.directory=*", "-C", ROOT, "archive", commit]
-    archive = subprocess.run(command, capture_output=True)
+    archive = _run_git("archive", commit)
     if archive.returncode:
         skip_or_fail(
             f"this checkout lacks commit {commit[:7]}, whose version writes the data; fetch the complete history with "
@@ -31,8 +34,9 @@ def extract_earlier_source(directory: Path, commit: str = FIRST_COMMIT) -> str:
         files.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
         files.extractall(directory)
     installed = directory / "installed"
-    (installed / "spanhouse-0.1.0.dist-info").mkdir(parents=True)
-    (installed / "spanhouse-0.1.0.dist-info/METADATA").write_text("Name: spanhouse\nVersion: 0.1.0\n")
+    version = tomllib.loads((directory / "pyproject.toml").read_text())["project"]["version"]
+    (installed / f"spanhouse-{version}.dist-info").mkdir(parents=True)
+    (installed / f"spanhouse-{version}.dist-info/METADATA").write_text(f"Name: spanhouse\nVersion: {version}\n")
     (installed / "spanhouse_native.py").write_text("raise ModuleNotFoundError('spanhouse_native')\n")
     parents = {package.parents[1] for package in directory.glob("*/spanhouse_*/__init__.py")}
     return os.pathsep.join(map(str, [installed, *sorted(parents)]))
@@ -50,3 +54,17 @@ def build_earlier_native(directory: Path, cache: Path, *, is_optimized: bool = F
     library = cache / "release" / f"libspanhouse_native.{'dylib' if is_macos else 'so'}"
     shutil.copy(library, directory / "installed/spanhouse_native.abi3.so")
     (directory / "installed/spanhouse_native.py").unlink()
+
+
+def provide_earlier_native(directory: Path, commit: str, cache: Path) -> None:
+    """Let the source of a commit use its native module: the installed one if that has the same source."""
+    has_same_source = _run_git("diff", "--quiet", commit, "--", "native", ":!native/README.md").returncode == 0
+    if has_same_source and native.is_available():
+        (directory / "installed/spanhouse_native.py").unlink()
+    else:
+        build_earlier_native(directory, cache)
+
+
+def _run_git(*arguments: str) -> subprocess.CompletedProcess[bytes]:
+    command = [require_program("git"), "-c", "safe.directory=*", "-C", ROOT, *arguments]
+    return subprocess.run(command, capture_output=True)

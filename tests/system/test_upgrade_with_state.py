@@ -101,6 +101,16 @@ def read(server, path):
     return READS[path] in response.text and response.json()
 
 
+def add_waiting_data(data, earlier, send):
+    """Let the earlier version write only to the log of a stopped data directory."""
+    # Rules and checks would have the log stored at any moment, so a new installation writes it.
+    flags = ("--segment-age=1m", "--metrics-segment-age=1m", "--no-alerting", "--no-self-metrics", "--no-local-agent")
+    with running_server("up", data.with_name("new"), *flags, **earlier) as server:
+        send(server)
+        server.stop(signal.SIGKILL)
+    shutil.copytree(server.data_dir / "log", data / "log", dirs_exist_ok=True)
+
+
 @pytest.fixture(scope="module")
 def upgrade(tmp_path_factory, pytestconfig):
     """Let the earlier version write through views, as native blocks and only to its log. Then start the current one."""
@@ -120,12 +130,7 @@ def upgrade(tmp_path_factory, pytestconfig):
         upgrade.store(server, 2)
         wait_for_rollup(server)
         assert server.stop() == 0
-    # Rules and checks would have the log stored at any moment, so a new installation writes it.
-    flags = ("--segment-age=1m", "--metrics-segment-age=1m", "--no-alerting", "--no-self-metrics", "--no-local-agent")
-    with running_server("up", directory / "new", *flags, **earlier) as server:
-        upgrade.send(server, 4)
-        server.stop(signal.SIGKILL)
-    shutil.copytree(directory / "new/log", data / "log", dirs_exist_ok=True)
+    add_waiting_data(data, earlier, lambda server: upgrade.send(server, 4))
     assert all(list((data / "log" / name).glob("*.frames")) for name in ("traces", "metrics"))
     with running_server("up", data) as upgrade.server:
         wait_for_spans(upgrade.server, 6 * CALLS)
