@@ -12,6 +12,8 @@ from typing import Any, TypeVar, cast
 from opentelemetry.metrics import Counter, Histogram, get_meter
 from opentelemetry.util.types import AttributeValue
 
+from spanhouse_instrumentation.duration_buckets import DURATION_BOUNDS
+
 F = TypeVar("F", bound=Callable[..., Any])
 
 _METER = "spanhouse_instrumentation.measuring"
@@ -72,4 +74,4 @@ def _counter(name: str) -> Counter:
 
 @lru_cache(_MAX_INSTRUMENTS)
 def _histogram(name: str) -> Histogram:
-    return get_meter(_METER).create_histogram(name, unit="s")
+    return get_meter(_METER).create_histogram(name, unit="s", explicit_bucket_boundaries_advisory=DURATION_BOUNDS)

@@ -2,11 +2,13 @@ import asyncio
 import re
 from inspect import iscoroutinefunction
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from opentelemetry import metrics
 from opentelemetry.sdk.metrics import MeterProvider
 from opentelemetry.sdk.metrics.export import InMemoryMetricReader
+from spanhouse_instrumentation import measuring
 from spanhouse_instrumentation.measuring import count, timer
 
 GUIDE = Path(__file__).parents[2] / "docs/guides/instrumentation.md"
@@ -69,6 +71,18 @@ def test_timer_measures_coroutine_functions_until_result(reader):
     assert asyncio.run(fetch_side_by_side()) == [0.1, 0.2]
     [point] = points(reader, "fetch")
     assert (point.count, point.min >= 0.09, point.sum >= 0.28) == (2, True, True)
+
+
+@pytest.mark.parametrize("seconds", [0.000_04, 0.0031, 0.07, 0.8, 41, 5000])
+def test_bucket_of_a_duration_is_at_most_a_quarter_wide(reader, monkeypatch, seconds):
+    monkeypatch.setattr(measuring, "time", SimpleNamespace(perf_counter=iter([0, seconds]).__next__))
+    with timer("step", seconds=seconds):
+        pass
+
+    (point,) = [point for point in points(reader, "step") if point.attributes["seconds"] == seconds]
+    bucket = point.bucket_counts.index(1)
+    lower, upper = point.explicit_bounds[bucket - 1 : bucket + 1]
+    assert lower < seconds <= upper <= 1.2501 * lower
 
 
 def test_documented_examples_run(reader):

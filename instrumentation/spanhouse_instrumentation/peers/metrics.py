@@ -7,6 +7,7 @@ from collections.abc import Callable
 
 from opentelemetry.metrics import MeterProvider, get_meter
 
+from spanhouse_instrumentation.duration_buckets import DURATION_BOUNDS
 from spanhouse_instrumentation.errors import suppress_errors
 
 
@@ -32,9 +33,13 @@ class ChannelMetrics:
                 "spanhouse.peers.transit.duration",
                 "s",
                 "Time from the previous peer to this one, by the clocks of both.",
+                explicit_bucket_boundaries_advisory=DURATION_BOUNDS,
             ),
             "delivered": meter.create_histogram(
-                "spanhouse.peers.delivery.duration", "s", "Time from the first peer to the recipient."
+                "spanhouse.peers.delivery.duration",
+                "s",
+                "Time from the first peer to the recipient.",
+                explicit_bucket_boundaries_advisory=DURATION_BOUNDS,
             ),
         }
 

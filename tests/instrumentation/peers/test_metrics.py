@@ -60,6 +60,16 @@ def test_largest_size_stays_for_at_least_a_minute(reader, provider):
         assert values(reader, "message.max_size") == {None: largest}
 
 
+@pytest.mark.parametrize("hop_type", ["received", "delivered"])
+def test_milliseconds_between_peers_have_a_narrow_bucket(reader, provider, hop_type):
+    ChannelMetrics("gossip", provider).count(hop_type, 3_300_000)
+
+    metrics = reader.get_metrics_data().resource_metrics[0].scope_metrics[0].metrics
+    (point,) = [point for metric in metrics if metric.unit == "s" for point in metric.data.data_points]
+    bucket = point.bucket_counts.index(1)
+    assert point.explicit_bounds[bucket - 1 : bucket + 1] == (0.003, 0.0036)
+
+
 def test_connections_are_counted_from_the_start(reader, provider):
     connections = ConnectionMetrics(meter_provider=provider)
     assert values(reader, "connections") == {None: 0}
