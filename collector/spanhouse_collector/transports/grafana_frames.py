@@ -7,15 +7,17 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
 from itertools import zip_longest
 from typing import Any
 
 from spanhouse_collector.errors import PayloadTooLarge
 from spanhouse_collector.signals import Repairs
 from spanhouse_collector.transports.jaeger_json import objects
-from spanhouse_collector.transports.json_parser import JsonObject
+from spanhouse_collector.transports.json_parser import DensityLimit, JsonObject
 
 _REQUIRED_COLUMNS = {"traceID", "spanID", "operationName", "startTime"}
+_LIST_COLUMNS = {"tags", "serviceTags", "logs", "references", "warnings"}
 _TAGS_BY_COLUMN = {
     "kind": "span.kind",
     "statusCode": "otel.status_code",
@@ -39,11 +41,14 @@ def find_frames(document: Any, depth: int = 0) -> Iterator[dict[str, list[Any]]]
             yield from find_frames(member, depth + 1)
 
 
-def span_rows(document: Any) -> list[JsonObject]:
-    """Return the rows of the frames that contain spans. Raises PayloadTooLarge."""
+def span_rows(document: Any, limit: DensityLimit) -> list[JsonObject]:
+    """Return the rows of the frames that contain spans. limit: for JSON inside strings. Raises PayloadTooLarge."""
     frames = [columns for columns in find_frames(document) if columns.keys() >= _REQUIRED_COLUMNS]
     if sum(max(map(len, columns.values())) * len(columns) for columns in frames) > _MAX_ROWS * 20:
         raise PayloadTooLarge(f"the data frames have more than about {_MAX_ROWS} spans; send fewer traces")
+    for columns in frames:
+        for name in _LIST_COLUMNS & columns.keys():
+            columns[name] = [_parse_cell(cell, limit) for cell in columns[name]]
     return [dict(zip(columns, row, strict=True)) for columns in frames for row in zip_longest(*columns.values())]
 
 
@@ -112,13 +117,16 @@ def _logs(row: JsonObject, repairs: Repairs) -> list[JsonObject]:
     return [{**log, "timestamp": _microseconds(log.get("timestamp"))} for log in logs]
 
 
+def _parse_cell(cell: Any, limit: DensityLimit) -> Any:
+    """Parse a list, which older versions of Grafana save as JSON text."""
+    if isinstance(cell, str):
+        limit.add_json(cell, with_attributes=False)
+        with suppress(ValueError, RecursionError):
+            return json.loads(cell)
+    return cell
+
+
 def _list(value: Any) -> list[Any]:
-    """Return a list, which older versions of Grafana save as JSON text."""
-    if isinstance(value, str) and value:
-        try:
-            value = json.loads(value)
-        except (ValueError, RecursionError):
-            return [value]
     return value if isinstance(value, list) else [value] if value else []
 
 

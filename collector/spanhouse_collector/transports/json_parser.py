@@ -11,6 +11,7 @@ import json
 import re
 import time
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from typing import Any
 
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge
@@ -30,6 +31,7 @@ _COUNTED_CHARACTERS = 1 << 20  # at once, because other threads wait meanwhile
 _OBJECTS_PER_TIME_CHECK = 1024
 
 _BLANK = re.compile(r"[ \t\r\n\x00]*")
+_ATTRIBUTE_KEY = re.compile(r'"key"\s*:')
 
 
 def parse_documents(body: bytes, repairs: Repairs, convert: Callable[[JsonObject], Any]) -> Iterator[Any]:
@@ -70,28 +72,57 @@ def _skip_blank(text: str, position: int) -> int:
     return blank.end() if blank else position
 
 
-def _check_density(text: str) -> None:
-    """Raise PayloadTooLarge if JSON has too many objects, attributes or values, estimated by counting characters."""
-    max_objects = _ALWAYS_ALLOWED + len(text) // _CHARACTERS_PER_OBJECT
-    max_attributes = _ALWAYS_ALLOWED + len(text) // _CHARACTERS_PER_ATTRIBUTE
-    objects = attributes = values = 0
-    for start in range(0, len(text), _COUNTED_CHARACTERS):
-        end = start + _COUNTED_CHARACTERS
-        objects += text.count("{", start, end) + text.count("[", start, end)
-        attributes += text.count('"key"', start, end)
-        values += text.count(",", start, end)
-        if objects > max_objects:
+@dataclass(slots=True)
+class DensityLimit:
+    """Counts the objects, attributes and values of a body before they are parsed. characters: the body's length."""
+
+    characters: int
+    objects: int = 0
+    attributes: int = 0
+    values: int = 0
+
+    def add(self, structure: str, attributes: int = 0) -> None:
+        """Count the brackets and commas of a text. Raises PayloadTooLarge."""
+        self.objects += structure.count("{") + structure.count("[")
+        self.attributes += attributes
+        self.values += structure.count(",")
+        if self.objects > (max_objects := _ALWAYS_ALLOWED + self.characters // _CHARACTERS_PER_OBJECT):
             raise PayloadTooLarge(
-                f"the body has more than {max_objects} JSON objects and arrays in {len(text)} characters; "
+                f"the body has more than {max_objects} JSON objects and arrays in {self.characters} characters; "
                 f"allowed is one for each {_CHARACTERS_PER_OBJECT} characters"
             )
-        if attributes > max_attributes:
+        if self.attributes > (max_attributes := _ALWAYS_ALLOWED + self.characters // _CHARACTERS_PER_ATTRIBUTE):
             raise PayloadTooLarge(
-                f"the body has more than {max_attributes} attributes in {len(text)} characters; "
+                f"the body has more than {max_attributes} attributes in {self.characters} characters; "
                 f"allowed is one for each {_CHARACTERS_PER_ATTRIBUTE} characters: leave out those without a value"
             )
-        if values > _MAX_VALUES:
+        if self.values > _MAX_VALUES:
             raise PayloadTooLarge(f"the body has more than {_MAX_VALUES} JSON values; send smaller batches")
+
+    def add_json(self, text: str, *, with_attributes: bool = True) -> None:
+        """Count what is outside the strings of JSON. Raises PayloadTooLarge."""
+        is_in_string, open_escape = False, ""
+        for chunk in _split(text):
+            unescaped = (open_escape + chunk).replace("\\\\", "_").replace('\\"', "_")
+            open_escape = "\\" if unescaped.endswith("\\") else ""
+            parts = unescaped.split('"')
+            attributes = len(_ATTRIBUTE_KEY.findall(unescaped)) if with_attributes else 0
+            self.add("".join(parts[is_in_string::2]), attributes)
+            is_in_string ^= len(parts) % 2 == 0
+
+
+def _check_density(text: str) -> None:
+    """Raise PayloadTooLarge if JSON has too many objects, attributes or values."""
+    estimate = DensityLimit(len(text))
+    try:
+        for chunk in _split(text):
+            estimate.add(chunk, chunk.count('"key"'))
+    except PayloadTooLarge:  # the estimate is faster, but includes the contents of strings
+        DensityLimit(len(text)).add_json(text)
+
+
+def _split(text: str) -> Iterator[str]:
+    return (text[start : start + _COUNTED_CHARACTERS] for start in range(0, len(text), _COUNTED_CHARACTERS))
 
 
 def _with_limits(convert: Callable[[JsonObject], Any]) -> Callable[[JsonObject], Any]:

@@ -15,7 +15,7 @@ from spanhouse_collector.transports.grafana_frames import (
 )
 from spanhouse_collector.transports.jaeger_json import convert_trace
 from spanhouse_collector.transports.json_message_encoder import message_encoder
-from spanhouse_collector.transports.json_parser import JsonObject, parse_documents
+from spanhouse_collector.transports.json_parser import DensityLimit, JsonObject, parse_documents
 from spanhouse_collector.transports.json_value_encoders import add_repair
 from spanhouse_collector.transports.zipkin_json import request_from_zipkin_spans
 
@@ -59,12 +59,13 @@ def request_from_trace_file(body: bytes, repairs: Repairs) -> bytes:
     """Convert traces of Jaeger, Zipkin or Grafana to an OTLP request. Raises MalformedRequest or PayloadTooLarge."""
     traces: list[Any] = []
     zipkin_spans: list[Any] = []
+    cell_limit = DensityLimit(len(body))
     for number, document in enumerate(parse_documents(body, repairs, lambda document: document), 1):
         if _is_zipkin(document):
             zipkin_spans += [span for item in _items(document) for span in _items(item)]
         elif (jaeger_traces := _jaeger_traces(document)) is not None:
             traces += jaeger_traces
-        elif rows := span_rows(document):
+        elif rows := span_rows(document, cell_limit):
             if any(map(is_from_zipkin, rows)):
                 zipkin_spans += [to_zipkin_span(row, repairs) for row in rows]
             else:
