@@ -25,11 +25,11 @@ from spanhouse_alerting.files.stored_receiver import (
     is_secret,
     keep_secrets,
 )
+from spanhouse_alerting.http_api.text_limits import MAX_RECEIVERS
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.stored_receivers import find_problem
 
-MAX_RECEIVERS = 200
 _MAX_NAME_LENGTH = 100
 
 _Text = Annotated[str, StringConstraints(strip_whitespace=True, max_length=8192), Field(coerce_numbers_to_str=True)]

@@ -26,6 +26,7 @@ from spanhouse_alerting.http_api.rules import (
     listed_groups,
     stored_groups,
 )
+from spanhouse_alerting.http_api.text_limits import MAX_RECEIVERS, LongText, ShortText
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.rules import builtin_groups
 from spanhouse_alerting.rules.descriptions import DESCRIPTIONS
@@ -38,6 +39,12 @@ class SimpleRuleBody(SimpleRule):
     """A rule that compares a measure of requests, or a PromQL query, with a threshold."""
 
     name: str = Field("", min_length=1, max_length=200, description="A name other than that of the path renames it.")
+    service: ShortText = Field("", description="Default: each service.")
+    operation: ShortText = Field("", description="Default: all server and consumer spans together.")
+    query: LongText = Field("", description="For promql.")
+    receivers: tuple[str, ...] = Field(
+        (), max_length=MAX_RECEIVERS, description="Notified in addition to the routes and default receivers."
+    )
 
 
 class PutRuleParameters(NamedBodyParameters):
@@ -50,7 +57,7 @@ class OverrideBody(Parameters):
 
     paused: bool = False
     threshold: FiniteFloat | None = Field(None, ge=0)
-    receivers: tuple[str, ...] = ()
+    receivers: tuple[str, ...] = Field((), max_length=MAX_RECEIVERS)
 
 
 class PutOverrideParameters(GroupParameters):

@@ -22,6 +22,7 @@ from spanhouse_alerting.files.rule_file import Rule, RuleGroup
 from spanhouse_alerting.files.simple_rule import SimpleRule
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.http_api.answers import ConfiguredGroupAnswer, RuleAnswer, RuleGroupAnswer, RulesAnswer
+from spanhouse_alerting.http_api.text_limits import Annotations, Labels, LongText, ShortText
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.rules import builtin_groups
 from spanhouse_alerting.rules.descriptions import DESCRIPTIONS
@@ -60,10 +61,22 @@ class RulesParameters(Parameters):
     limit: Limit = 1000
 
 
+class RuleBody(Rule):
+    """An alerting rule, which has the name `alert`, or a recording rule, which has the name `record`."""
+
+    alert: ShortText = ""
+    record: ShortText = ""
+    expr: LongText
+    labels: Labels = Field(default_factory=dict)
+    annotations: Annotations = Field(default_factory=dict)
+
+
 class RuleGroupBody(RuleGroup):
     """A group in the format of rule files. Its name is the one in the path. A paused group is not evaluated."""
 
     name: str = Field("", max_length=200)
+    labels: Labels = Field(default_factory=dict)
+    rules: tuple[RuleBody, ...] = ()
     paused: bool = False
 
 

@@ -27,6 +27,7 @@ from spanhouse_alerting.http_api.answers import (
 )
 from spanhouse_alerting.http_api.rule_editing import check_receivers, reject_on_member
 from spanhouse_alerting.http_api.rules import GroupParameters, NamedBodyParameters
+from spanhouse_alerting.http_api.text_limits import Labels, LongText, ShortText
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.service import Alerting
 
@@ -43,6 +44,11 @@ class SloBody(Slo):
     """An objective with the keys of `slos` in the alerting file. The label `receiver` names its receivers."""
 
     name: str = Field("preview", min_length=1, max_length=200, description="The name in the path.")
+    labels: Labels = Field(default_factory=dict)
+    service: ShortText = ""
+    operation: ShortText = ""
+    errors: LongText = ""
+    total: LongText = ""
 
 
 class PutSloParameters(NamedBodyParameters):
