@@ -33,6 +33,8 @@ from spanhouse_query.filters.subject import LOG, SPAN, Subject
 from spanhouse_query.filters.text_search import contains_text, log_contains_text
 from spanhouse_query.filters.values import COLUMNS, Bindings, number_of, value_of
 
+TextSearch = Callable[[str, Bindings], str]
+
 _FALSE = "false"
 SERVICE_NAME = Attribute("resource", "service.name")
 # Maps and their types, for attributes of something that a span has, possibly several times.
@@ -68,21 +70,29 @@ class StoredAttributes:
 
 
 def compile_filter(
-    node: Node, attributes: StoredAttributes, subject: Subject = SPAN, *, prefix: str = "q"
+    node: Node,
+    attributes: StoredAttributes,
+    subject: Subject = SPAN,
+    *,
+    prefix: str = "q",
+    search: TextSearch | None = None,
 ) -> Condition:
     """Translate the syntax tree of a filter to an SQL condition.
 
     prefix: start of the names of all placeholders in the SQL condition.
+    search: translates a plain text, instead of the usual search of the subject.
     """
     bind = Bindings(prefix)
-    return Condition(_Compiler(bind, attributes, subject).compile(node), bind.parameters)
+    search = search or (log_contains_text if subject is LOG else contains_text)
+    return Condition(_Compiler(bind, attributes, subject, search).compile(node), bind.parameters)
 
 
 class _Compiler:
-    def __init__(self, bind: Bindings, attributes: StoredAttributes, subject: Subject) -> None:
+    def __init__(self, bind: Bindings, attributes: StoredAttributes, subject: Subject, search: TextSearch) -> None:
         self._bind = bind
         self._attributes = attributes
         self._subject = subject
+        self._search = search
         self._compare = Comparisons(bind)
 
     def compile(self, node: Node) -> str:
@@ -97,7 +107,7 @@ class _Compiler:
             case Everything():
                 return "true"
             case Contains(text):
-                return (log_contains_text if self._subject is LOG else contains_text)(text, self._bind)
+                return self._search(text, self._bind)
             case InTrace(operand):
                 return in_trace(self.compile(operand))
             case HasRelative("ancestor"):

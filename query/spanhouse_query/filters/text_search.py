@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from urllib.parse import quote, quote_plus
 
 from spanhouse_query.filters.trace_ids import parse_trace_id, shorten_trace_id
 from spanhouse_query.filters.values import Bindings
@@ -27,6 +28,8 @@ _SEPARATOR = r"[ !#$%()*,./:;?@\[\]^_{|}~-]"
 _ENCLOSED_WORD = re.compile(rf"(?<={_SEPARATOR})[0-9A-Za-z]+(?={_SEPARATOR})")
 _VALUE = "if(letter IN ('a', 'k'), tryBase64Decode(value), value)"
 _LETTERS = "splitByString('', attribute_types::String)"
+_PERCENT = "%(?:25)*"  # a URL in a URL is encoded again
+_BACKSLASH = rf"(?:\\|{_PERCENT}5c)"
 
 
 def contains_text(text: str, bind: Bindings) -> str:
@@ -68,7 +71,7 @@ def log_contains_text(text: str, bind: Bindings) -> str:
 
 def _id_conditions(text: str, bind: Bindings) -> list[str]:
     conditions = []
-    for identifier in _ids(text):
+    for identifier in find_ids(text):
         digits = bind(identifier.upper())
         conditions.append(f"startsWith(hex(trace_id), {digits})")
         if len(identifier) == _SHORT_ID_DIGITS:
@@ -76,7 +79,7 @@ def _id_conditions(text: str, bind: Bindings) -> list[str]:
     return conditions
 
 
-def _ids(text: str) -> list[str]:
+def find_ids(text: str) -> list[str]:
     """Return the hexadecimal ids, or starts of ids, for which a string can stand."""
     ids = [text.lower()] if _ID_PREFIX.fullmatch(text) else []
     if (trace_id := parse_trace_id(text)) and trace_id not in ids:
@@ -101,11 +104,40 @@ def _spellings(character: str) -> str:
         return r"\\*/"
     if character.isascii() and character.isprintable() and character not in _ESCAPED_SIGNS:
         return plain
-    cases = {character, character.lower(), character.upper(), *_OTHER_CASES.get(character.lower(), "")}
-    escapes = [_unicode_escape(case) for case in sorted(cases) if len(case) == 1]
+    escapes = [_unicode_escape(case) for case in _cases(character)]
     if character in _SHORT_ESCAPES:
         escapes.append(_SHORT_ESCAPES[character])
     return rf"(?:{plain}|\\+(?:{'|'.join(escapes)}))"
+
+
+def encoded_text_pattern(text: str) -> str:
+    """Return a slower form of `text_pattern` that also finds the string in URLs and in regular expressions."""
+    if len(text) > _MAX_ESCAPES:
+        in_urls = (encode(text.encode(errors="replace"), safe="") for encode in (quote, quote_plus))
+        return "|".join([text_pattern(text), *map(re.escape, in_urls)])
+    pattern = "".join(map(_encoded_spellings, text))
+    if _NUMBER.fullmatch(text):
+        return f"(?i)(?:^|[^0-9a-z]|{_PERCENT}[0-9a-f]{{2}}){pattern}(?:$|[^0-9a-z])"
+    return f"(?i){pattern}"
+
+
+def _encoded_spellings(character: str) -> str:
+    cases = _cases(character)
+    encodings = [case.encode(errors="surrogatepass") for case in cases]
+    spellings = [re.escape(character), *("".join(f"{_PERCENT}{byte:02x}" for byte in data) for data in encodings)]
+    if character.isascii() and character.isalnum():
+        return f"(?:{'|'.join(spellings)})"
+    if character == " ":
+        spellings += [r"\+", f"{_PERCENT}2b"]
+    escapes = [_unicode_escape(case).replace("\\\\", _BACKSLASH) for case in cases]
+    if character in _SHORT_ESCAPES:
+        escapes.append(_SHORT_ESCAPES[character])
+    return f"(?:{_BACKSLASH}*(?:{'|'.join(spellings)})|{_BACKSLASH}+(?:{'|'.join(escapes)}))"
+
+
+def _cases(character: str) -> list[str]:
+    cases = {character, character.lower(), character.upper(), *_OTHER_CASES.get(character.lower(), "")}
+    return sorted(case for case in cases if len(case) == 1)
 
 
 def _unicode_escape(character: str) -> str:
@@ -113,9 +145,10 @@ def _unicode_escape(character: str) -> str:
     return "u" + character.encode("utf-16-be", "surrogatepass").hex(" ", 2).replace(" ", r"\\+u")
 
 
-def in_attributes_sql(pattern: str) -> str:
-    """Return the condition for the keys and values of the map `attributes`. Lists and maps are stored in base64."""
+def in_attributes_sql(pattern: str, *, with_bytes: bool = False) -> str:
+    """Return the condition for the keys and values of the map `attributes`. Lists, maps and bytes are in base64."""
+    in_bytes = f" OR (letter = 'x' AND match(tryBase64Decode(value), {pattern}))" if with_bytes else ""
     return (
-        f"arrayExists((key, value, letter) -> match(key, {pattern}) OR match({_VALUE}, {pattern}), "
+        f"arrayExists((key, value, letter) -> match(key, {pattern}) OR match({_VALUE}, {pattern}){in_bytes}, "
         f"mapKeys(attributes), mapValues(attributes), {_LETTERS})"
     )

@@ -10,8 +10,14 @@ from functools import partial
 from spanhouse_query.filters import LOG, SPAN, FilterError, Subject, parse, parse_search
 from spanhouse_query.filters.ast import And, Attribute, Compare, Contains, Exists, Field, In, Node, Or, leaves, names_in
 from spanhouse_query.filters.comparisons import operation
-from spanhouse_query.filters.compile import StoredAttributes, compile_filter
-from spanhouse_query.filters.text_search import in_attributes_sql, text_pattern
+from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, StoredAttributes, compile_filter
+from spanhouse_query.filters.text_search import (
+    contains_text,
+    encoded_text_pattern,
+    find_ids,
+    in_attributes_sql,
+    log_contains_text,
+)
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.http_api.problems import invalid_body
 from spanhouse_storage.deletion.selection import NOTHING, Selection
@@ -19,6 +25,15 @@ from spanhouse_storage.deletion.selection import NOTHING, Selection
 Filters = Mapping[str, Node]
 """The reading of a filter for each signal to which it applies."""
 SUBJECTS = {"traces": SPAN, "logs": LOG}
+
+# SQL for all texts of a span or log record besides attributes, and for its maps of attributes with their types.
+_SPAN_TEXTS = (
+    "arrayConcat([name, service, status_message, trace_state, scope_name, scope_version, scope_schema_url], "
+    "events.name, links.trace_state)"
+)
+_LOG_TEXTS = "[body, service, event_name, severity_text, scope_name, scope_version]"
+_SPAN_MAPS = [", ".join(columns) for columns in ATTRIBUTE_MAPS.values()]
+_LOG_MAPS = [", ".join(ATTRIBUTE_MAPS["instrumentation"])]
 
 
 def parse_filters(text: str) -> Filters:
@@ -40,7 +55,8 @@ def select_filtered(tenant: str, filters: Filters) -> Selection:
     items = {signal: _compile(node, SUBJECTS[signal], bind) for signal, node in filters.items()}
     spans, any_node = filters.get("traces"), next(iter(filters.values()))
     quotes = " OR ".join(
-        " AND ".join(f"match(quotes, {bind(text_pattern(text))})" for text in texts) for texts in find_texts(filters)
+        " AND ".join(f"match(quotes, {bind(encoded_text_pattern(text))})" for text in texts)
+        for texts in find_texts(filters)
     )
     return Selection(
         tenant=tenant,
@@ -86,21 +102,31 @@ def _compile(node: Node, subject: Subject, bind: Bindings) -> str:
     """Compile without the shortcuts from `attribute_keys`, whose rows expire before the copies of important traces."""
     keys = {name.key for name in names_in(node) if isinstance(name, Attribute)}
     attributes = StoredAttributes(keys, {Attribute(scope, key) for scope in subject.scopes for key in keys})
-    condition = compile_filter(node, attributes, subject, prefix=f"f{len(bind.parameters)}_")
+    search = partial(_contains_anywhere, subject)
+    condition = compile_filter(node, attributes, subject, prefix=f"f{len(bind.parameters)}_", search=search)
     bind.parameters |= condition.parameters
-    if subject is LOG and (in_resource := _implied(node, partial(_text_in_resource, bind))) != NOTHING:
-        return f"({condition.sql} OR {in_resource})"
     return condition.sql
 
 
-def _text_in_resource(bind: Bindings, node: Node) -> str:
-    """Return the condition for a text in the places of a log record that a search leaves out, unlike for spans."""
-    if not isinstance(node, Contains):
-        return NOTHING
-    pattern = bind(text_pattern(node.text))
-    resources = f"SELECT id FROM log_resources WHERE tenant = {{tenant:String}} AND {in_attributes_sql(pattern)}"
-    in_names = f"arrayExists(x -> match(x, {pattern}), arrayPushBack(mapKeys(attributes), event_name))"
-    return f"(resource_id IN ({resources}) OR {in_names})"
+def _contains_anywhere(subject: Subject, text: str, bind: Bindings) -> str:
+    """Return the condition for a text in any stored place and spelling. A search leaves some out, to be faster."""
+    pattern = bind(encoded_text_pattern(text))
+    texts, maps = (_LOG_TEXTS, _LOG_MAPS) if subject is LOG else (_SPAN_TEXTS, _SPAN_MAPS)
+    in_attributes = in_attributes_sql(pattern, with_bytes=True)
+    resources = f"SELECT id FROM {subject.resources} WHERE tenant = {{tenant:String}} AND {_text_in_resource(pattern)}"
+    conditions = [
+        f"resource_id IN ({resources})",
+        f"arrayExists(x -> match(x, {pattern}), {texts})",
+        in_attributes,
+        *(f"arrayExists((attributes, attribute_types) -> {in_attributes}, {columns})" for columns in maps),
+    ]
+    if find_ids(text):
+        conditions.append((log_contains_text if subject is LOG else contains_text)(text, bind))
+    return f"({' OR '.join(conditions)})"
+
+
+def _text_in_resource(pattern: str) -> str:
+    return f"({in_attributes_sql(pattern, with_bytes=True)} OR match(schema_url, {pattern}))"
 
 
 def _implied(node: Node, translate: Callable[[Node], str]) -> str:
@@ -117,7 +143,7 @@ def _in_names(bind: Bindings, node: Node) -> str:
     match node:
         case Contains(text):
             names = "arrayPushBack(other_names, ifNull(operation_name, ''))"
-            return f"arrayExists(x -> match(x, {bind(text_pattern(text))}), {names})"
+            return f"arrayExists(x -> match(x, {bind(encoded_text_pattern(text))}), {names})"
         case Compare(Field("service" | "operation" as name), operator, value):
             return f"ifNull({operation(f'{name}_name', operator, bind(value))}, false)"
         case In(Field("service" | "operation" as name), values):
@@ -129,7 +155,7 @@ def _in_resource(bind: Bindings, node: Node) -> str:
     # A resource has the columns `attributes` and `attribute_types`, as a log record does.
     match node:
         case Contains(text):
-            return in_attributes_sql(bind(text_pattern(text)))
+            return _text_in_resource(bind(encoded_text_pattern(text)))
         case Compare(Attribute("any" | "resource", key)) | In(Attribute("any" | "resource", key)):
             return _compile(replace(node, left=Attribute("log", key)), LOG, bind)
         case Exists(Attribute("any" | "resource", key)):

@@ -12,7 +12,7 @@ from typing import Any
 
 from spanhouse_query.filters.ast import And, Attribute, Compare, Contains, Everything, Exists, Field, In, Node, Not, Or
 from spanhouse_query.filters.literals import SEVERITIES
-from spanhouse_query.filters.text_search import text_pattern
+from spanhouse_query.filters.text_search import encoded_text_pattern
 
 _KINDS = dict(enumerate(("unspecified", "internal", "server", "client", "producer", "consumer")))
 _STATUSES = {1: "ok", 2: "error"}
@@ -21,18 +21,26 @@ _OPERATORS = {"=": operator.eq, "<": operator.lt, "<=": operator.le, ">": operat
 
 @dataclass(frozen=True, slots=True)
 class Item:
-    """A span, log record or metric. values: of its attributes, and of the fields that are known without ClickHouse."""
+    """A span, log record or metric.
+
+    values: of its attributes, and of the fields that are known without ClickHouse. texts: what else it has as text.
+    """
 
     values: dict[Field | Attribute, list[str]]
+    texts: list[str]
 
     @classmethod
-    def read(cls, signal: str, resource: Any, scope: Any, item: Any) -> Item:
-        owners, fields = [("resource", resource), ("instrumentation", scope)], dict[Any, list[str]]()
+    def read(cls, signal: str, resource_group: Any, scope_group: Any, item: Any) -> Item:
+        """Read an item with the messages that contain it, such as ResourceSpans and ScopeSpans."""
+        scope = scope_group.scope
+        owners, fields = [("resource", resource_group.resource), ("instrumentation", scope)], dict[Any, list[str]]()
+        texts = [resource_group.schema_url, scope_group.schema_url, scope.name, scope.version]
         members: list[tuple[Any, str, str]] = []
         if signal != "metrics":
             fields = {"trace_id": [item.trace_id.hex()], "span_id": [item.span_id.hex()]}
         if signal == "traces":
             owners += [("span", item), *(("event", e) for e in item.events), *(("link", link) for link in item.links)]
+            texts += [item.trace_state, *(link.trace_state for link in item.links)]
             fields |= {
                 "operation": [item.name],
                 "kind": [_KINDS.get(item.kind, "unspecified")],
@@ -44,6 +52,7 @@ class Item:
             }
         elif signal == "logs":
             owners.append(("log", item))
+            texts.append(item.severity_text)
             body = _plain(item.body)
             with suppress(ValueError, RecursionError):
                 body = json.loads(body) if isinstance(body, str) and body.startswith("{") else body
@@ -57,7 +66,7 @@ class Item:
         for name, key, text in members:
             values[Attribute(name, key)].append(text)
         values[Field("service")] = [values.get(Attribute("resource", "service.name"), [""])[0] or "unknown_service"]
-        return cls(dict(values))
+        return cls(dict(values), texts)
 
     def matches(self, node: Node) -> bool | None:
         """Return whether the item satisfies a filter, or None if that depends on a field that is not known."""
@@ -74,7 +83,7 @@ class Item:
             case Exists(attribute):
                 return bool(self._find(attribute))
             case Contains(text):
-                return search(text_pattern(text), "\0".join(self._searched_texts()).encode(errors="replace"))
+                return search(encoded_text_pattern(text), "\0".join(self._searched_texts()).encode(errors="replace"))
             case Compare(left, sign, value) if isinstance(left, Attribute) or left in self.values:
                 value = SEVERITIES.index(str(value)) if left == Field("severity") else value
                 opposite = {"!=": "=", "!~": "=~"}.get(sign)
@@ -89,6 +98,7 @@ class Item:
         return own or self._find(Attribute("resource", name.key))
 
     def _searched_texts(self) -> Iterator[str]:
+        yield from self.texts
         for name, texts in self.values.items():
             if isinstance(name, Attribute):
                 yield from (name.key, *texts)

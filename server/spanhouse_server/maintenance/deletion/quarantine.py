@@ -13,7 +13,7 @@ from google.protobuf.message import DecodeError
 from spanhouse_collector.quarantine.entries import QuarantineDirectory, QuarantineEntry
 from spanhouse_collector.signals import SIGNALS
 from spanhouse_query.filters.ast import Everything
-from spanhouse_query.filters.text_search import text_pattern
+from spanhouse_query.filters.text_search import encoded_text_pattern
 from spanhouse_storage.frame import Frame, encode_frame, mentions_tenant
 
 from spanhouse_server.maintenance.deletion.filters import Filters
@@ -83,7 +83,7 @@ class QuarantineSearch:
             for scope in getattr(resource, scopes):
                 members = getattr(scope, items)
                 for index in reversed(range(len(members))):
-                    result = Item.read(entry.signal, resource.resource, scope.scope, members[index]).matches(node)
+                    result = Item.read(entry.signal, resource, scope, members[index]).matches(node)
                     if result is None:
                         self.undecided.add(entry.id)
                     elif result:
@@ -106,7 +106,9 @@ class QuarantineSearch:
 
 
 def _occurs(text: str | bytes, data: bytes) -> bool:
-    return text in data if isinstance(text, bytes) else text.encode() in data or search(text_pattern(text), data)
+    return (
+        text in data if isinstance(text, bytes) else text.encode() in data or search(encoded_text_pattern(text), data)
+    )
 
 
 def _count_points(metric: Any) -> int:
