@@ -9,6 +9,9 @@ options:
   access: required
   log_format: json
 
+# Listen on IPv6 too. A cluster whose pods have IPv6 addresses needs this.
+ipv6: false
+
 # Files in /etc/spanhouse by name, for options such as `alerting_file`. Spanhouse reloads them without a restart.
 files: {}
 

@@ -6,6 +6,7 @@ import re
 import secrets
 
 import pytest
+import yaml
 
 from tests.cli.readiness import is_ready
 from tests.deploy.conftest import DEPLOY
@@ -119,12 +120,21 @@ def test_upgrade_applies_options_files_and_the_ingress(plane, tmp_path):
     assert (rule["host"], rule["http"]["paths"][0]["path"]) == ("ops.example.com", "/spanhouse")
 
 
+def test_ipv6_changes_the_hosts_but_not_the_ports(plane):
+    objects = yaml.safe_load_all(plane.output("helm template spanhouse deploy/helm --set ipv6=true"))
+    (workload,) = [item for item in objects if item and item["kind"] == "StatefulSet"]
+
+    values = options(variables(workload["spec"]["template"]))
+    assert [values[name] for name in ("http", "otlp_grpc", "otlp_http")] == ["[::]:8080", "[::]:4317", "[::]:4318"]
+
+
 @pytest.mark.parametrize(
     ("value", "cause"),
     [
         ("persistance.size=1Gi", "persistance"),
         ("options.store=http://clickhouse:8123", "use the values in `clickhouse`"),
         ("options.data_dir=/data", "options.data_dir cannot be set"),
+        ("options.http=[::]:8080", "set `ipv6: true`"),
         ("collector.replicas=2", "only one process"),
         ("clickhouse.passwordSecret=clickhouse", "clickhouse.url is not"),
         ("persistence.size=20GB", "not match pattern"),

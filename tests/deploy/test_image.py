@@ -72,6 +72,12 @@ def test_default_command_is_up_with_a_healthcheck(instructions):
     assert last_arguments(instructions, "HEALTHCHECK").endswith('CMD ["spanhouse", "status"]')
 
 
+@pytest.mark.parametrize("name", ["Containerfile", "README.md"])
+def test_documented_build_keeps_the_healthcheck(name):
+    (command,) = re.findall(r"podman build .*", (DEPLOY / name).read_text())
+    assert "--format docker" in command
+
+
 def test_base_image_has_a_supported_python(instructions):
     _, image = instructions[0]
     assert re.fullmatch(r"PYTHON_IMAGE=docker\.io/library/python:3\.1[123]-slim-\w+", image)

@@ -4,13 +4,18 @@
 {{- range $name, $value := $values.options }}
   {{- if has $name (list "store" "store_database" "store_user" "store_password") }}
     {{- fail (printf "options.%s cannot be set: use the values in `clickhouse`" $name) }}
-  {{- else if has $name (list "data_dir" "http" "otlp_grpc" "otlp_http") }}
-    {{- fail (printf "options.%s cannot be set: the volumes and services of the chart depend on it" $name) }}
+  {{- else if has $name (list "http" "otlp_grpc" "otlp_http") }}
+    {{- fail (printf "options.%s cannot be set: the services of the chart depend on it; for IPv6, set `ipv6: true`" $name) }}
+  {{- else if eq $name "data_dir" }}
+    {{- fail (printf "options.%s cannot be set: the volumes of the chart depend on it" $name) }}
   {{- end }}
   {{- /* The migration runs before the upgrade, when files that other options name may not exist yet. */}}
   {{- if and (not (kindIs "invalid" $value)) (or (ne $command "migrate") (regexMatch "^(store|retention)_" $name)) }}
     {{- $_ := set $env (print "SPANHOUSE_" (upper $name)) (ternary $value (toJson $value) (kindIs "string" $value)) }}
   {{- end }}
+{{- end }}
+{{- if $values.ipv6 }}
+  {{- $env = merge $env (dict "SPANHOUSE_HTTP" "[::]:8080" "SPANHOUSE_OTLP_GRPC" "[::]:4317" "SPANHOUSE_OTLP_HTTP" "[::]:4318") }}
 {{- end }}
 {{- with $values.clickhouse }}{{ if .url }}
   {{- $env = merge $env (dict "SPANHOUSE_STORE" .url "SPANHOUSE_STORE_DATABASE" .database "SPANHOUSE_STORE_USER" .user) }}
