@@ -2883,6 +2883,20 @@ export type RuleAnswer = {
     } | null;
 };
 
+export type RuleBody = {
+    alert: string;
+    record: string;
+    expr: string;
+    for: string;
+    keep_firing_for: string;
+    labels?: {
+        [key: string]: string;
+    };
+    annotations?: {
+        [key: string]: string;
+    };
+};
+
 export type RuleGroup = {
     name: string;
     interval: string;
@@ -2919,7 +2933,7 @@ export type RuleGroupBody = {
     labels?: {
         [key: string]: string;
     };
-    rules: Rule[];
+    rules: RuleBody[];
     paused: boolean;
 };
 
