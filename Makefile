@@ -156,6 +156,10 @@ fuzz: $(TOOLS) ## Send malformed requests for FUZZ_SECONDS (default 300); also f
 soak-kill: $(TOOLS) ## Kill Spanhouse ROUNDS times (default 200) under load, and check that no acknowledged span is lost
 	@$(BIN)/python -m tests.system.soak_kill --rounds $(or $(ROUNDS),200) $(ARGS)
 
+.PHONY: soak-damage
+soak-damage: $(TOOLS) ## Damage a random file ROUNDS times (default 200), and check that answers are complete or say so
+	@$(BIN)/python -m tests.system.soak_damage --rounds $(or $(ROUNDS),200) $(ARGS)
+
 .PHONY: soak-alerts
 soak-alerts: $(TOOLS) ## Kill one of three evaluators ROUNDS times (default 200, 45 minutes), and check the notifications
 	@$(BIN)/python -m tests.system.soak_alerts --rounds $(or $(ROUNDS),200) $(ARGS)

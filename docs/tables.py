@@ -18,6 +18,7 @@ from spanhouse_query.internal_telemetry.metrics import QueryMetrics
 from spanhouse_runtime.declared_metric import DeclaredMetric
 from spanhouse_server.configuration.options import Option
 from spanhouse_server.configuration.settings import OPTIONS
+from spanhouse_server.damage_monitor import DamageMetrics
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 
 from benchmarks.reporting import replace_block
@@ -26,10 +27,15 @@ CONFIGURATION = Path(__file__).parent / "reference/configuration.md"
 INSTRUMENTATION = Path(__file__).parent / "reference/instrumentation.md"
 METRICS = Path(__file__).parent / "reference/own-metrics.md"
 
-COLLECTOR_METRICS, QUERY_METRICS, ACCESS_METRICS, ALERTING_METRICS, GROUP_METRICS, PROCESS_METRICS = (
-    [value for value in vars(metrics).values() if isinstance(value, DeclaredMetric)]
-    for metrics in (CollectorMetrics, QueryMetrics, AccessMetrics, AlertingMetrics, GroupMetrics, ProcessMetrics)
+
+def _declared(metrics: type) -> list[DeclaredMetric]:
+    return [value for value in vars(metrics).values() if isinstance(value, DeclaredMetric)]
+
+
+COLLECTOR_METRICS, QUERY_METRICS, ACCESS_METRICS, ALERTING_METRICS, GROUP_METRICS, PROCESS_METRICS = map(
+    _declared, (CollectorMetrics, QueryMetrics, AccessMetrics, AlertingMetrics, GroupMetrics, ProcessMetrics)
 )
+DAMAGE_METRICS = _declared(DamageMetrics)
 
 
 def options() -> str:
@@ -51,6 +57,7 @@ def metrics() -> str:
         ("Collector", "`spanhouse up` and `spanhouse collector` have these metrics.", COLLECTOR_METRICS),
         ("Query service", "`spanhouse up` and `spanhouse query` have these metrics.", QUERY_METRICS),
         ("Access", "`spanhouse up`, `spanhouse query` and `spanhouse collector` have these metrics.", ACCESS_METRICS),
+        ("Damage", "The same processes have these metrics.", DAMAGE_METRICS),
         ("Alerting", "`spanhouse up` and `spanhouse query` have these metrics if `alerting` is on.", ALERTING_METRICS),
         ("Group", "`spanhouse up` with `members` and `spanhouse witness` have these metrics.", GROUP_METRICS),
         ("Process", "All processes have this metric.", PROCESS_METRICS),

@@ -32,7 +32,7 @@ class Directory:
         self.clock = clock
         self.metrics = AccessMetrics(registry or CollectorRegistry())
         self.pool = store.open_pool(_CLIENTS, QueryLimits(threads=1))
-        self.users = Users(self.pool, clock)
-        self.tokens = Tokens(self.pool, clock)
+        self.users = Users(self.pool, clock, store)
+        self.tokens = Tokens(self.pool, clock, store)
         self.audit = AuditLog(self.pool, clock)
         self.cache = CredentialCache(self.users, self.tokens, clock)

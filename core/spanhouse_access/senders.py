@@ -50,7 +50,7 @@ class Senders:
         self.directory = directory
         self._clock = directory.clock
         # With a client of its own, so that no flood of sign-ins delays a revocation.
-        self._tokens = Tokens(store.open_pool(1, QueryLimits(threads=1)), directory.clock)
+        self._tokens = Tokens(store.open_pool(1, QueryLimits(threads=1)), directory.clock, store)
         self._senders: dict[str, Sender] = {}
         self._revision: object = None
         self._read_at = 0

@@ -8,9 +8,11 @@ import re
 import secrets
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import asdict, dataclass, field, fields, replace
+from functools import partial
 from typing import Any, Literal, TypeAlias
 
-from spanhouse_storage import QueryPool
+from spanhouse_storage import QueryPool, Store
+from spanhouse_storage.damage.server_parts import select_intact_rows
 from spanhouse_storage.rows import insert_rows, select_rows
 
 from spanhouse_access.roles import Grants
@@ -78,10 +80,11 @@ def hash_secret(secret: str) -> str:
 
 
 class Tokens:
-    """Reads and writes tokens. All methods raise StoreError."""
+    """Reads and writes tokens. All methods raise StoreError. store: if given, reading fails while it is damaged."""
 
-    def __init__(self, pool: QueryPool, clock: Callable[[], int]) -> None:
+    def __init__(self, pool: QueryPool, clock: Callable[[], int], store: Store | None = None) -> None:
         self._pool = pool
+        self._select = partial(select_intact_rows, store, pool) if store else partial(select_rows, pool)
         self._clock = clock
 
     async def issue(self, token: Token) -> str:
@@ -94,17 +97,17 @@ class Tokens:
 
     async def get(self, token_hash: str) -> Token | None:
         """Return the token with a hash, also if it is not valid any more."""
-        rows = await select_rows(self._pool, _BY_HASH, {"hash": token_hash})
+        rows = await self._select(_BY_HASH, {"hash": token_hash})
         return _parse(rows[0]) if rows else None
 
     async def find(self, kinds: Collection[Kind], name: str | None = None) -> list[Token]:
         """Return the tokens of some kinds that are not revoked, all or those with a name. They may have expired."""
         parameters = {"kinds": list(kinds), "is_all": name is None, "name": name or ""}
-        return list(map(_parse, await select_rows(self._pool, _BY_KIND, parameters)))
+        return list(map(_parse, await self._select(_BY_KIND, parameters)))
 
     async def revision(self) -> object:
         """Return a value that changes whenever an API token is created or revoked. It costs less than `find`."""
-        return await select_rows(self._pool, _REVISION)
+        return await self._select(_REVISION)
 
     async def revoke(self, tokens: Collection[Token]) -> None:
         await self._set_time("revoked_at", tokens)

@@ -6,9 +6,11 @@ import re
 import unicodedata
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, Literal, TypeAlias
 
-from spanhouse_storage import QueryPool
+from spanhouse_storage import QueryPool, Store
+from spanhouse_storage.damage.server_parts import select_intact_rows
 from spanhouse_storage.rows import insert_rows, select_rows
 
 from spanhouse_access.errors import InvalidValue
@@ -58,20 +60,21 @@ def check_name(name: str) -> str:
 
 
 class Users:
-    """Reads and writes users. All methods raise StoreError."""
+    """Reads and writes users. All methods raise StoreError. store: if given, reading fails while it is damaged."""
 
-    def __init__(self, pool: QueryPool, clock: Callable[[], int]) -> None:
+    def __init__(self, pool: QueryPool, clock: Callable[[], int], store: Store | None = None) -> None:
         self._pool = pool
+        self._select = partial(select_intact_rows, store, pool) if store else partial(select_rows, pool)
         self._clock = clock
 
     async def get(self, name: str) -> User:
         """Return the user with a name. One that never existed counts as deleted."""
         name = normalize_name(name)
-        rows = await select_rows(self._pool, _USERS.format(where="WHERE name = {name:String}"), {"name": name})
+        rows = await self._select(_USERS.format(where="WHERE name = {name:String}"), {"name": name})
         return _parse(rows[0]) if rows else User(name)
 
     async def all(self) -> list[User]:
-        users = map(_parse, await select_rows(self._pool, _USERS.format(where="")))
+        users = map(_parse, await self._select(_USERS.format(where="")))
         return [user for user in users if user.state != "deleted"]
 
     async def change(

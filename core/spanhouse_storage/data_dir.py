@@ -7,6 +7,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
+from spanhouse_storage.damage.links import find_databases
 from spanhouse_storage.errors import DataDirectoryBusy, StoreError
 
 
@@ -18,11 +19,13 @@ class DataDirectory:
     agent: files of the local agent. owner_token: file with which commands manage access in the running process.
     promotion: state of `spanhouse promote`. promoted_engine: what was `engine` before that moved its data.
     restoring: file that marks an unfinished restore. restored: its name afterwards, until the directory is used.
+    engine_marker: file that says that `engine` has a database, which may be on another disk.
     """
 
     def __init__(self, path: Path) -> None:
         self.path = path
         self.engine = path / "engine"
+        self.engine_marker = path / "has_engine"
         self.promoted_engine = path / "engine.promoted"
         self.promotion = path / "promotion"
         self.log = path / "log"
@@ -56,6 +59,14 @@ class DataDirectory:
             raise StoreError(f"the restore into {self.path} has not finished; repeat `spanhouse restore`")
         with suppress(OSError):
             self.restored.unlink()
+
+    def require_database(self) -> None:
+        """Raise StoreError if the embedded engine had a database here, and would now create an empty one."""
+        if self.engine_marker.exists() and not find_databases(self.engine):
+            raise StoreError(
+                f"the database in {self.engine} is missing; mount or copy it, restore a backup into a new directory, "
+                f"or delete {self.engine_marker} to start without its data"
+            )
 
     def _lock_error(self, error: OSError, owner: str) -> StoreError:
         if isinstance(error, BlockingIOError):

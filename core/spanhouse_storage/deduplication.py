@@ -11,8 +11,9 @@ from __future__ import annotations
 import fcntl
 import logging
 import os
-from collections.abc import Iterator
 from pathlib import Path
+
+from spanhouse_storage.part_names import PartName, parse_part_names
 
 logger = logging.getLogger(__name__)
 
@@ -61,8 +62,8 @@ def _repair(log: Path, part_names: list[str]) -> None:
                 parts[block] = part
             else:
                 parts.pop(block, None)
-        ranges = list(_block_ranges(part_names))
-        missing = [(part, block) for block, part in parts.items() if not _exists(part, ranges)]
+        existing = parse_part_names(part_names)
+        missing = [(part, block) for block, part in parts.items() if not _exists(part, existing)]
         if missing or len(complete_lines) < len(tail):
             file.truncate(start + len(complete_lines))
             file.seek(0, os.SEEK_END)
@@ -71,21 +72,9 @@ def _repair(log: Path, part_names: list[str]) -> None:
             os.fsync(file.fileno())
 
 
-def _exists(part: str, ranges: list[tuple[str, int, int]]) -> bool:
+def _exists(part: str, existing: list[PartName]) -> bool:
     """Return whether a ClickHouse table part exists, or a merged part that contains its data."""
-    return any(
-        partition == other_partition and other_first <= first and last <= other_last
-        for partition, first, last in _block_ranges([part])
-        for other_partition, other_first, other_last in ranges
-    )
-
-
-def _block_ranges(part_names: list[str]) -> Iterator[tuple[str, int, int]]:
-    """Yield partition, first and last block of table parts named PARTITION_FIRST_LAST_LEVEL[_MUTATION]."""
-    for name in part_names:
-        partition, *numbers = name.split("_")
-        if len(numbers) in (3, 4) and all(number.isdecimal() for number in numbers):
-            yield partition, int(numbers[0]), int(numbers[1])
+    return any(other.has_blocks_of(name) for name in parse_part_names([part]) for other in existing)
 
 
 def _make_synchronous(path: Path) -> None:

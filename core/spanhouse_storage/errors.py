@@ -10,6 +10,8 @@ import re
 from clickhouse_connect.driver.exceptions import ClickHouseError
 from spanhouse_runtime.periodic import OperationalError
 
+from spanhouse_storage import part_names
+
 
 class StoreError(OperationalError):
     """Base class of all database errors. Their messages are written for operators."""
@@ -50,6 +52,18 @@ class QueryCancelled(StoreError):
     """A database query was cancelled, because its client disconnected."""
 
 
+class PartUnreadable(StoreError):
+    """A statement has met a damaged file. parts: the names that ClickHouse has mentioned."""
+
+    def __init__(self, parts: list[str]) -> None:
+        super().__init__(f"the part {parts[0]} of the store is damaged; run `spanhouse verify --repair`")
+        self.parts = parts
+
+
+class AccessDamaged(StoreError):
+    """The tables of users or tokens have lost rows, so they cannot tell which credentials are revoked."""
+
+
 class SchemaError(StoreError):
     """The database schema is missing, or incompatible with this version of Spanhouse."""
 
@@ -87,6 +101,11 @@ _BODY_TOO_LARGE = 413
 _HEAD_TOO_LARGE = {414, 431}
 # Part of the message if the memory limit of the server is reached, not that of the query or user.
 _SERVER_MEMORY = "(total)"
+# Errors of reading, decompressing and checking files. That of a mutation quotes the code of its cause.
+DAMAGE_CODES = frozenset({32, 33, 39, 40, 74, 107, 117, 226, 228, 246, 271, 287, 432})
+_QUOTED_CODE = re.compile(r"\bCode: (\d+)")
+_MENTIONED_PART = re.compile(rf"(?:\bpart '?|/)({part_names.PATTERN})\b")
+_UNKNOWN_PART = 232
 _UNTRUSTED_CERTIFICATE = "CERTIFICATE_VERIFY_FAILED"  # from OpenSSL
 
 
@@ -96,9 +115,20 @@ def code_of(error: BaseException) -> int | None:
     return code if isinstance(code, int) else None
 
 
+def mentioned_parts(message: str) -> list[str]:
+    return list(dict.fromkeys(match[1] for match in _MENTIONED_PART.finditer(message)))
+
+
+def _damage_error(error: ClickHouseError) -> PartUnreadable | None:
+    is_damage = not DAMAGE_CODES.isdisjoint(map(int, _QUOTED_CODE.findall(str(error))))
+    return PartUnreadable(parts) if is_damage and (parts := mentioned_parts(str(error))) else None
+
+
 def query_error(error: ClickHouseError) -> StoreError:
     code = code_of(error)
     message = str(error)
+    if damage := _damage_error(error):
+        return damage
     if _is_unavailable(error):
         return _unavailable(error)
     if code in _TIMEOUT:
@@ -113,6 +143,8 @@ def query_error(error: ClickHouseError) -> StoreError:
 def insert_error(error: ClickHouseError) -> StoreError:
     code = code_of(error)
     status = _proxy_status(error)
+    if damage := _damage_error(error):  # of a table that the insert reads
+        return StoreUnavailable(str(damage))
     if status == _BODY_TOO_LARGE:
         return RequestTooLarge(
             "a proxy in front of the ClickHouse server rejects requests of this size (HTTP status 413); allow 64 MiB, "
@@ -164,6 +196,14 @@ def is_out_of_memory(error: StoreError) -> bool:
 def is_unsupported(error: StoreError) -> bool:
     """Return whether a query failed because ClickHouse lacks or forbids one of its functions or settings."""
     return code_of(error.__cause__ or error) in _UNSUPPORTED
+
+
+def is_denied(error: StoreError) -> bool:
+    return code_of(error.__cause__ or error) in _DENIED
+
+
+def is_unknown_part(error: StoreError) -> bool:
+    return code_of(error.__cause__ or error) == _UNKNOWN_PART
 
 
 def is_shard_down(error: BaseException) -> bool:

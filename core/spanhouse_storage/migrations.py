@@ -9,13 +9,16 @@ import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass
 from importlib.resources import files
+from itertools import dropwhile
 
 from spanhouse_storage.cluster.ddl import translate
 from spanhouse_storage.cluster.growth import count_used_shards
+from spanhouse_storage.damage.table_files import require_definitions
 from spanhouse_storage.errors import SchemaError
 from spanhouse_storage.schema_changes import change_schema, wait_for_table
 from spanhouse_storage.sql import statements
 from spanhouse_storage.store import Store
+from spanhouse_storage.tables import TABLES
 from spanhouse_storage.views.connections import find_disconnected, read_connections, with_reload
 from spanhouse_storage.views.definitions import CHANGED_VIEW, ViewCreation, view_names
 from spanhouse_storage.views.repair import connect_views, repair_views, skip_comparison
@@ -91,7 +94,10 @@ def migrate(store: Store, migrations: Sequence[Migration] | None = None) -> list
         store.command(_RECORD, {"version": migration.version, "name": migration.name, "checksum": migration.checksum})
     wait_for_table(store, "schema_migrations")
     if migrations is None:
-        repair_views(store, view_names(migration.script for migration in selected), checks_series=not pending)
+        views = view_names(migration.script for migration in selected)
+        if store.damage.engine:
+            require_definitions(store.damage.engine, {*TABLES, *views} - {"shards"})
+        repair_views(store, views, checks_series=not pending)
     return pending
 
 
@@ -147,4 +153,5 @@ def _pending(store: Store, migrations: Sequence[Migration], *, or_newer: bool = 
                 "by another build of Spanhouse; use that build, or an empty data directory (--data-dir) or database "
                 "(--store-database)"
             )
-    return [migration for migration in migrations if migration.version not in applied]
+    # If records were lost, the later migrations run again too, because they replace the views of earlier ones.
+    return list(dropwhile(lambda migration: migration.version in applied, migrations))

@@ -23,6 +23,7 @@ from spanhouse_storage.cluster.placement import reads_shards
 from spanhouse_storage.cluster.replicas import wait_for_replicas
 from spanhouse_storage.config import QueryLimits
 from spanhouse_storage.errors import (
+    PartUnreadable,
     ShardUnavailable,
     StoreError,
     StoreUnavailable,
@@ -83,6 +84,7 @@ class QueryPool:
     size: greatest number of clients, which are opened when they are needed. limits: default limits of queries.
     gate: where all statements may have to wait. write_gate: where those that write wait before.
     span_source: shared by the pools of a store. spare_space: returns that of the current engine.
+    on_damage: gets the names of the parts that a statement could not read.
     """
 
     def __init__(
@@ -96,7 +98,9 @@ class QueryPool:
         write_gate: Gate | None = None,
         span_source: SpanSource | None = None,
         spare_space: Callable[[], SpareSpace | None] = lambda: None,
+        on_damage: Callable[[list[str]], None] = lambda _: None,
     ) -> None:
+        self._on_damage = on_damage
         self._spare_space = spare_space
         self._gate, self._write_gate = gate or Gate(), write_gate or Gate()
         self._span_source = span_source or SpanSource()
@@ -302,7 +306,9 @@ class QueryPool:
             has_ended.set()
         await anyio.lowlevel.checkpoint_if_cancelled()
         if isinstance(query_failure, ClickHouseError):
-            raise query_error(query_failure) from query_failure
+            if isinstance(store_error := query_error(query_failure), PartUnreadable):
+                self._on_damage(store_error.parts)
+            raise store_error from query_failure
         if query_failure is not None:
             raise query_failure
         return results[0]

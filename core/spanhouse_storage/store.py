@@ -19,6 +19,8 @@ from spanhouse_storage import native
 from spanhouse_storage.cluster.layout import Layout
 from spanhouse_storage.cluster.shards import Shard, ShardMap
 from spanhouse_storage.config import EmbeddedConfig, QueryLimits, StoreConfig
+from spanhouse_storage.damage.inspection import Inspection
+from spanhouse_storage.damage.register import DamageRegister
 from spanhouse_storage.embedded import EmbeddedEngine
 from spanhouse_storage.engine import LOAD_SETTINGS, METRICS, TRACES, Engine, Settings, Signal
 from spanhouse_storage.errors import StoreUnavailable, insert_error, query_error
@@ -47,11 +49,13 @@ class Store:
     history_since: while `spanhouse promote` copies the history, the unix seconds from which it is complete; else 0.
     size_cutoff: the unix seconds before which `max_data_size` has deleted spans and logs, or 0.
     deletions: grows when `spanhouse delete` has removed data. What was read before must not be used again.
+    damage: the parts that are damaged or missing.
     telemetry_gate: where queries for spans and metrics wait until the newest history is copied.
     """
 
-    def __init__(self, engine: Engine, config: StoreConfig) -> None:
+    def __init__(self, engine: Engine, config: StoreConfig, inspection: Inspection | None = None) -> None:
         self._engine = engine
+        self._inspection = inspection
         self._loaders: dict[tuple[Signal, str, Shard], Client] = {}
         self._recorder_lock = threading.Lock()
         self._is_closed = False
@@ -59,6 +63,7 @@ class Store:
         self._control = engine.client()
         self.is_embedded = isinstance(config.engine, EmbeddedConfig)
         self.spare_space = SpareSpace(config.engine.path) if isinstance(config.engine, EmbeddedConfig) else None
+        self.damage = DamageRegister(config.engine.path if isinstance(config.engine, EmbeddedConfig) else None)
         quorum = None if isinstance(config.engine, EmbeddedConfig) else config.engine.quorum
         self.shards = ShardMap(engine.client, engine.layout, quorum)
         self.history_since = 0
@@ -108,7 +113,8 @@ class Store:
 
     def swap_engines(self, other: Store) -> None:
         """Continue on the engine of another store, which gets this one. Neither may be running a statement."""
-        for name in ("_engine", "_control", "_loaders", "inserter", "is_embedded", "spare_space", "shards"):
+        private = ("_engine", "_inspection", "_control", "_loaders")
+        for name in (*private, "inserter", "is_embedded", "spare_space", "damage", "shards"):
             vars(self)[name], vars(other)[name] = vars(other)[name], vars(self)[name]
         for store in (self, other):
             for pool in store._pools:
@@ -196,11 +202,12 @@ class Store:
             pool.close()
         with self._recorder_lock:  # the thread of a cancelled task may still insert
             self._is_closed = True
-        for client in (*self._loaders.values(), self._control):
-            with suppress(ClickHouseError):
-                client.close()
-        self.shards.close()
-        self._engine.close()
+        with self._inspection.closing(self.rows) if self._inspection else nullcontext():
+            for client in (*self._loaders.values(), self._control):
+                with suppress(ClickHouseError):
+                    client.close()
+            self.shards.close()
+            self._engine.close()
 
     def _add_pool(self, size: int, limits: QueryLimits, settings: Settings | None, gate: Gate) -> QueryPool:
         pool = QueryPool(
@@ -212,6 +219,7 @@ class Store:
             write_gate=self._write_gate,
             span_source=self._span_source,
             spare_space=lambda: self.spare_space,
+            on_damage=lambda parts: self.damage.suspects.update(parts),
         )
         self._pools.append(pool)
         return pool
@@ -232,13 +240,23 @@ class Store:
             raise insert_error(error) from error
 
 
-def open_store(config: StoreConfig, *, create_database: bool = False) -> Store:
+def open_store(config: StoreConfig, *, create_database: bool = False, for_repair: bool = False) -> Store:
     """Connect to the database. Raises StoreUnavailable if a retry may succeed, otherwise StoreError.
 
     create_database: whether to create a missing database on a server. Query services may lack the privilege to do so.
+    for_repair: whether to open an embedded engine whose users or tokens are damaged.
     """
     if isinstance(config.engine, EmbeddedConfig):
-        return Store(EmbeddedEngine(config.engine), config)
+        inspection = Inspection(config.engine.path)
+        store = Store(EmbeddedEngine(config.engine), config, inspection)
+        try:
+            inspection.find_damage(store.damage, store.rows, store.command)
+            if not for_repair:
+                store.damage.require_intact_access()
+        except BaseException:
+            store.close()
+            raise
+        return store
     engine = ServerEngine(config.engine, receive_timeout(config.limits))
     try:
         engine.require_database(create=create_database)

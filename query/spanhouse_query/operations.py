@@ -16,7 +16,7 @@ from starlette.responses import Response
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.admission import TENANT_PARAMETER, Admission, Call, Permission, admit, report_refusals
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_query.http_api.parameters import Parameters, RangeParameters
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.tenant_queries import TenantQueries
 
@@ -88,4 +88,6 @@ class Operations:
             await admission.record()
             queries = TenantQueries(self.store, admission.tenant, self.settings, self.cache)
             with queries.request_context(now, admission) as context:
+                if isinstance(arguments, RangeParameters) and not arguments.compares:
+                    context.reader.time_range = arguments.range
                 return await handler(context, arguments)

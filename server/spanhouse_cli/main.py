@@ -27,6 +27,7 @@ from spanhouse_cli.commands.shards import shards
 from spanhouse_cli.commands.status import status
 from spanhouse_cli.commands.tokens import tokens
 from spanhouse_cli.commands.users import users
+from spanhouse_cli.commands.verify import verify
 from spanhouse_cli.errors import CommandError, InvalidConfiguration
 
 
@@ -57,7 +58,7 @@ def main() -> None:
 
 for command in (
     *(up, demo, status, explain, logs, alerts, checks, nodes, primary, users, tokens, audit),
-    *(backup, restore, delete, mcp),
+    *(backup, restore, verify, delete, mcp),
     *(config, migrate, promote, shards, keys, quarantine, collector, query, agent, witness),
 ):
     main.add_command(command)

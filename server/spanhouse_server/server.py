@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
-from contextlib import AsyncExitStack, nullcontext
+from contextlib import AsyncExitStack, nullcontext, suppress
 from dataclasses import dataclass
 from functools import partial
 from importlib.metadata import version
@@ -42,6 +42,7 @@ from spanhouse_server.access_service import follow_senders, report_missing_users
 from spanhouse_server.component_config import access_config, collector_config, lookback_minutes, retention
 from spanhouse_server.configuration.address import Address
 from spanhouse_server.configuration.settings import Settings
+from spanhouse_server.damage_monitor import DamageMonitor
 from spanhouse_server.errors import ConfigurationError, ServerError
 from spanhouse_server.exposure import exposure_warnings
 from spanhouse_server.http import test_trace, trace_file
@@ -200,16 +201,24 @@ class Server:
 
     async def _open_store(self) -> bool:
         """Connect to the store, and prepare it. Return False if a shutdown is requested meanwhile."""
+        if self._settings.embedded:
+            self._data_directory.require_database()
         store = await store_setup.connect(self._settings, self._shutdown, create_database=self._role.collects)
         if store is None:
             return False
         self._store = store
         self._stack.push_async_callback(asyncio.to_thread, store.close)
+        damage_monitor = DamageMonitor(store, self._registry)
+        await damage_monitor.check_at_start()
         if self._role.collects:
             await asyncio.to_thread(store_setup.prepare_for_inserts, store, self._settings, self._stack)
         else:
             await asyncio.to_thread(check_schema, store)
         await store_setup.follow_size_limit(store, self._settings, self._stack, collects=self._role.collects)
+        self._stack.callback(asyncio.create_task(damage_monitor.run(), name="damage-monitor").cancel)
+        if store.is_embedded:
+            with suppress(OSError):  # a full disk
+                self._data_directory.engine_marker.touch()
         return True
 
     def _start_access_control(self) -> None:

@@ -9,7 +9,7 @@ from spanhouse_server.configuration.settings import OPTIONS
 
 COMMANDS = [
     *("up", "demo", "status", "explain", "logs", "alerts", "checks", "nodes", "primary", "users", "tokens", "audit"),
-    *("backup", "restore", "delete", "mcp"),
+    *("backup", "restore", "verify", "delete", "mcp"),
     *("config", "migrate", "promote", "shards", "keys", "quarantine", "collector", "query", "agent", "witness"),
 ]
 

@@ -39,6 +39,7 @@ _GRANTS = f"""<grants>
 <query>GRANT TABLE ENGINE ON *</query>
 <query>GRANT SELECT ON system.processes</query>
 <query>GRANT SELECT ON system.parts</query>
+<query>GRANT SELECT ON system.detached_parts</query>
 <query>GRANT SELECT ON system.metrics</query>
 </grants>"""
 

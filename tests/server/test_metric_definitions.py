@@ -7,6 +7,7 @@ from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector, CollectorConfig
 from spanhouse_monitors.primary.group import Group
 from spanhouse_query import create_app
+from spanhouse_server.damage_monitor import DamageMonitor
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from spanhouse_storage import DataDirectory, EmbeddedConfig, StoreConfig, open_store
 
@@ -14,12 +15,14 @@ from docs.tables import (
     ACCESS_METRICS,
     ALERTING_METRICS,
     COLLECTOR_METRICS,
+    DAMAGE_METRICS,
     GROUP_METRICS,
     PROCESS_METRICS,
     QUERY_METRICS,
 )
 
 DEFINITIONS = [*COLLECTOR_METRICS, *QUERY_METRICS, *ACCESS_METRICS, *ALERTING_METRICS, *GROUP_METRICS, *PROCESS_METRICS]
+DEFINITIONS += DAMAGE_METRICS
 
 
 @pytest.mark.anyio
@@ -31,6 +34,7 @@ async def test_server_registers_exactly_the_documented_metrics(tmp_path):
         create_app(store, registry=registry)
         Alerting(store, AlertingOptions(), registry)
         Group("a", {"a": "http://127.0.0.1:1"}, "key", tmp_path, registry)
+        DamageMonitor(store, registry)
         ProcessMetrics(registry, service="spanhouse", version="1")
 
     families = [family for family in registry.collect() if family.name.startswith("spanhouse")]

@@ -32,7 +32,7 @@ def test_restore_keeps_waiting_and_expired_data_exactly_once(embedded_stores, tm
         store.insert_segment(old.path / names[0], "1")
         store.command(f"INSERT INTO audit_log (at) VALUES ({start // 10**6})")
         store.command("INSERT INTO alert_acts (kind) VALUES ('rule_group')")
-        path = asyncio.run(back_up_all(store, old, tmp_path, print, pause=nullcontext, reserve=0))
+        path, _ = asyncio.run(back_up_all(store, old, tmp_path, print, pause=nullcontext, reserve=0))
 
     new.path.mkdir()
     config = StoreConfig(engine=EmbeddedConfig(path=new.engine))

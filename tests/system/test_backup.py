@@ -178,6 +178,7 @@ def test_admin_token_cannot_use_files_of_the_server(source, tmp_path):
     with client_of(source.server, token) as admin:
         for route in ("backup", "restore-settings"):
             assert admin.post(f"/api/v1/{route}", json={"path": str(tmp_path)}).status_code == 403
+        assert admin.post("/api/v1/verification", json={"action": "discard"}).status_code == 403
     assert not list(tmp_path.iterdir())
 
 

@@ -1,5 +1,5 @@
 /** The frame of every page: sidebar, header with time range, and the page itself. */
-import { historyStart, liveUpdates } from "./api/live-updates";
+import { damageMessage, historyStart, liveUpdates } from "./api/live-updates";
 import { isDenied } from "./api/me";
 import { Badge } from "./components/badge";
 import { EmptyState } from "./components/empty-state";
@@ -54,6 +54,11 @@ export function App() {
         {historyStart.value && (
           <p class="notice history" role="status">
             Data is moving to a ClickHouse server. Results before {formatTime(historyStart.value)} are not complete yet.
+          </p>
+        )}
+        {damageMessage.value && (
+          <p class="notice problem" role="alert">
+            {damageMessage.value} <a href={link("/status")}>Show the damage</a>
           </p>
         )}
         {settings && <Tabs label="Settings" tabs={settings} />}

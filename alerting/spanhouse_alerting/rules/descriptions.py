@@ -57,6 +57,7 @@ DESCRIPTIONS: Mapping[str, Description] = {
     "SpanhouseRollupLags": Description("Rollup of the map is late", "Lag", "s"),
     "SpanhouseMetricRollupLags": Description("Rollup of metrics is late", "Lag", "s"),
     "SpanhouseTooManyParts": Description("Table has too many parts", "Parts in a partition", ""),
+    "SpanhouseDataDamaged": Description("Stored data is damaged", "Rows", ""),
     "SpanhouseReplicaDown": Description("Replica is down", "A ClickHouse server does not respond"),
     "SpanhouseShardDown": Description("Shard is down", "No replica of a shard responds"),
     "SpanhouseKeeperLost": Description("Keeper is lost", "All replicas of a shard are read-only"),

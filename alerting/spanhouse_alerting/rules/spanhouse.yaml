@@ -177,6 +177,16 @@ groups:
       description: >-
         Merges are slower than inserts. ClickHouse delays inserts at 1,000 parts in a partition, and rejects them at
         3,000. Add CPU or use a faster disk.
+  # All processes of a ClickHouse server report the same parts, so this rule leaves out `instance`.
+  - alert: SpanhouseDataDamaged
+    expr: max by (table, state, time_range) (spanhouse_damaged_rows)
+    labels:
+      severity: critical
+    annotations:
+      summary: The table {{ $labels.table }} has damaged parts
+      description: >-
+        They have {{ if $value }}{{ $value }}{{ else }}an unknown number of{{ end }} rows{{ with $labels.time_range }}
+        from {{ . }}{{ end }}, and the state {{ $labels.state }}. Check the disk, and run `spanhouse verify`.
 
 # Each collector reports all servers of a cluster, so these rules leave out `instance`.
 - name: spanhouse-cluster

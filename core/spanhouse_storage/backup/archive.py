@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import time
 import zlib
@@ -11,15 +12,18 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path, PurePosixPath
-from typing import IO, Any, NamedTuple
-from zipfile import BadZipFile, ZipFile
+from typing import IO, Annotated, Any, NamedTuple, TypeVar
+from zipfile import ZIP_DEFLATED, ZIP_STORED, BadZipFile, ZipFile, ZipInfo
 
+from pydantic import Field, TypeAdapter, ValidationError
 from spanhouse_runtime.durable_files import sync_directory
 
+from spanhouse_storage import part_names
 from spanhouse_storage.config import MIB
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import known_migrations
 
+T = TypeVar("T")
 Report = Callable[[str], None]
 SettingRows = Mapping[str, Sequence[Mapping[str, Any]]]
 
@@ -30,6 +34,9 @@ DEFAULT_NAME, _MANIFEST, _SETTINGS = "spanhouse-backup.zip", "spanhouse-manifest
 _REPORT_SECONDS = 1.0
 # A single sync of gigabytes would delay the syncs of the WAL, for which senders wait.
 _SYNC_BYTES = 64 * MIB
+_MAX_SETTINGS_BYTES = 256 * MIB
+_MANIFEST_BYTES_PER_FILE = 64  # besides its name
+_FILE_OF_PART = re.compile(rf"engine/store/[^/]+/[^/]+/{part_names.PATTERN}/.+")
 _DAMAGE = (BadZipFile, EOFError, KeyError, RuntimeError, TypeError, ValueError, zlib.error)
 
 
@@ -51,7 +58,7 @@ class Manifest:
     metadata: the directory in `engine` with the definitions of the tables; empty if the backup has only settings.
     """
 
-    created_at: int
+    created_at: Annotated[int, Field(ge=0, lt=2**63)]
     migrations: Mapping[str, str]
     metadata: str = ""
     files: Mapping[str, int] = field(default_factory=dict)
@@ -81,15 +88,20 @@ class Archive:
         self.path = path
         with self._reading():
             self._zip = ZipFile(file)
-            manifest = json.loads(self._zip.read(_MANIFEST))
-            if manifest["format"] > _FORMAT:
+            limit = MIB + sum(len(json.dumps(name)) + _MANIFEST_BYTES_PER_FILE for name in self._zip.namelist())
+            text = self._read(_MANIFEST, limit)
+            if json.loads(text)["format"] > _FORMAT:
                 raise BackupError(f"a newer Spanhouse has written {path}; restore it with that version")
-            self.manifest = Manifest(**manifest)
+            self.manifest = _parse(_MANIFEST, text, Manifest)
+        self._skipped: set[str] = set()
         self._members = [member for member in self._zip.infolist() if member.filename != _MANIFEST]
         self.size = sum(member.file_size for member in self._members)
 
-    def verify(self, report: Report) -> None:
-        """Check that this version can restore the backup, and read all files to compare their checksums."""
+    def verify(self, report: Report, *, skips_damaged: bool = False) -> None:
+        """Check that this version can restore the backup, and read all files to compare their checksums.
+
+        skips_damaged: whether to accept damaged files of parts. `extract` leaves them empty, which the engine notices.
+        """
         known = {str(migration.version): migration.checksum for migration in known_migrations()}
         if not self.manifest.migrations.items() <= known.items():
             raise BackupError(f"{self.path} has the schema of a newer or different Spanhouse; restore it with that one")
@@ -102,13 +114,22 @@ class Archive:
                 if name.partition("/")[0] not in DIRECTORIES or ".." in PurePosixPath(name).parts:
                     raise ValueError(f"{name!r} is not a file of a data directory")
             for member in self._members:
-                with self._zip.open(member) as file:
-                    for _ in progress.read(file, member.file_size):
-                        pass
+                try:
+                    with self._open(member) as file:
+                        for _ in progress.read(file, member.file_size):
+                            pass
+                except _DAMAGE as error:
+                    if not _FILE_OF_PART.fullmatch(member.filename):
+                        raise
+                    if not skips_damaged:
+                        raise ValueError(f"{error}; --skip-damaged restores it without this part") from error
+                    self._skipped.add(member.filename)
 
     def read_settings(self) -> SettingRows:
         with self._reading():
-            return dict(json.loads(self._zip.read(_SETTINGS)))
+            return _parse(
+                _SETTINGS, self._read(_SETTINGS, _MAX_SETTINGS_BYTES), dict[str, list[dict[str, str | int | bool]]]
+            )
 
     def extract(self, directory: Path, report: Report) -> None:
         """Write the files of a verified backup to a data directory, without syncing them."""
@@ -117,8 +138,21 @@ class Archive:
             if member.filename != _SETTINGS:
                 path = directory / member.filename
                 path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-                with self._reading(), self._zip.open(member) as source, _create_private(path) as target:
-                    target.writelines(progress.read(source, member.file_size))
+                with self._reading(), _create_private(path) as target:
+                    if member.filename not in self._skipped:
+                        with self._open(member) as source:
+                            target.writelines(progress.read(source, member.file_size))
+
+    def _open(self, member: ZipInfo) -> IO[bytes]:
+        if member.compress_type not in (ZIP_STORED, ZIP_DEFLATED):  # Python expands the others without a limit
+            raise ValueError(f"{member.filename!r} has an unsupported compression")
+        return self._zip.open(member)
+
+    def _read(self, name: str, limit: int) -> bytes:
+        if (member := self._zip.getinfo(name)).file_size > limit:
+            raise ValueError(f"{name} is larger than {limit:,} bytes")
+        with self._open(member) as file:
+            return file.read(member.file_size)
 
     @contextmanager
     def _reading(self) -> Iterator[None]:
@@ -126,6 +160,14 @@ class Archive:
             yield
         except _DAMAGE as error:
             raise BackupError(f"{self.path} is damaged, incomplete or not a backup of Spanhouse: {error}") from error
+
+
+def _parse(name: str, text: bytes, content_type: type[T]) -> T:
+    try:
+        return TypeAdapter(content_type).validate_json(text, strict=True)
+    except ValidationError as error:
+        first = error.errors()[0]
+        raise ValueError(f"{name}: {'.'.join(map(str, first['loc'])):.100}: {first['msg']}") from error
 
 
 def locate(path: Path) -> Path:
@@ -159,7 +201,7 @@ def require_space(directory: Path, size: int) -> None:
 def write_archive(
     path: Path, manifest: Manifest, settings: SettingRows, sources: Mapping[str, Source], report: Report
 ) -> None:
-    """Write a backup, which gets its name only when it is complete and on disk. Raises OSError."""
+    """Write a backup, which gets its name only when it is on disk and verified. Raises BackupError or OSError."""
     progress = _Progress("Writing", sum(source.size for source in sources.values()), report)
     partial, synced = partial_path(path), 0
     file = _create_private(partial)
@@ -178,6 +220,9 @@ def write_archive(
                 archive.writestr(_MANIFEST, json.dumps(asdict(replace(manifest, files=files))))
             file.flush()
             os.fsync(file.fileno())
+        with open_archive(partial) as written:
+            written.verify(report)
+            written.read_settings()
         partial.replace(path)
     finally:
         partial.unlink(missing_ok=True)

@@ -6,29 +6,44 @@ import asyncio
 import threading
 import time
 from collections.abc import Callable, Mapping
-from contextlib import AbstractAsyncContextManager
+from contextlib import AbstractAsyncContextManager, closing
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 from spanhouse_storage.backup import archive
 from spanhouse_storage.backup.archive import BackupError, Manifest, Report, Source
 from spanhouse_storage.backup.settings import read_settings
 from spanhouse_storage.backup.snapshot import Snapshot
+from spanhouse_storage.damage import checks
+from spanhouse_storage.damage.parts import Damage
+from spanhouse_storage.damage.server_parts import read_server_damage
 from spanhouse_storage.data_dir import DataDirectory
 from spanhouse_storage.rows import select_rows
 from spanhouse_storage.store import Store
+from spanhouse_storage.tables import SETTINGS
 
 _MIGRATIONS = "SELECT DISTINCT toString(version) AS number, checksum FROM schema_migrations"
 
 
-async def back_up_settings(store: Store, path: Path, report: Report) -> Path:
-    """Write a backup of the settings, and return its file. Raises StoreError or OSError."""
+class Backup(NamedTuple):
+    """A written backup. losses: the parts that it lacks. With any, its name differs from the requested one."""
+
+    path: Path
+    losses: list[Damage]
+
+
+async def back_up_settings(store: Store, path: Path, report: Report) -> Backup:
+    """Write a backup of the settings. Raises StoreError or OSError."""
     path = await asyncio.to_thread(_prepare_path, path, None)
     report("Reading the settings.")
     manifest, settings = await _create_manifest(store), await read_settings(store.queries)
-    await _run_in_thread(partial(archive.write_archive, path, manifest, settings, {}), report)
-    return path
+    if not store.is_embedded:
+        await read_server_damage(store, store.queries)
+    backup = await _name_backup(store, path, None)
+    await _run_in_thread(partial(archive.write_archive, backup.path, manifest, settings, {}), report)
+    return backup
 
 
 async def back_up_all(
@@ -39,13 +54,16 @@ async def back_up_all(
     *,
     pause: Callable[[], AbstractAsyncContextManager[None]],
     reserve: int,
-) -> Path:
-    """Write a full backup, and return its file. Raises StoreError or OSError.
+) -> Backup:
+    """Write a full backup. Raises StoreError or OSError.
 
     pause: keeps the collector from writing to the store. reserve: bytes that must stay free in the data directory.
     """
     data = _require_embedded(store, data)
     path = await asyncio.to_thread(_prepare_path, path, data)
+    # Later parts are new, or come from merges, which compare the checksums too.
+    with closing(store.open_pool(1, checks.LIMITS)) as pool:
+        await checks.check_parts(store, pool, await checks.read_parts(pool), report)
     report("Taking a snapshot.")
     snapshot = Snapshot(store, data)
     manifest = replace(await _create_manifest(store), metadata=snapshot.metadata)
@@ -54,12 +72,22 @@ async def back_up_all(
         async with pause(), store.hold_writes():
             _require_embedded(store, data)  # `spanhouse promote` may have switched meanwhile
             await _run_in_thread(lambda _: snapshot.take(), report)
+        backup = await _name_backup(store, path, data)
         sources = await asyncio.to_thread(snapshot.list_sources)
         await asyncio.to_thread(_require_space, path.parent, sources, data, reserve)
-        await _run_in_thread(partial(archive.write_archive, path, manifest, settings, sources), report)
+        await _run_in_thread(partial(archive.write_archive, backup.path, manifest, settings, sources), report)
     finally:
         await asyncio.to_thread(snapshot.remove)
-    return path
+    return backup
+
+
+async def _name_backup(store: Store, path: Path, data: DataDirectory | None) -> Backup:
+    """Give a backup that lacks data a name of its own, so that it never replaces a complete one."""
+    store.damage.require_intact_access()
+    losses = [each for each in store.damage.entries if each.is_loss and (data or each.part.table in SETTINGS)]
+    if losses:
+        path = await asyncio.to_thread(_prepare_path, path.with_suffix(f".incomplete{path.suffix}"), data)
+    return Backup(path, losses)
 
 
 def _require_embedded(store: Store, data: DataDirectory | None) -> DataDirectory:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import re
 import shutil
@@ -12,8 +13,11 @@ from pathlib import Path
 from spanhouse_runtime.durable_files import sync_directory, write_durably
 
 from spanhouse_storage.backup.archive import DIRECTORIES, Archive, BackupError, Report, require_space
-from spanhouse_storage.backup.snapshot import METADATA_LINK, list_files
+from spanhouse_storage.backup.snapshot import list_files
 from spanhouse_storage.config import StoreConfig
+from spanhouse_storage.damage import checks
+from spanhouse_storage.damage.links import METADATA_LINK
+from spanhouse_storage.damage.repair import set_aside
 from spanhouse_storage.data_dir import DataDirectory
 from spanhouse_storage.store import Store, open_store
 from spanhouse_storage.tables import TTLS, Period
@@ -37,10 +41,13 @@ def require_empty(data: DataDirectory) -> None:
 
 
 @contextmanager
-def restoring(archive: Archive, data: DataDirectory, config: StoreConfig, report: Report) -> Iterator[Store]:
+def restoring(
+    archive: Archive, data: DataDirectory, config: StoreConfig, report: Report, *, skips_damaged: bool = False
+) -> Iterator[Store]:
     """Fill a locked data directory from a verified backup, and provide its store. Raises StoreError or OSError.
 
     Until the block has ended without an error, only another restore can use the directory.
+    skips_damaged: whether to set damaged parts aside instead of failing. The store reports them.
     """
     require_empty(data)
     for name in DIRECTORIES:
@@ -55,11 +62,9 @@ def restoring(archive: Archive, data: DataDirectory, config: StoreConfig, report
     link.symlink_to(f"../{archive.manifest.metadata}")
     _remove_ttls(link)
     report("Opening the database.")
-    with closing(open_store(config)) as store:
-        tables = _expiring_tables(store)
-        if broken := store.rows("SELECT table, name FROM system.detached_parts LIMIT 1"):
-            raise BackupError(f"the engine cannot read the part {broken[0]['name']} of the table {broken[0]['table']}")
-        _postpone_expiry(store, tables)
+    with closing(open_store(config, for_repair=True)) as store:
+        asyncio.run(_check_parts(store, report, skips_damaged=skips_damaged))
+        _postpone_expiry(store, _expiring_tables(store))
         yield store
     for name in DIRECTORIES:
         _sync_tree(data.path / name)
@@ -76,6 +81,15 @@ def find_oldest_rows(store: Store) -> dict[Period, int]:
             time = row["time"] + ttl.margin
             times[ttl.period] = min(time, times.get(ttl.period, time))
     return times
+
+
+async def _check_parts(store: Store, report: Report, *, skips_damaged: bool) -> None:
+    pool = store.open_pool(1, checks.LIMITS)
+    await checks.check_parts(store, pool, await checks.read_parts(pool), report)
+    # The backup itself says which parts were missing when it was written.
+    if not skips_damaged and (damaged := [each for each in store.damage.entries if each.has_files]):
+        raise BackupError(f"in the backup, {'; '.join(map(str, damaged))}; add --skip-damaged to restore the rest")
+    await set_aside(store, pool)
 
 
 def _identify(archive: Archive) -> bytes:

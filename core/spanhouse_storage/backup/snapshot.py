@@ -12,7 +12,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from spanhouse_storage.backup.archive import Source
+from spanhouse_storage.backup.archive import BackupError, Source
+from spanhouse_storage.damage.links import METADATA_LINK
+from spanhouse_storage.damage.register import REGISTER_FILE
 from spanhouse_storage.data_dir import DataDirectory
 from spanhouse_storage.embedded import SNAPSHOT
 from spanhouse_storage.frame import SEGMENT_SUFFIX, Frame, scan
@@ -24,7 +26,6 @@ SELECT name, data_paths[1] AS directory, active_parts FROM system.tables
 WHERE database = currentDatabase() AND engine LIKE '%MergeTree'
 """
 _FILES_BESIDE_PARTS = ("format_version.txt", "mutation_*.txt", "deduplication_logs/*")
-METADATA_LINK = "metadata/default"
 
 
 class Snapshot:
@@ -43,7 +44,8 @@ class Snapshot:
         """Link all files. Nothing may write to the tables meanwhile, but the WAL may grow."""
         self.remove()
         self._directory.mkdir(parents=True)
-        paths = list((self._engine / self.metadata).glob("*.sql"))
+        self._require_hard_links()
+        paths = [*(self._engine / self.metadata).glob("*.sql"), self._engine / REGISTER_FILE]
         self._sources = self._link("engine", self._engine, paths)
         for table in self._store.rows(_TABLES):
             directory = Path(table["directory"]).resolve()
@@ -66,6 +68,16 @@ class Snapshot:
     def remove(self) -> None:
         with suppress(FileNotFoundError):
             shutil.rmtree(self._directory)
+
+    def _require_hard_links(self) -> None:
+        (file := self._directory / "file").touch()
+        try:
+            file.with_name("link").hardlink_to(file)
+        except OSError as error:
+            raise BackupError(
+                f"the file system of {self._engine} cannot create hard links ({error.strerror}), which backups need; "
+                "stop Spanhouse, and copy the data directory"
+            ) from error
 
     def _link_waiting_data(self) -> dict[str, Source]:
         log, quarantine = self._data.log, self._data.quarantine

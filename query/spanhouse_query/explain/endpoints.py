@@ -21,6 +21,8 @@ _BASELINE_DISTANCE = 5 * MINUTE_NS
 
 
 class ExplainParameters(RangeParameters):
+    always_compares = True
+
     from_: Instant = Field("now-15m", alias="from", validate_default=True, description="Start of the window.")
     baseline_from: Instant | None = Field(
         None, description="Start of the baseline. By default, it is the hour that ends five minutes before `from`."

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Annotated, Any
+from typing import Annotated, Any, ClassVar
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationInfo, WithJsonSchema, model_validator
 from pydantic_core import PydanticCustomError
@@ -92,6 +92,8 @@ class LinkParameters(Parameters):
 class RangeParameters(Parameters):
     """Parameters `from` and `to`."""
 
+    always_compares: ClassVar[bool] = False
+
     from_: Instant = Field("now-1h", alias="from", validate_default=True, description="Start of the time range.")
     to: Instant = Field("now", validate_default=True, description="End of the time range, exclusive; 2106 at most.")
 
@@ -106,6 +108,11 @@ class RangeParameters(Parameters):
     @property
     def range(self) -> TimeRange:
         return TimeRange(self.from_, min(self.to, MAX_STORED_TIME))
+
+    @property
+    def compares(self) -> bool:
+        """Whether the answer may also depend on data of other times."""
+        return self.always_compares or "compare" in self.model_fields_set
 
 
 class WindowParameters(RangeParameters):

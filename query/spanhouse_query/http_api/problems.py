@@ -10,6 +10,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic_core import ErrorDetails
 from spanhouse_access.errors import AccessError, Conflict, Forbidden, NotFound, TooManyAttempts, Unauthenticated
 from spanhouse_storage import QueryCancelled, QueryTimeout, QueryTooLarge, StoreError, StoreUnavailable
+from spanhouse_storage.errors import AccessDamaged, PartUnreadable
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -171,6 +172,11 @@ def store_problem(error: StoreError, hint: str) -> Problem:
             )
         case QueryCancelled():
             return Problem(503, "query-cancelled", "The query was cancelled", "the service is stopping; try again")
+        case PartUnreadable():
+            return Problem(503, "store-damaged", "Stored data is damaged", str(error))
+        case AccessDamaged():  # the client is not known
+            detail = "credentials cannot be checked until an operator runs `spanhouse verify --repair`"
+            return Problem(503, "store-damaged", "Stored data is damaged", detail)
         case StoreUnavailable():
             return Problem(503, "store-unavailable", "The store is unavailable", f"try again: {error}")
         case _:

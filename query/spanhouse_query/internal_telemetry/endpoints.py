@@ -15,6 +15,7 @@ from spanhouse_access.roles import Action
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import SchemaError, StoreError, check_schema
 from spanhouse_storage.cluster.health import find_shard_error
+from spanhouse_storage.errors import PartUnreadable
 from spanhouse_storage.tenant import OWN_TENANT
 from spanhouse_storage.usage import read_partitions, summarize_usage
 from starlette.responses import Response
@@ -24,6 +25,7 @@ from spanhouse_query.http_api.admission import Audience
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import Problem
+from spanhouse_query.store_access.damage import DamagedPart, describe_part
 from spanhouse_query.store_access.reader import Reader
 
 
@@ -114,7 +116,12 @@ class StoreStatus(BaseModel):
     replicas: list[ReplicaStatus] | None = Field(
         default=None, description="The servers of a cluster; null without one, and for clients that get no totals."
     )
-    problem: str | None = Field(default=None, description="Names a shard that is down. The totals are null then.")
+    problem: str | None = Field(
+        default=None, description="Names a shard that is down, or a part that cannot be read. The totals are null then."
+    )
+    damaged_parts: list[DamagedPart] | None = Field(
+        default=None, description="Null without any, and for clients that get no totals."
+    )
     history_since: str | None = Field(
         default=None,
         description="While `spanhouse promote` copies the history: the time from which it is complete, nanoseconds "
@@ -162,6 +169,7 @@ async def status(process: Process, context: RequestContext, parameters: NoParame
     collector = process.ingest() if process.ingest else None
     if context.may(Action.READ, OWN_TENANT):
         store |= await _read_contents(context.reader) | {"max_data_size": context.settings.max_data_size}
+        store["damaged_parts"] = list(map(describe_part, context.reader.store.damage.entries)) or None
     else:
         collector = collector and _restrict_to_tenant(collector, context.reader.tenant)
     if context.reader.size_cutoff > max(0, context.reader.now - context.settings.retention.spans_and_logs * SECOND_NS):
@@ -186,7 +194,10 @@ async def _read_contents(reader: Reader) -> dict[str, Any]:
     replicas = await reader.pool.replicas()
     if error := find_shard_error(replicas):
         return {"replicas": replicas, "problem": str(error)}
-    (totals,) = await reader.rows_of_all_tenants(STATUS_SQL)
+    try:
+        (totals,) = await reader.rows_of_all_tenants(STATUS_SQL)
+    except PartUnreadable as unreadable:
+        return {"problem": str(unreadable)}
     newest, kinds = totals.pop("newest"), summarize_usage(await read_partitions(reader.pool), reader.now // SECOND_NS)
     return totals | {
         "bytes_on_disk": sum(usage.bytes for usage in kinds.values()),

@@ -53,6 +53,8 @@ class Source:
         if kept_from := meta.get("kept_from"):
             note = f"Raw data from before {instant(kept_from)} has expired."
             self.notes["expiry"] = max(note, self.notes.get("expiry", ""))  # each operation has its own time
+        if damage := meta.get("damage"):
+            self.notes["damage"] = damage["message"]
         if meta.get("sampling"):
             self.notes["sampling"] = "Spans were sampled, so the figures of requests and calls are estimates."
         if left_out := meta.get("left_out"):

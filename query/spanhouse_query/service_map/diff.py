@@ -27,6 +27,8 @@ from spanhouse_query.store_access.time_range import TimeRange
 class DiffParameters(RangeParameters):
     """Parameters of the comparison. `from` and `to` are the later window."""
 
+    always_compares = True
+
     base_from: Instant | None = Field(
         None, description="Start of the earlier window; by default it has the length of the later one."
     )

@@ -9,13 +9,15 @@ from typing import Any
 
 from opentelemetry import trace
 from pydantic import BaseModel, Field
+from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import QueryPool, Store
 from spanhouse_storage.engine import Settings
 
 from spanhouse_query.internal_telemetry.tracing import tracer
+from spanhouse_query.store_access.damage import DamagedData, summarize_damage
 from spanhouse_query.store_access.query_cache import CachedValue, QueryCache
 from spanhouse_query.store_access.tiers import TierName
-from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
 WITHIN_SHARD = "/* within one shard */"
 """In a statement, this lets each shard run the subqueries on its own rows. See `keep_on_shards`."""
@@ -113,6 +115,7 @@ class Meta(BaseModel, coerce_numbers_to_str=True):
         description="Set if the range begins before the retention of spans or logs: earlier ones are deleted. "
         "Nanoseconds since 1970.",
     )
+    damage: DamagedData | None = Field(None, description="Set if the result may lack data, because files are damaged.")
     sampling: Sampling | None = Field(
         None,
         description="Set if spans were sampled. Counts, rates, ratios and percentiles are then weighted to estimate "
@@ -148,6 +151,7 @@ class Reader:
     points_start: time before which metric points may be deleted, in milliseconds since 1970.
     spans_start: time before which spans may be deleted, in nanoseconds since 1970.
     pool: the database clients to use instead of `store.queries`. cache: for `rows_until_write`.
+    time_range: of the request, for `find_damage`.
     """
 
     def __init__(
@@ -169,6 +173,7 @@ class Reader:
         self.now = now
         self.points_start = points_start
         self.spans_start = max(spans_start, self.size_cutoff)
+        self.time_range = TimeRange(0, MAX_STORED_TIME)
         self.rows_read = 0
         self.tiers_read: list[TierName] = []
         self.estimate_error: float | None = None
@@ -242,6 +247,12 @@ class Reader:
         """Remember the relative error of estimated values, for the metadata of the response."""
         self.estimate_error = error
 
+    def find_damage(self, *other_ranges: TimeRange) -> DamagedData | None:
+        """Return the damage that can make the data of the request's range, or of other ones, incomplete."""
+        ranges = (self.time_range, *other_ranges)
+        start, end = min(each.start for each in ranges) // SECOND_NS, max(each.end for each in ranges) // SECOND_NS + 1
+        return summarize_damage([damage for damage in self.store.damage.entries if damage.affects(start, end)])
+
     async def freshness(self, resources: str = "resources") -> int:
         """Return when the newest stored data arrived, in milliseconds since 1970. Later calls return the same time.
 
@@ -267,7 +278,7 @@ class Reader:
         """
         newest = await self.freshness(resources)
         tiers = tiers or self.tiers_read
-        ranges = {name: format_range(value) for name, value in others.items() if isinstance(value, TimeRange)}
+        ranges = {name: value for name, value in others.items() if isinstance(value, TimeRange)}
         return Meta(
             rows_read=self.rows_read,
             elapsed_ms=round(self.elapsed * 1000, 3),
@@ -276,7 +287,8 @@ class Reader:
             tier=tiers[0] if tiers else None,
             tiers=list(tiers) or None,
             error=self.estimate_error,
-            **others | ranges,
+            damage=self.find_damage(*ranges.values()),
+            **others | {name: format_range(value) for name, value in ranges.items()},
         )
 
     async def _rows(

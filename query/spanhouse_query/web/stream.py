@@ -20,6 +20,7 @@ from spanhouse_query.alerts_source import AlertsSource
 from spanhouse_query.http_api.admission import Admission
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Duration, LinkParameters
+from spanhouse_query.store_access.damage import summarize_damage
 
 # Waits for some seconds, and returns whether the service is stopping.
 StopsWithin = Callable[[float], Awaitable[bool]]
@@ -120,6 +121,8 @@ class FreshnessCache:
             content = {name: str(ms * 1_000_000) if ms else None for name, ms in entry.times.items()}
             if len(self._entries) > _MAX_TENANTS:
                 self._entries.popitem(last=False)
+            if damage := summarize_damage(self._store.damage.entries):
+                content["damage"] = damage.message
             since = self._store.history_since
             return content | {"history_since": str(since * 10**9)} if since else content
 

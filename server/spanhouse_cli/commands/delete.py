@@ -27,6 +27,7 @@ _COUNTS = {
     "metric_series": "metric series",
     "operations": "rollups of operations",
     "quarantine_entries": "quarantine entries",
+    "damaged_parts": "damaged parts",
 }
 
 
@@ -72,7 +73,7 @@ def delete(api: Api, tenant: Sequence[str], dry_run: bool, yes: bool, as_json: b
         if not yes:
             click.confirm(f"{question}? This cannot be undone.", abort=True, err=True)
         answer = api.follow("/api/v1/deletions", body)
-        counts = ", ".join(f"{label}: {answer[name]:,}" for name, label in _COUNTS.items() if answer[name])
+        counts = ", ".join(f"{label}: {answer[name]:,}" for name, label in _COUNTS.items() if answer.get(name))
         click.echo(f"Deleted {counts}." if counts else f"The tenant {answer['tenant']} has no such data.", err=as_json)
     if as_json:
         click.echo(format_json(answer))
@@ -80,5 +81,5 @@ def delete(api: Api, tenant: Sequence[str], dry_run: bool, yes: bool, as_json: b
 
 def _describe(answer: dict[str, Any]) -> str:
     rows = [("tenant", answer["tenant"]), ("services", ", ".join(answer["services"]) or "none")]
-    rows += [(label, f"{answer[name]:,}") for name, label in _COUNTS.items()]
+    rows += [(label, f"{answer[name]:,}") for name, label in _COUNTS.items() if name != "damaged_parts"]
     return format_table([*rows, *(("note", note) for note in answer["notes"])])

@@ -73,7 +73,10 @@ def _read_status(server: Server) -> dict[str, Any]:
 def _format_status(server: Server, ready: bool, document: Mapping[str, Any]) -> str:
     rows = [("address", server.url), ("ready", "yes" if ready else "no")]
     for name, value in _flatten(document):
-        rows += map(_format_replica, value) if name == "store.replicas" else [(name, _format_value(name, value))]
+        if name == "store.damaged_parts":
+            rows += [("damage", f"{part['message']}; run `spanhouse verify`") for part in value]
+        else:
+            rows += map(_format_replica, value) if name == "store.replicas" else [(name, _format_value(name, value))]
     return format_table(rows)
 
 

@@ -3,26 +3,26 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterable
 from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Literal
 
 from pydantic import BaseModel, Field
-from spanhouse_access.audit.records import Event
-from spanhouse_access.errors import Forbidden
 from spanhouse_access.roles import Action
 from spanhouse_collector import Collector
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import conflict
+from spanhouse_query.store_access.damage import DamagedPart, describe_part
 from spanhouse_storage import DataDirectory, Store
-from spanhouse_storage.backup.archive import BackupError, SettingRows, open_archive
+from spanhouse_storage.backup.archive import SettingRows, open_archive
 from spanhouse_storage.backup.creation import back_up_all, back_up_settings
 from spanhouse_storage.backup.settings import restore_settings
+from spanhouse_storage.damage.parts import Damage
 from starlette.responses import Response
 
-from spanhouse_server.maintenance.maintenance import PROGRESS_MEDIA_TYPES, Maintenance, Report, Work
+from spanhouse_server.maintenance.maintenance import PROGRESS_MEDIA_TYPES, Maintenance, Report
 
 
 class BackupLocation(Parameters):
@@ -50,12 +50,15 @@ class BackupFile(BaseModel):
 
     path: str
     size: int
+    lacks: list[DamagedPart] = Field(
+        [], description="The damaged parts of the store. With any, `path` has `.incomplete` before its suffix."
+    )
 
 
 async def create_backup(maintenance: Maintenance, context: RequestContext, parameters: BackupParameters) -> Response:
     request, reserve = parameters.body, maintenance.settings.disk_reserve
     work = partial(write_backup, request, maintenance.store, maintenance.data, maintenance.collector, reserve)
-    return await _run_for_owner(maintenance, context, "backup", request.path, work)
+    return await maintenance.run_for_owner(context, "backup", request.path, work)
 
 
 async def restore_backup_settings(
@@ -63,7 +66,7 @@ async def restore_backup_settings(
 ) -> Response:
     def read(report: Report) -> tuple[SettingRows, BackupFile]:
         with open_archive(Path(parameters.body.path)) as archive:
-            archive.verify(report)
+            archive.verify(report, skips_damaged=True)
             return archive.read_settings(), _describe(archive.path)
 
     async def work(report: Report) -> BackupFile:
@@ -73,7 +76,7 @@ async def restore_backup_settings(
             await reload()
         return file
 
-    return await _run_for_owner(maintenance, context, "restore", parameters.body.path, work)
+    return await maintenance.run_for_owner(context, "restore", parameters.body.path, work)
 
 
 async def write_backup(
@@ -85,34 +88,13 @@ async def write_backup(
     report: Report,
 ) -> BackupFile:
     if request.only:
-        return _describe(await back_up_settings(store, Path(request.path), report))
+        return _describe(*await back_up_settings(store, Path(request.path), report))
     pause = collector.hold_inserts if collector else nullcontext
-    return _describe(await back_up_all(store, data, Path(request.path), report, pause=pause, reserve=reserve))
+    return _describe(*await back_up_all(store, data, Path(request.path), report, pause=pause, reserve=reserve))
 
 
-def _describe(path: Path) -> BackupFile:
-    return BackupFile(path=str(path), size=path.stat().st_size)
-
-
-async def _run_for_owner(
-    maintenance: Maintenance, context: RequestContext, name: str, path: str, work: Work
-) -> Response:
-    """Run a task for a client that can read the data directory anyway. No role gives access to the server's files."""
-    if context.identity.method != "owner":
-        context.access.authorization.record_refusal(context.identity, name, "", "")
-        raise Forbidden(
-            f"a {name} uses the files of the server and the secrets of all tenants: run `spanhouse {name}` on the "
-            "machine of the server, with its --data-dir or --store"
-        )
-
-    async def record_and_work(report: Report) -> BaseModel:
-        await context.access.directory.audit.record(Event.of(context.identity, name, target=path))
-        try:
-            return await work(report)
-        except BackupError as error:
-            raise conflict(str(error)) from error
-
-    return await maintenance.run(context, name, record_and_work)
+def _describe(path: Path, losses: Iterable[Damage] = ()) -> BackupFile:
+    return BackupFile(path=str(path), size=path.stat().st_size, lacks=list(map(describe_part, losses)))
 
 
 ENDPOINTS = [

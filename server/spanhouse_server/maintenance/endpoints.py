@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from spanhouse_query.http_api.endpoint import Endpoint
 
-from spanhouse_server.maintenance import backup
+from spanhouse_server.maintenance import backup, verification
 from spanhouse_server.maintenance.deletion import http_api as deletion
 
-ENDPOINTS: list[Endpoint] = [*backup.ENDPOINTS, *deletion.ENDPOINTS]
+ENDPOINTS: list[Endpoint] = [*backup.ENDPOINTS, *deletion.ENDPOINTS, *verification.ENDPOINTS]

@@ -11,11 +11,14 @@ from contextvars import Context
 import orjson
 from prometheus_client import CollectorRegistry
 from pydantic import BaseModel
+from spanhouse_access.audit.records import Event
+from spanhouse_access.errors import Forbidden
 from spanhouse_collector import Collector
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import Problem, conflict, problem_from_error
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_storage import DataDirectory, Store, StoreError, StoreUnavailable
+from spanhouse_storage.backup.archive import BackupError
 from starlette.responses import Response, StreamingResponse
 
 from spanhouse_server.component_config import collector_config
@@ -79,6 +82,25 @@ class Maintenance:
         if isinstance(result := await asyncio.shield(task), Problem):
             raise result
         return Response(result.model_dump_json(by_alias=True), media_type="application/json")
+
+    async def run_for_owner(self, context: RequestContext, command: str, target: str, work: Work) -> Response:
+        """Run a task for a client that can read the data directory anyway. No role gives access to its files."""
+        name = "verification" if command == "verify" else command
+        if context.identity.method != "owner":
+            context.access.authorization.record_refusal(context.identity, command, "", "")
+            raise Forbidden(
+                f"a {name} uses the files of the server and the secrets of all tenants: run `spanhouse {command}` on "
+                "the machine of the server, with its --data-dir or --store"
+            )
+
+        async def record_and_work(report: Report) -> BaseModel:
+            await context.access.directory.audit.record(Event.of(context.identity, command, target=target))
+            try:
+                return await work(report)
+            except BackupError as error:
+                raise conflict(str(error)) from error
+
+        return await self.run(context, name, record_and_work)
 
     @asynccontextmanager
     async def exporting(self) -> AsyncIterator[Collector | None]:

@@ -18,7 +18,7 @@ KINDS = {
     ],
     "operate": ["GET /metrics"],
     "manage": [r"\w+ /api/v1/(users|tokens|audit)(/.*)?"],
-    "manage data": ["POST /api/v1/(backup|restore-settings|deletions|deletions/preview)"],
+    "manage data": ["POST /api/v1/(backup|restore-settings|verification|deletions|deletions/preview)"],
     "hand over": ["POST /api/v1/primary"],
     "change checks": ["(PUT|DELETE) /api/v1/checks/{name}", "POST /api/v1/checks/{name}/test"],
     "change receivers": ["(PUT|DELETE) /api/v1/receivers/{name}", "POST /api/v1/receivers/{name}/test"],

@@ -4,6 +4,7 @@ import type { StreamState } from "./live-updates";
 interface Change {
   alerts: string | null;
   history_since?: string;
+  damage?: string;
 }
 
 const RECONNECT_MS = 5000;
@@ -36,7 +37,7 @@ function connect(): void {
   });
   stream.addEventListener("changed", (event) => {
     const { alerts, ...arrivals } = JSON.parse((event as MessageEvent<string>).data) as Change;
-    broadcast({ revision: JSON.stringify(arrivals), alerts, historySince: arrivals.history_since });
+    broadcast({ revision: JSON.stringify(arrivals), alerts, historySince: arrivals.history_since, damage: arrivals.damage });
   });
 }
 

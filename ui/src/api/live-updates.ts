@@ -16,6 +16,7 @@ export interface StreamState extends LiveUpdates {
   /** Changes with the state of alerting; null without alerting. */
   alerts: string | null;
   historySince?: string | undefined;
+  damage?: string | undefined;
 }
 
 const FALLBACK_INTERVAL_MS = 5000;
@@ -25,6 +26,8 @@ export const liveUpdates = signal<LiveUpdates>({ isConnected: true, revision: ""
 export const alertsRevision = signal<string | null>(null);
 /** While `spanhouse promote` copies the history: the time from which it is complete. */
 export const historyStart = signal<string | undefined>(undefined);
+/** While files of the store are damaged: a sentence that says which data may be missing. */
+export const damageMessage = signal<string | undefined>(undefined);
 
 /** Subscribe to the service. Browsers without shared workers get a new revision every few seconds instead. */
 export function startLiveUpdates(): void {
@@ -46,9 +49,10 @@ export function repeatLastUpdate(): void {
   if (last.revision) liveUpdates.value = { ...last };
 }
 
-function update({ isConnected, revision, alerts, historySince }: StreamState): void {
+function update({ isConnected, revision, alerts, historySince, damage }: StreamState): void {
   const last = liveUpdates.peek();
   if (isConnected !== last.isConnected || revision !== last.revision) liveUpdates.value = { isConnected, revision };
   alertsRevision.value = alerts;
   historyStart.value = historySince;
+  damageMessage.value = damage;
 }

@@ -83,7 +83,7 @@ async def loki_query_range(context: RequestContext, parameters: LokiRangeParamet
         raise invalid_parameter("step", f"a query can have at most {MAX_POINTS:,} steps")
     series = await _count_records(context, query, query.window, range(time_range.start, time_range.end + 1, step))
     result = [{"metric": labels, "values": values} for labels, values in series]
-    return LokiAnswer(data={"resultType": "matrix", "result": result})
+    return LokiAnswer(data={"resultType": "matrix", "result": result}, warnings=_damage_warnings(context))
 
 
 async def loki_query(context: RequestContext, parameters: LokiInstantParameters) -> LokiAnswer:
@@ -95,7 +95,7 @@ async def loki_query(context: RequestContext, parameters: LokiInstantParameters)
         raise invalid_parameter("query", "a list of records needs a time range; send the query to query_range")
     series = await _count_records(context, query, query.window, range(time, time + 1, query.window))
     result = [{"metric": labels, "value": value} for labels, (value,) in series]
-    return LokiAnswer(data={"resultType": "vector", "result": result})
+    return LokiAnswer(data={"resultType": "vector", "result": result}, warnings=_damage_warnings(context))
 
 
 async def loki_labels(context: RequestContext, parameters: LokiLabelsParameters) -> LokiAnswer:
@@ -119,6 +119,7 @@ async def loki_label_values(context: RequestContext, parameters: LokiValuesParam
 async def _select(
     context: RequestContext, query: LogQuery, time_range: TimeRange, *other_labels: str
 ) -> tuple[Condition, Labels]:
+    context.reader.time_range = time_range
     names = [name.key for name in names_in(query.condition) if isinstance(name, Attribute)]
     labels = await Labels.find(context.reader, time_range, [*names, *other_labels])
     return await build_log_filter(context.reader, time_range, labels.translate(query.condition)), labels
@@ -133,7 +134,11 @@ async def _list_records(context: RequestContext, query: LogQuery, parameters: Lo
         streams.setdefault(tuple(record_labels(log).items()), []).append((log.time, log.body))
     result = [{"stream": dict(labels), "values": values} for labels, values in streams.items()]
     warnings = ["query_timeout ended the search before the end of the time range"] * page.is_late
-    return LokiAnswer(data={"resultType": "streams", "result": result}, warnings=warnings)
+    return LokiAnswer(data={"resultType": "streams", "result": result}, warnings=warnings + _damage_warnings(context))
+
+
+def _damage_warnings(context: RequestContext) -> list[str]:
+    return [damage.message] if (damage := context.reader.find_damage()) else []
 
 
 async def _count_records(

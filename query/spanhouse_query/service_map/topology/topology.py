@@ -46,6 +46,8 @@ _WORST_STATE_FIRST: tuple[NodeState, ...] = ("failing", "silent", "slower")
 class TopologyParameters(WindowParameters):
     """Parameters of the topology."""
 
+    always_compares = True
+
     group_by: str = Field(
         INSTANCE,
         min_length=1,

@@ -20,6 +20,7 @@ from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import Problem, conflict, invalid_body
+from spanhouse_storage.damage.repair import remove_files
 from spanhouse_storage.deletion.mutations import LIMITS, OF_TENANT, Mutations
 from spanhouse_storage.deletion.rollups import count_operations, count_series
 from spanhouse_storage.deletion.selection import Selection
@@ -27,6 +28,7 @@ from spanhouse_storage.deletion.steps import delete_selection
 from spanhouse_storage.promotion.files import PromotionFiles
 from starlette.responses import Response
 
+from spanhouse_server.maintenance.deletion.damaged_parts import find_damaged_parts
 from spanhouse_server.maintenance.deletion.filters import SUBJECTS, find_texts, parse_filters, select_filtered
 from spanhouse_server.maintenance.deletion.quarantine import QuarantineSearch
 from spanhouse_server.maintenance.deletion.waiting_data import find_data_directory, store_waiting_data
@@ -70,8 +72,9 @@ class DeletionAnswer(Answer):
     metric_series: int
     operations: int = Field(description="Operations that lose their rollups.")
     quarantine_entries: int
+    damaged_parts: int = Field(0, description="Parts that are set aside. They cannot be searched, so all are deleted.")
     services: list[str] = Field(description="The services of the spans and log records.")
-    notes: list[str] = Field(description="What the deletion does not reach.")
+    notes: list[str] = Field(description="What the deletion does not reach, and which damaged parts it removes.")
 
 
 async def preview_deletion(
@@ -113,9 +116,12 @@ async def _run(
         async with maintenance.exporting() as collector:
             with closing(store.open_pool(2, LIMITS)) as pool:
                 mutations = Mutations(pool, selection)
+                removable, damage_notes = await find_damaged_parts(store, pool, may_remove=quarantine.has_all_tenants)
                 await store_waiting_data(maintenance, collector, report)
                 await search_quarantine(delete=False)
                 answer = await _count(mutations, quarantine)
+                answer.damaged_parts = len(removable)
+                answer.notes += damage_notes
                 if request.where and not quarantine.texts:
                     await _refuse_everything(mutations, answer)
                 if directory and directory.promoted_engine.exists():
@@ -125,6 +131,7 @@ async def _run(
                     await search_quarantine(delete=True)
                     if quarantine.matching:  # a retry may have moved an entry to the WAL
                         await store_waiting_data(maintenance, collector, report)
+                    await remove_files(store, pool, removable)
                     await delete_selection(store, mutations, lambda: pause(collector), report)
                 refuse_promotion()
                 return answer

@@ -6,6 +6,7 @@ import { Card, Tile } from "../../components/card";
 import { Placeholder, PlaceholderRows } from "../../components/placeholder";
 import { QueryContent } from "../../components/query-content";
 import { formatBytes, formatCount, formatDuration, formatTime, plural } from "../../format";
+import { DamagedParts } from "./damaged-parts";
 import { age, DiskUsage } from "./disk-usage";
 import "./status.css";
 
@@ -16,6 +17,7 @@ export function StatusPage() {
     <QueryContent query={query} placeholder={<StatusPlaceholder />}>
       {({ ingest, receiving, store }) => (
         <div class="stack">
+          {store.damaged_parts && <DamagedParts parts={store.damaged_parts} />}
           {store.spans !== null && (
             <div class="tiles">
               <Tile label="Stored spans" value={formatCount(store.spans)} />

@@ -1,18 +1,20 @@
-"""Backup and restore without a server. They do not use the API, which needs the current schema, and migrate nothing."""
+"""Backup, restore and verification without a server. They migrate nothing, and so cannot use the API."""
 
 from __future__ import annotations
 
 import asyncio
 import math
 import time
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
+from typing import Any
 
 from spanhouse_access.audit.log import AuditLog
 from spanhouse_access.audit.records import Event
 from spanhouse_access.identity import Identity
 from spanhouse_runtime.units import DAY_S, format_duration, unix_milliseconds
-from spanhouse_storage import DataDirectory, Store, open_store
+from spanhouse_storage import DataDirectory, Store, StoreError, open_store
 from spanhouse_storage.backup.archive import BackupError, open_archive
 from spanhouse_storage.backup.restoration import find_oldest_rows, is_restored, require_empty, restoring
 
@@ -20,6 +22,7 @@ from spanhouse_server.component_config import store_config
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.maintenance.backup import BackupFile, BackupRequest, write_backup
 from spanhouse_server.maintenance.maintenance import Report
+from spanhouse_server.maintenance.verification import VerificationRequest, verify
 from spanhouse_server.promotion import follow_promotion
 
 _TABLE = "SELECT 1 FROM system.tables WHERE database = currentDatabase() AND name = {name:String}"
@@ -27,14 +30,18 @@ _TABLE = "SELECT 1 FROM system.tables WHERE database = currentDatabase() AND nam
 
 def back_up(settings: Settings, request: BackupRequest, report: Report) -> BackupFile:
     """Write a backup of a ClickHouse server, or of a locked data directory. Raises StoreError or OSError."""
-    with closing(open_store(store_config(follow_promotion(settings)))) as store:
-        if not store.rows(_TABLE, {"name": "schema_migrations"}):
-            raise BackupError("the database has no tables of Spanhouse; check --data-dir or --store-database")
-        _record(store, "backup", request.path)
+    with _open(settings, "backup", request.path) as store:
         return asyncio.run(write_backup(request, store, DataDirectory(settings.data_dir), None, 0, report))
 
 
-def restore(settings: Settings, path: Path, report: Report) -> int:
+def verify_offline(settings: Settings, action: str, report: Report) -> dict[str, Any]:
+    """Check or repair a ClickHouse server or a locked data directory. Return what the API would. Raises StoreError."""
+    with _open(settings, "verify", action) as store:
+        request = VerificationRequest.model_validate({"action": action})
+        return asyncio.run(verify(request, store, report)).model_dump(by_alias=True)
+
+
+def restore(settings: Settings, path: Path, report: Report, *, skips_damaged: bool = False) -> int:
     """Fill the data directory, and return the unix nanoseconds of the backup. Raises StoreError or OSError."""
     data = DataDirectory(settings.data_dir)
     with open_archive(path) as archive:
@@ -44,15 +51,28 @@ def restore(settings: Settings, path: Path, report: Report) -> int:
             report("An earlier command has restored this backup already, so nothing changes.")
             return archive.manifest.created_at
         require_empty(data)
-        archive.verify(report)
+        archive.verify(report, skips_damaged=skips_damaged)
         data.lock(for_restore=True)
         try:
-            with restoring(archive, data, store_config(settings), report) as store:
+            with restoring(archive, data, store_config(settings), report, skips_damaged=skips_damaged) as store:
                 _record(store, "restore", str(path))
                 _warn_of_expiry(store, settings, report)
+                for damage in store.damage.entries:
+                    report(f"Warning: {damage}.")
+                if any(damage.endangers_access for damage in store.damage.entries):
+                    report("Run `spanhouse verify --repair` before you start Spanhouse.")
         finally:
             data.unlock()
         return archive.manifest.created_at
+
+
+@contextmanager
+def _open(settings: Settings, action: str, target: str) -> Iterator[Store]:
+    with closing(open_store(store_config(follow_promotion(settings)), for_repair=action == "verify")) as store:
+        if not store.rows(_TABLE, {"name": "schema_migrations"}):
+            raise StoreError("the database has no tables of Spanhouse; check --data-dir or --store-database")
+        _record(store, action, target)
+        yield store
 
 
 def _record(store: Store, action: str, path: str) -> None:

@@ -1,0 +1,27 @@
+"""Recovery from the loss of rows in the tables of users and tokens. Any lost row may have taken access away."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import get_args
+
+from spanhouse_runtime.units import unix_milliseconds
+from spanhouse_storage import QueryPool
+
+from spanhouse_access.tokens import Kind, Tokens
+from spanhouse_access.users import Users
+
+CONSEQUENCES = {
+    "access_tokens": "revokes all API tokens, sessions and invitations",
+    "access_users": "disables all users and removes their passwords",
+}
+
+
+async def withdraw_access(pool: QueryPool, tables: Collection[str]) -> None:
+    """Carry out the CONSEQUENCES for the tables that have lost rows. Raises StoreError."""
+    tokens, users = Tokens(pool, unix_milliseconds), Users(pool, unix_milliseconds)
+    if "access_tokens" in tables:
+        await tokens.revoke(await tokens.find(get_args(Kind)))
+    if "access_users" in tables:
+        for user in await users.all():
+            await users.change(user, state="disabled", password_hash="")

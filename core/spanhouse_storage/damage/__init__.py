@@ -1,0 +1,1 @@
+"""Detection, report and repair of damaged files of the store."""

@@ -1,0 +1,64 @@
+"""The files of the embedded engine's tables, except their parts. The engine cannot start if one is damaged.
+
+Only the files of a stopped engine may be repaired. All functions raise OSError.
+"""
+
+from __future__ import annotations
+
+import logging
+import re
+from collections.abc import Collection, Mapping
+from pathlib import Path
+
+from spanhouse_runtime.durable_files import write_durably
+
+from spanhouse_storage.damage.links import METADATA_LINK
+from spanhouse_storage.errors import StoreError
+
+logger = logging.getLogger(__name__)
+
+_REMEDY = "restore a backup, or copy the file of this name from one"
+_UUID = re.compile(r"ATTACH TABLE _ UUID '([\w-]+)'")
+_MUTATION = re.compile(rb"format version: \d+\ncreate time: [^\n\0]+\ncommands: [^\n\0]+\n(?:[^\n\0]+\n|tid: \(.*\))*")
+
+
+def read_definitions(engine: Path) -> dict[str, str]:
+    """Return the SQL of all tables and views by their names."""
+    return {path.stem: path.read_text("utf-8", "replace") for path in (engine / METADATA_LINK).glob("*.sql")}
+
+
+def repair_definitions(engine: Path, copies: Mapping[str, str]) -> None:
+    """Replace the definitions that are missing, cut or overwritten. Raises StoreError for one without a copy."""
+    definitions = read_definitions(engine)
+    for table in sorted({*definitions, *copies}):
+        text, copy, path = definitions.get(table, ""), copies.get(table, ""), engine / METADATA_LINK / f"{table}.sql"
+        is_cut = not text.endswith("\n") or (text != copy and copy.startswith(text))
+        if is_cut or "\0" in text or "\ufffd" in text:
+            if not copy:
+                raise StoreError(f"the definition of a table in {path} is damaged; {_REMEDY}")
+            write_durably(path, [copy.encode()])
+            logger.warning("%s was damaged or missing, and is restored from its copy", path)
+
+
+def require_definitions(engine: Path, tables: Collection[str]) -> None:
+    """Raise StoreError if a table or view is missing, which the engine does not notice."""
+    for table in sorted(tables):
+        if not (path := engine / METADATA_LINK / f"{table}.sql").exists():
+            raise StoreError(f"the definition of a table, {path}, is missing; {_REMEDY}")
+
+
+def find_table_directories(engine: Path) -> dict[str, Path]:
+    uuids = {table: match[1] for table, text in read_definitions(engine).items() if (match := _UUID.match(text))}
+    return {table: engine / "store" / uuid[:3] / uuid for table, uuid in uuids.items()}
+
+
+def repair_other_files(engine: Path) -> None:
+    """Replace or remove damaged numbers and records of mutations."""
+    for path in (*engine.glob("store/*/*/format_version.txt"), *engine.glob("shadow/increment.txt")):
+        if not path.read_bytes().strip().isdigit():
+            write_durably(path, [b"1"])
+            logger.warning("%s was damaged, and is restored", path)
+    for path in engine.glob("store/*/*/mutation_*.txt"):
+        if not _MUTATION.fullmatch(path.read_bytes()):
+            path.unlink()
+            logger.warning("removed the damaged file %s; if a deletion was interrupted, repeat it", path)

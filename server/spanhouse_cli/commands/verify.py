@@ -1,0 +1,87 @@
+"""The command `spanhouse verify`, which finds damaged files of the store and sets them aside."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import click
+from spanhouse_server.configuration.loading import Configuration
+
+from spanhouse_cli.api import JSON_FLAG, Api
+from spanhouse_cli.errors import CommandError
+from spanhouse_cli.flags import GroupedCommand, with_configuration
+from spanhouse_cli.output import echo_line, format_json
+from spanhouse_cli.store_tasks import STORE_OPTIONS, connect_for_task, report
+
+EXAMPLES = """
+spanhouse verify
+spanhouse verify --repair --config spanhouse.yaml
+"""
+
+
+@click.command(cls=GroupedCommand, epilog=EXAMPLES)
+@with_configuration(only=STORE_OPTIONS)
+@click.option("--repair", is_flag=True, help="Set unreadable parts aside, so that queries and jobs work again.")
+@click.option("--discard", is_flag=True, help="Repair, delete the damaged parts, and stop reporting them.")
+@click.option("--yes", is_flag=True, help="Do not ask for a confirmation.")
+@JSON_FLAG
+def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool, as_json: bool) -> None:
+    """Compare all stored data with its checksums, also while Spanhouse runs.
+
+    Without --repair or --discard, exit code 1 means that parts are damaged. With them, the command asks before it
+    deletes files or takes access away.
+    """
+    say = report if as_json else echo_line
+    with connect_for_task(configuration) as api:
+        run = partial(_run, configuration, api)
+        answer = run("check")
+        _describe(answer, say)
+        if answer["damaged_parts"] and (repair or discard):
+            answer = _repair(answer, run, say, discard=discard, asks=not yes)
+    if as_json:
+        click.echo(format_json(answer))
+    if answer["damaged_parts"] and not (repair or discard):
+        needs_repair = answer["consequences"] or _count_unreadable(answer)
+        remedy = "run `spanhouse verify --repair`" if needs_repair else "accept this with `spanhouse verify --discard`"
+        raise CommandError(f"the store has damaged parts; check the disk, and restore a backup or {remedy}")
+
+
+def _run(configuration: Configuration, api: Api | None, action: str) -> Any:
+    if api:
+        return api.follow("/api/v1/verification", {"action": action})
+    from spanhouse_server.maintenance.offline import verify_offline
+
+    return verify_offline(configuration.settings, action, report)
+
+
+def _describe(answer: Any, say: Callable[[str], None]) -> None:
+    if answer["checked_parts"] is None:
+        say("No files were read, because the replicas of a cluster check and fetch their parts themselves.")
+    say(f"Checked parts: {answer['checked_parts'] or 0:,}. Damaged parts: {len(answer['damaged_parts']):,}.")
+    for part in answer["damaged_parts"]:
+        say(f"{part['message'][0].upper()}{part['message'][1:]}.")
+
+
+def _repair(answer: Any, run: Callable[[str], Any], say: Callable[[str], None], *, discard: bool, asks: bool) -> Any:
+    consequences = answer["consequences"] + ["deletes the damaged parts, and stops reporting them"] * discard
+    for consequence in consequences:
+        say(f"This command {consequence}.")
+    if consequences and asks:
+        if not sys.stdin.isatty():
+            raise CommandError("nothing was changed: there is no terminal for the confirmation, so add --yes")
+        click.confirm("Continue? This cannot be undone.", abort=True, err=True)
+    result = run("discard" if discard else "repair")
+    if discard:
+        say(f"Discarded parts: {len(answer['damaged_parts']):,}.")
+    else:
+        say(f"Parts set aside now: {_count_unreadable(answer):,}.")
+    if answer["consequences"]:
+        say("Give access again with `spanhouse users` and `spanhouse tokens`.")
+    return result
+
+
+def _count_unreadable(answer: Any) -> int:
+    return sum(part["state"] == "unreadable" for part in answer["damaged_parts"])

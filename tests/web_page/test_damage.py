@@ -1,0 +1,34 @@
+"""What the web UI shows while files of the store are damaged."""
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.support.command import running_server
+from tests.support.damage import active_parts, damage, largest_file
+from tests.support.spans import request, span
+from tests.system.api import wait_for_spans
+from tests.system.damaged_data import QUIET
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory, built_page):
+    data = tmp_path_factory.mktemp("damage") / "data"
+    with running_server("up", data, *QUIET) as server:
+        server.export(request({"shop": [span() for _ in range(7)]}))
+        wait_for_spans(server, 7)
+        server.stop()
+    damage(largest_file(active_parts(data / "engine", "spans_v2", "spans")[0]), "cut")
+    with running_server("up", data, *QUIET) as server:
+        yield server
+
+
+def test_notice_leads_to_the_damaged_parts(session):
+    page = session.open("/services")
+    notice = page.get_by_role("alert").filter(has_text="is damaged or missing, so results may be incomplete")
+
+    notice.get_by_role("link").click()
+
+    row = page.get_by_role("table", name="Damaged parts").get_by_role("row").filter(has_text="set aside")
+    expect(row.get_by_role("cell").nth(3)).to_have_text("7")
