@@ -70,10 +70,14 @@ class Retention:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EmbeddedConfig:
-    """ClickHouse engine inside this process. path: its data directory. memory: limit in bytes, including caches."""
+    """ClickHouse engine inside this process. path: its data directory. memory: limit in bytes, including caches.
+
+    saves_memory: whether the engine uses small buffers and returns freed memory soon, which costs CPU time.
+    """
 
     path: Path
     memory: int = 1024 * MIB
+    saves_memory: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -18,7 +18,8 @@ from clickhouse_connect.driver.exceptions import ClickHouseError
 from spanhouse_storage.cluster.layout import SINGLE_SERVER
 from spanhouse_storage.config import EmbeddedConfig
 from spanhouse_storage.deduplication import forget_missing_parts, sync_logs
-from spanhouse_storage.engine import CLIENT_SETTINGS, OTLP_PROTO, Settings, Signal
+from spanhouse_storage.engine import CLIENT_SETTINGS, LOAD_SETTINGS, OTLP_PROTO, Settings, Signal
+from spanhouse_storage.engine_import import CONFIG_FILE, import_chdb
 from spanhouse_storage.errors import StoreError, StoreUnavailable
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.sql import literal, settings_clause
@@ -32,6 +33,19 @@ _RESERVED_IN_PATHS = "{}*?"
 
 # By default, a query gets a second thread only if the engine has 2 GiB of free memory, which is above its limit here.
 _SETTINGS: Settings = {**CLIENT_SETTINGS, "max_threads_min_free_memory_per_thread": 0}
+_MEMORY_SAVING_OPTIONS = {
+    # Otherwise the memory of Python counts too, or with cgroup version 1 that of another cgroup instead.
+    "memory_worker_use_cgroup": "0",
+    "memory_worker_period_ms": "100",
+    "memory_worker_purge_dirty_pages_threshold_ratio": "0.05",
+    "memory_worker_purge_total_memory_threshold_ratio": "0.6",
+}
+_MEMORY_SAVING_SETTINGS: Settings = {
+    "max_block_size": 8192,
+    "compile_expressions": 0,
+    "compile_aggregate_expressions": 0,
+    "compile_sort_description": 0,
+}
 
 
 class EmbeddedEngine:
@@ -44,6 +58,7 @@ class EmbeddedEngine:
                 "with --store"
             )
         _require_literal_path(config.path)
+        import_chdb()
         self.layout = SINGLE_SERVER
         self._path = config.path
         self._has_synced_logs = False
@@ -52,6 +67,7 @@ class EmbeddedEngine:
         self._is_closed = False
         # By default, the engine uses 90 % of the machine's memory, and caches of 5 GB.
         self._options = {
+            "config-file": str(CONFIG_FILE),
             "max_server_memory_usage": str(config.memory),
             "mark_cache_size": str(config.memory // 16),
             "index_mark_cache_size": str(config.memory // 32),
@@ -68,6 +84,8 @@ class EmbeddedEngine:
             "memory_worker_period_ms": "1000",
             "memory_worker_rss_speculative_reserve_ratio": "0.05",
         }
+        self._options |= _MEMORY_SAVING_OPTIONS if config.saves_memory else {}
+        self._saves_memory = config.saves_memory
         shutil.rmtree(self._path / SNAPSHOT, ignore_errors=True)  # of a killed backup; it would keep deleted data
         SpareSpace(self._path).release_if_full()
         try:
@@ -79,6 +97,9 @@ class EmbeddedEngine:
         with self._lock:
             if self._is_closed:
                 raise StoreUnavailable("the store is closed")
+            # The blocks of a segment must not depend on the memory, or a repeated insert would store them twice.
+            if self._saves_memory and not LOAD_SETTINGS.keys() <= (settings or {}).keys():
+                settings = {**_MEMORY_SAVING_SETTINGS, **(settings or {})}
             client = self._connect(settings)
             self._clients.append(client)
         return client

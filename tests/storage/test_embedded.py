@@ -3,6 +3,7 @@ from contextlib import closing
 import pytest
 from spanhouse_storage import EmbeddedConfig, StoreUnavailable
 from spanhouse_storage.embedded import EmbeddedEngine
+from spanhouse_storage.engine import LOAD_SETTINGS
 
 
 def test_closed_engine_releases_the_process_although_a_client_was_left_open(tmp_path):
@@ -13,3 +14,10 @@ def test_closed_engine_releases_the_process_although_a_client_was_left_open(tmp_
         first.client()
     with closing(EmbeddedEngine(EmbeddedConfig(path=tmp_path / "second"))) as second:
         assert second.client().command("SELECT 2") == 2
+
+
+def test_engine_that_saves_memory_reads_small_blocks_but_inserts_segments_as_usual(tmp_path):
+    block_size = "SELECT getSetting('max_block_size')"
+    with closing(EmbeddedEngine(EmbeddedConfig(path=tmp_path, saves_memory=True))) as engine:
+        assert engine.client().command(block_size) == 8192
+        assert engine.client({**LOAD_SETTINGS, "log_comment": "a"}).command(block_size) == 65409

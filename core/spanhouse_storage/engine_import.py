@@ -1,0 +1,54 @@
+"""Import of chDB, which starts an engine that depends on the working directory and the time zone."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from spanhouse_storage.errors import StoreError
+
+CONFIG_FILE = Path(__file__).absolute().with_name("config.xml")
+
+
+def import_chdb() -> None:
+    """Import chDB with an empty configuration. Its engines then use UTC, as all tables do. Raises StoreError."""
+    if "chdb" in sys.modules:
+        return
+    try:
+        with _working_directory(CONFIG_FILE.parent), _utc():
+            importlib.import_module("chdb")
+    except (ImportError, RuntimeError, ValueError) as error:
+        raise StoreError(f"cannot load the embedded engine: {error}") from error
+
+
+@contextmanager
+def _working_directory(path: Path) -> Iterator[None]:
+    # The previous one may be deleted, or closed to this user as after `sudo -u`. No relative path works in it then.
+    previous = Path("/")
+    with suppress(OSError):
+        previous = Path.cwd()
+    os.chdir(path)
+    try:
+        yield
+    finally:
+        os.chdir(previous if os.access(previous, os.X_OK) else "/")
+
+
+@contextmanager
+def _utc() -> Iterator[None]:
+    """Set TZ for the engine, which reads it once and rejects valid values such as `CST-8`."""
+    previous = os.environ.get("TZ")
+    os.environ["TZ"] = "UTC"
+    try:
+        yield
+    finally:
+        if previous is None:
+            del os.environ["TZ"]
+        else:
+            os.environ["TZ"] = previous
+        time.tzset()
