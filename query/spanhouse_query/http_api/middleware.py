@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import anyio
+from spanhouse_runtime.resources import own_resources
 from spanhouse_storage.tenant import TENANT_HEADER
 from starlette.datastructures import MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
@@ -11,7 +12,7 @@ from spanhouse_query.http_api.admission import IS_IDENTIFIED
 from spanhouse_query.http_api.problems import Problem, body_too_large
 
 MAX_BODY = 1 << 20
-MAX_TRACE_FILE = 32 << 20
+MAX_TRACE_FILE = own_resources().scale(32 << 20, full_memory=1 << 30)
 _LARGER_BODIES = {
     "/alertmanager/api/v2/alerts": 16 << 20,
     "/api/v1/alerts/replay": 4 << 20,

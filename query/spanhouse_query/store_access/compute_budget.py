@@ -8,7 +8,6 @@ FairSemaphore, so that neither a few large requests nor a single tenant delay al
 from __future__ import annotations
 
 import asyncio
-import os
 import threading
 import time
 from collections import Counter, defaultdict
@@ -19,6 +18,9 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 import anyio
+from spanhouse_runtime.resources import own_resources
+
+from spanhouse_query.store_access.free_memory import require_memory
 
 Result = TypeVar("Result")
 
@@ -28,6 +30,8 @@ SMALL_REQUEST = MAX_OPERATIONS // 100
 """Operations up to which a request does not wait for the semaphore."""
 OPERATIONS_PER_CELL = 100
 """Cost of a cell of a result: cells are copied several times, and memory is slower than addition."""
+_BYTES_PER_CELL = 32  # with its copies
+_SLOTS = max(1, min(own_resources().cores // 2, own_resources().memory // (512 << 20)))
 
 
 class ComputationTooLarge(Exception):
@@ -52,7 +56,7 @@ class FairSemaphore:
     with the most waiting computations loses its latest one.
     """
 
-    def __init__(self, slots: int = max(1, (os.cpu_count() or 1) // 2), max_waiting: int = 8) -> None:
+    def __init__(self, slots: int = _SLOTS, max_waiting: int = 8) -> None:
         self._free_slots = slots
         self._max_waiting = max_waiting
         self._waiting: list[ComputeBudget] = []
@@ -201,12 +205,14 @@ def charge(count: int, cost: int, description: str) -> None:
 def charge_cells(rows: int, columns: int) -> None:
     """Charge the current request for the memory of a result with a row for each series and a column for each step."""
     charge(rows * columns, OPERATIONS_PER_CELL, f"{rows * columns:,} values ({rows:,} series at {columns:,} steps)")
+    require_memory(rows * columns * _BYTES_PER_CELL)
 
 
 def check_deadline() -> None:
-    """Raise an exception if the current request is late or cancelled. Long loops call this function regularly."""
+    """Raise an exception if the current request is late, cancelled or out of memory. Long loops call this often."""
     if budget := _current.get():
         budget.check_deadline()
+        require_memory()
 
 
 async def within_deadline(work: Coroutine[Any, Any, Result]) -> Result:

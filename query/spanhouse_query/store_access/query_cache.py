@@ -14,8 +14,9 @@ from dataclasses import dataclass
 from typing import Generic, Protocol, TypeVar
 
 import numpy as np
+from spanhouse_runtime.resources import own_resources
 
-_MAX_BYTES = 64 << 20
+_MAX_BYTES = own_resources().scale(64 << 20, full_memory=2 << 30)
 _BYTES_PER_CHARACTER = 6  # of small values in memory, compared with their text
 ENTRY_OVERHEAD = 1024
 """Bytes that an entry takes in addition to its data."""

@@ -15,6 +15,7 @@ from spanhouse_storage.engine import Settings
 
 from spanhouse_query.internal_telemetry.tracing import tracer
 from spanhouse_query.store_access.damage import DamagedData, summarize_damage
+from spanhouse_query.store_access.free_memory import require_memory
 from spanhouse_query.store_access.query_cache import CachedValue, QueryCache
 from spanhouse_query.store_access.tiers import TierName
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
@@ -37,6 +38,7 @@ _JSON_SETTINGS = {
     # Most results are so small that starting threads costs more than formatting them.
     "output_format_parallel_formatting": 0,
 }
+_PARSED_JSON_GROWTH = 8
 SMALL_READ: Settings = {
     "max_threads": 1,
     "local_filesystem_read_method": "pread",
@@ -228,12 +230,15 @@ class Reader:
         parameters["tenant"] = self.tenant
         settings = {**(settings or {}), **_subquery_settings(sql)}
         with tracer.start_as_current_span("SELECT", kind=trace.SpanKind.CLIENT, attributes=_span_attributes(sql)):
-            return await self.pool.raw(sql, parameters, self.tenant, output=output, settings=settings)
+            answer = await self.pool.raw(sql, parameters, self.tenant, output=output, settings=settings)
+        require_memory(len(answer))
+        return answer
 
     async def json_lines(self, sql: str, *, settings: Settings | None = None, **parameters: Any) -> list[bytes]:
         """Run a query and return each row as a JSON array. For many rows, this is faster than `rows`."""
         settings = {**_JSON_SETTINGS, **(settings or {})}
         answer = await self.raw(sql, output="JSONCompactEachRow", settings=settings, **parameters)
+        require_memory(len(answer) * _PARSED_JSON_GROWTH)
         lines = answer.splitlines()
         self.rows_read += len(lines)
         return lines
@@ -297,6 +302,7 @@ class Reader:
         settings = {**(settings or {}), **_subquery_settings(sql)}
         with tracer.start_as_current_span("SELECT", kind=trace.SpanKind.CLIENT, attributes=_span_attributes(sql)):
             result = await self.pool.rows(sql, parameters, tenant, settings=settings)
+        require_memory()
         self.rows_read += result.rows_read
         return result.rows
 

@@ -1,10 +1,12 @@
 from __future__ import annotations
 
 import socket
+import sys
 
 import httpx2
 import pytest
 import uvicorn
+from clickhouse_connect.driver.exceptions import DatabaseError
 from prometheus_client import CollectorRegistry
 from pydantic import BaseModel
 from spanhouse_access.roles import Action
@@ -12,7 +14,11 @@ from spanhouse_query import create_app
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import NoParameters
+from spanhouse_query.http_api.problems import store_problem
+from spanhouse_query.store_access import compute_budget, free_memory
+from spanhouse_runtime.resources import Resources
 from spanhouse_storage import QueryLimits
+from spanhouse_storage.errors import query_error
 
 from tests.query.http_api.live_server import serving
 from tests.support.polling import eventually
@@ -97,6 +103,45 @@ def test_query_above_memory_limit_is_rejected(url):
 
     assert (response.status_code, response.json()["type"]) == (422, "query-too-large")
     assert response.json()["detail"].endswith("memory (query_memory) or rows (query_rows); try again later")
+
+
+def limit_process(monkeypatch, memory):
+    if sys.platform != "linux":
+        pytest.skip("needs /proc")
+    monkeypatch.setattr(free_memory, "_IS_CHECKED", True)
+    monkeypatch.setattr(free_memory, "own_resources", lambda: Resources(memory, 1))
+
+
+def test_queries_are_refused_while_the_process_is_near_its_memory_limit(monkeypatch, url):
+    limit_process(monkeypatch, 32 << 20)
+    response = httpx2.get(f"{url}/api/v1/services", timeout=None)
+
+    assert response.status_code == 503
+    assert response.json()["detail"].startswith("not enough memory for the query: the process would use ")
+    assert "its limit is 32 MiB" in response.json()["detail"]
+
+    limit_process(monkeypatch, 1 << 40)
+    assert httpx2.get(f"{url}/api/v1/services", timeout=None).status_code == 200
+
+
+def test_matrix_that_does_not_fit_into_the_process_is_refused_before_it_is_allocated(monkeypatch):
+    limit_process(monkeypatch, 64 << 30)
+
+    compute_budget.charge_cells(1000, 1000)
+    with pytest.raises(free_memory.NotEnoughMemory):
+        compute_budget.charge_cells(1_000_000, 10_000)
+
+
+def test_query_above_the_memory_limit_of_the_engine_names_the_option():
+    cause = DatabaseError("Code: 241. DB::Exception: (total) memory limit exceeded: would use 301.00 MiB")
+    cause.code = 241
+    error = query_error(cause)
+    error.__cause__ = cause
+
+    problem = store_problem(error, "narrow the time range")
+
+    assert problem.status == 503
+    assert "(engine_memory); narrow the time range" in problem.detail
 
 
 @pytest.mark.not_on_cluster(reason="closing a store stops only the embedded engine, not a server")
