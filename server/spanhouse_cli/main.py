@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 from typing import Any
 
 import click
@@ -32,7 +33,7 @@ from spanhouse_cli.errors import CommandError, InvalidConfiguration
 
 
 class Commands(click.Group):
-    """A group that lists commands in the order of their addition, and shows server errors without a stack trace."""
+    """A group that lists commands in the order of their addition, and shows expected errors without a stack trace."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(self.commands)
@@ -44,6 +45,11 @@ class Commands(click.Group):
             raise InvalidConfiguration(str(error)) from error
         except ServerError as error:
             raise CommandError(str(error)) from error
+        except OSError as error:
+            if error.errno == errno.EPIPE:  # click handles this
+                raise
+            message = f"cannot use {error.filename}: {error.strerror}" if error.filename else str(error)
+            raise CommandError(message) from error
 
 
 @click.group(cls=Commands, context_settings={"help_option_names": ["-h", "--help"]})

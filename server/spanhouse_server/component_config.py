@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from spanhouse_access.config import AccessConfig, ProviderConfig
 from spanhouse_access.roles import Grants
 from spanhouse_collector import CollectorConfig, Rate, RollupConfig
+from spanhouse_runtime.resources import own_resources
 from spanhouse_storage import DataDirectory, EmbeddedConfig, QueryLimits, Retention, ServerConfig, StoreConfig
 
 from spanhouse_server.configuration.settings import Settings, default_data_dir
+from spanhouse_server.configuration.sizing import full_memory
 
 _UNREAD_SEGMENT_SECONDS = 10.0
 
@@ -20,7 +24,11 @@ def store_config(settings: Settings) -> StoreConfig:
         threads=settings.query_threads,
     )
     engine = (
-        EmbeddedConfig(path=DataDirectory(settings.data_dir).engine, memory=settings.engine_memory)
+        EmbeddedConfig(
+            path=DataDirectory(settings.data_dir).engine,
+            memory=settings.engine_memory,
+            saves_memory=own_resources().is_below(full_memory(settings)),
+        )
         if settings.embedded
         else ServerConfig(
             url=settings.store,
@@ -69,7 +77,9 @@ def collector_config(settings: Settings) -> CollectorConfig:
     # Without queries, larger segments save CPU. This requires that all queries pass through this process, as with the
     # embedded engine, and that the WAL has space for the segments.
     gathers_unread_data = settings.embedded and settings.log_quota >= 8 * settings.segment_bytes
+    defaults, scale = CollectorConfig(), partial(own_resources().scale, full_memory=full_memory(settings))
     return CollectorConfig(
+        pending_bytes=scale(defaults.pending_bytes),
         otlp_grpc=str(settings.otlp_grpc),
         cors_origins=settings.cors_origins,
         max_requests=settings.max_requests,
@@ -90,7 +100,12 @@ def collector_config(settings: Settings) -> CollectorConfig:
         tenant_rates={
             rate.tenant: Rate(rate.bytes, rate.spans, rate.points, rate.records) for rate in settings.tenant_rates
         },
-        rollup=RollupConfig(lookback=lookback_minutes(settings), retention=retention(settings)),
+        rollup=RollupConfig(
+            lookback=lookback_minutes(settings),
+            retention=retention(settings),
+            memory=scale(defaults.rollup.memory) if settings.embedded else defaults.rollup.memory,
+            matching=scale(defaults.rollup.matching),
+        ),
     )
 
 

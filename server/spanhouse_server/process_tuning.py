@@ -8,6 +8,8 @@ import os
 import resource
 from contextlib import suppress
 
+from spanhouse_runtime.resources import own_resources
+
 _MIB = 1 << 20
 
 # Parameters of mallopt(3) by their numbers in malloc.h. They reduce the page faults of a service map with recent calls
@@ -17,6 +19,7 @@ _MALLOPT = {
     -3: 32 * _MIB,  # M_MMAP_THRESHOLD (its maximum): smaller arrays are not mapped separately
     -1: 64 * _MIB,  # M_TRIM_THRESHOLD: free memory that an arena may keep at its end
 }
+_MALLOPT_WITH_LITTLE_MEMORY = {-8: 2, -3: _MIB, -1: 4 * _MIB}
 
 
 def keep_freed_memory() -> None:
@@ -29,7 +32,8 @@ def keep_freed_memory() -> None:
     is_configured = "glibc.malloc." in os.environ.get("GLIBC_TUNABLES", "")
     if mallopt is None or is_configured or any(name.startswith("MALLOC_") for name in os.environ):
         return
-    for parameter, value in _MALLOPT.items():
+    parameters = _MALLOPT_WITH_LITTLE_MEMORY if own_resources().is_below(1024 * _MIB) else _MALLOPT
+    for parameter, value in parameters.items():
         mallopt(parameter, value)
 
 

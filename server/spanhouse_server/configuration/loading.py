@@ -13,11 +13,14 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
+from spanhouse_runtime.resources import Resources, own_resources
+
 from spanhouse_server.configuration import sources
 from spanhouse_server.configuration.access_types import ISSUER, PUBLIC_URL
 from spanhouse_server.configuration.members import MEMBERS
 from spanhouse_server.configuration.option_types import CLICKHOUSE_STORE, HTTP_URL, HTTP_URLS, SECRET
 from spanhouse_server.configuration.settings import OPTIONS, Settings
+from spanhouse_server.configuration.sizing import reduced_defaults
 from spanhouse_server.configuration.sources import CONFIG_VARIABLE, DEFAULT, Origin, Problem
 from spanhouse_server.errors import ConfigurationError
 
@@ -58,16 +61,20 @@ class Configuration:
 
 
 def load(
-    flags: Mapping[str, str | None], config: Path | None = None, environment: Mapping[str, str] | None = None
+    flags: Mapping[str, str | None],
+    config: Path | None = None,
+    environment: Mapping[str, str] | None = None,
+    resources: Resources | None = None,
 ) -> Configuration:
     """Load the configuration from flags, environment variables and a YAML file.
 
     flags: values by option name, None for flags that are not set. config: path of the file; by default it is taken from
-    the variable SPANHOUSE_CONFIG. Raises ConfigurationError, whose message lists all problems.
+    the variable SPANHOUSE_CONFIG. resources: those for which defaults are reduced; by default those of this process.
+    Raises ConfigurationError, whose message lists all problems.
     """
     variables = os.environ if environment is None else environment
     if config is None and (path := variables.get(CONFIG_VARIABLE)):
-        config = Path(path).expanduser()
+        config = Path(os.path.expanduser(path))  # noqa: PTH111 - Path.expanduser raises without a home directory
     problems: list[Problem] = []
     texts: dict[str, str] = {}
     origins: dict[str, Origin] = {}
@@ -85,10 +92,16 @@ def load(
             values[name] = OPTIONS[name].type.parse(text)
         except ValueError:
             invalid.append(_invalid_value(name, text, origins[name]))
+        except (OSError, RuntimeError) as error:  # of a path
+            reason = error.strerror if isinstance(error, OSError) else "the home directory is unknown"
+            invalid.append(Problem(origins[name], f"cannot use {text!r} for {name}: {reason}"))
     settings = Settings(**values)
     for name in _FOLLOW_SPANS:
         if name not in values and getattr(settings, name) < settings.retention_spans:
             values[name], origins[name] = settings.retention_spans, origins["retention_spans"]
+    for name, value, reason in reduced_defaults(settings, resources or own_resources()):
+        if name not in values:
+            values[name], origins[name] = value, Origin("default", reason)
     settings = replace(settings, **values)
     problems += invalid or _find_conflicts(settings, origins)
     if problems:

@@ -22,6 +22,9 @@ from spanhouse_server.configuration.tenant_rates import TENANT_RATES, TenantRate
 
 KIB, MIB, GIB, TIB = 1 << 10, 1 << 20, 1 << 30, 1 << 40
 GB = 10**9
+_OR_LESS = ", or less with little memory"
+NO_HOME = Path("/nonexistent")
+"""Stands for the home directory of a user who has neither an account nor the variable HOME."""
 
 ADDRESSES = OptionGroup("Addresses")
 ACCESS = OptionGroup("Access")
@@ -37,7 +40,10 @@ OPERATION = OptionGroup("Operation")
 def default_data_dir() -> Path:
     """Return `spanhouse` in the user's data directory (XDG Base Directory specification)."""
     data_home = Path(os.environ.get("XDG_DATA_HOME", ""))
-    return (data_home if data_home.is_absolute() else Path.home() / ".local" / "share") / "spanhouse"
+    try:
+        return (data_home if data_home.is_absolute() else Path.home() / ".local" / "share") / "spanhouse"
+    except RuntimeError:  # many commands do not need the directory
+        return NO_HOME / "spanhouse"
 
 
 @dataclass(frozen=True)
@@ -212,7 +218,10 @@ class Settings:
         "supervisor can restart it. A running collector waits without limit.",
     )
     engine_memory: int = STORE.option(
-        types.size(256 * MIB, TIB), GB, "Memory limit of the embedded engine, including its caches."
+        types.size(256 * MIB, TIB),
+        GB,
+        "Memory limit of the embedded engine, including its caches.",
+        default_text=f"1GB{_OR_LESS}",
     )
 
     max_requests: int = INGEST.option(
@@ -226,7 +235,12 @@ class Settings:
         "Age at which gRPC clients are asked to reconnect, so that they spread over new collectors. Varies randomly by "
         "10 %.",
     )
-    max_body: int = INGEST.option(types.size(KIB, GIB), 64 * MIB, "Size limit of an OTLP request after decompression.")
+    max_body: int = INGEST.option(
+        types.size(KIB, GIB),
+        64 * MIB,
+        "Size limit of an OTLP request after decompression.",
+        default_text=f"64MiB{_OR_LESS}",
+    )
     max_items: int = INGEST.option(
         types.count(1, 10_000_000), 1_000_000, "Limit of spans, metric points or log records in an OTLP request."
     )
@@ -260,6 +274,7 @@ class Settings:
         16 * MIB,
         "Size at which a WAL segment is inserted into the store. While other segments wait, a segment grows to twice "
         "this size, but not beyond 64MiB unless this option is larger.",
+        default_text=f"16MiB{_OR_LESS}",
     )
     segment_age: float = INGEST.option(
         types.duration(0.01, 60.0),
@@ -349,11 +364,14 @@ class Settings:
         types.size(16 * MIB, TIB),
         400 * MIB,
         "Memory limit of a query in the engine. Matching calls can take the same amount in the Spanhouse process.",
+        default_text=f"400MiB{_OR_LESS}",
     )
     query_rows: int = QUERIES.option(
         types.count(0), 0, "Limit of rows that a query reads; 0 means no limit.", default_text="0 (no limit)"
     )
-    query_threads: int = QUERIES.option(types.count(1, 256), 2, "Limit of CPU cores for a query.")
+    query_threads: int = QUERIES.option(
+        types.count(1, 256), 2, "Limit of CPU cores for a query.", default_text="2, or 1 with one core"
+    )
     query_clients: int = QUERIES.option(types.count(1, 64), 4, "Limit of concurrent queries. Further queries wait.")
     mcp: str = QUERIES.option(
         types.choice("read", "off"),
