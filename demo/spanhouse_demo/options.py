@@ -15,7 +15,7 @@ class DemoOptions:
     rate: float = 5.0  # simulated shop visits ("journeys") per second, each with one to five requests
     journeys: int | None = None  # number of visits, None to run until stopped
     seed: int = 1  # determines the random visits
-    ready_timeout: float = 30.0  # seconds until all services must be ready
+    ready_timeout: float = 300.0  # seconds until all services must be ready, also on an overloaded machine
     fault: str | None = None  # keys of `FAULTS`, separated by commas
     fault_after: float = 0.0  # seconds from the opening of the shop until the faults begin
     fault_for: float | None = None  # seconds that the faults last, None until the shop closes

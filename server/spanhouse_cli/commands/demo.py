@@ -22,7 +22,8 @@ from spanhouse_server.configuration.settings import OPTIONS
 from spanhouse_cli.errors import CommandError, InvalidConfiguration, not_running
 from spanhouse_cli.flags import GroupedCommand, with_configuration
 
-READY_SECONDS = 30.0
+STALLED_SECONDS = 60.0
+_REPORT_SECONDS = 10.0
 _ADDRESSES = ("otlp_grpc", "otlp_http", "http")
 EXAMPLES = """
 spanhouse demo --up                          everything, with data in a temporary directory
@@ -140,15 +141,39 @@ def _up_command(configuration: Configuration, data_dir: Path) -> list[str]:
 
 
 def _wait_for_addresses(process: subprocess.Popen[bytes], data_dir: Path) -> dict[str, str]:
-    deadline = time.monotonic() + READY_SECONDS
-    while time.monotonic() < deadline:
-        if process.poll() is not None:
-            raise CommandError("Spanhouse could not start; see the message above")
+    """Wait until the server is ready, for as long as it uses CPU time."""
+    start = last_progress = last_report = time.monotonic()
+    last_ticks = None
+    while process.poll() is None:
         content = runtime_file.read(data_dir / "spanhouse.json") or {}
         if content.get("pid") == process.pid:
             return {name: content.get(name, "") for name in (*_ADDRESSES, "public_url")}
+        now, ticks = time.monotonic(), _cpu_ticks(process.pid)
+        if ticks is None or ticks != last_ticks:
+            last_progress, last_ticks = now, ticks
+        if now - last_progress >= STALLED_SECONDS:
+            step = _current_step(process, data_dir)
+            raise CommandError(f"Spanhouse made no progress for {STALLED_SECONDS:g} s while it tried to {step}")
+        if now - last_report >= _REPORT_SECONDS:
+            click.echo(f"Waiting for Spanhouse to {_current_step(process, data_dir)} ({now - start:.0f} s)")
+            last_report = now
         time.sleep(0.05)
-    raise CommandError(f"Spanhouse was not ready within {READY_SECONDS:g} s")
+    raise CommandError("Spanhouse could not start; see the message above")
+
+
+def _cpu_ticks(pid: int) -> list[bytes] | None:
+    """Return the user and system time of a process, or None on a system without /proc."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[11:13]
+    except OSError:
+        return None
+
+
+def _current_step(process: subprocess.Popen[bytes], data_dir: Path) -> str:
+    with contextlib.suppress(OSError):
+        if (data_dir / "lock").read_text().strip() == str(process.pid):
+            return "start its services" if (data_dir / "owner.token").exists() else "open and prepare its database"
+    return "load its code"
 
 
 def _stop(process: subprocess.Popen[bytes], timeout: float) -> None:
