@@ -64,6 +64,7 @@ from spanhouse_server.promotion import create_move, run_move, settings_at_start
 from spanhouse_server.query_activity import QueryActivityMiddleware
 from spanhouse_server.reloaded_files import ReloadedFiles
 from spanhouse_server.shutdown import Shutdown, shutdown_on_signals
+from spanhouse_server.start_checks import check_start
 
 logger = logging.getLogger("spanhouse")
 
@@ -88,6 +89,7 @@ QUERY = Role("spanhouse-query", collects=False, answers=True)
 def run(role: Role, settings: Settings) -> None:
     """Run a server until SIGTERM or Ctrl-C. Raises ServerError if the server cannot start or continue."""
     configure_logging(settings.log_level, settings.log_format)
+    check_start(settings, uses_data_dir=role.collects)
     keep_freed_memory()
     freeze_imports()
     raise_file_limit()

@@ -13,9 +13,11 @@ from spanhouse_query.metrics.promql.formatting import format_number, format_numb
 from spanhouse_query.metrics.promql.values import Scalar, String, Value
 from spanhouse_query.metrics.series import Matrix, RawSeries, Steps, identity
 from spanhouse_query.store_access import compute_budget
+from spanhouse_query.store_access.free_memory import require_memory
 
 _OPERATIONS_PER_VALUE = 1000
 """Cost for `compute_budget` of a value in a response, mostly for the memory of its text."""
+_BYTES_PER_VALUE = 100  # of its text, with the copies
 
 
 def instant_response(value: Value, steps: Steps) -> dict[str, Any]:
@@ -38,6 +40,7 @@ def range_response(matrix: Matrix, steps: Steps) -> dict[str, Any]:
     """Convert the result of a PromQL range query to the JSON of Prometheus' API. Series are sorted by labels."""
     count = int(np.count_nonzero(matrix.present))
     compute_budget.charge(count, _OPERATIONS_PER_VALUE, f"an answer of {count:,} values")
+    require_memory(count * _BYTES_PER_VALUE)
     timestamps = [to_seconds(instant) for instant in steps.instants.tolist()]
     prefixes = np.array([f'[{timestamp},"' for timestamp in timestamps], object)
     histograms = histograms_as_json(matrix.histograms)
