@@ -6,6 +6,7 @@ import os
 import shutil
 import tempfile
 import threading
+from contextlib import nullcontext
 from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
@@ -19,7 +20,7 @@ from spanhouse_storage.cluster.layout import SINGLE_SERVER
 from spanhouse_storage.config import EmbeddedConfig
 from spanhouse_storage.deduplication import forget_missing_parts, sync_logs
 from spanhouse_storage.engine import CLIENT_SETTINGS, LOAD_SETTINGS, OTLP_PROTO, Settings, Signal
-from spanhouse_storage.engine_import import CONFIG_FILE, import_chdb
+from spanhouse_storage.engine_import import CONFIG_FILE, import_chdb, neutral_directory
 from spanhouse_storage.errors import StoreError, StoreUnavailable
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.sql import literal, settings_clause
@@ -33,13 +34,7 @@ _RESERVED_IN_PATHS = "{}*?"
 
 # By default, a query gets a second thread only if the engine has 2 GiB of free memory, which is above its limit here.
 _SETTINGS: Settings = {**CLIENT_SETTINGS, "max_threads_min_free_memory_per_thread": 0}
-_MEMORY_SAVING_OPTIONS = {
-    # Otherwise the memory of Python counts too, or with cgroup version 1 that of another cgroup instead.
-    "memory_worker_use_cgroup": "0",
-    "memory_worker_period_ms": "100",
-    "memory_worker_purge_dirty_pages_threshold_ratio": "0.05",
-    "memory_worker_purge_total_memory_threshold_ratio": "0.6",
-}
+_MEMORY_SAVING_OPTIONS = {"config-file": str(CONFIG_FILE.with_stem("config-small")), "memory_worker_period_ms": "100"}
 _MEMORY_SAVING_SETTINGS: Settings = {
     "max_block_size": 8192,
     "compile_expressions": 0,
@@ -60,7 +55,7 @@ class EmbeddedEngine:
         _require_literal_path(config.path)
         import_chdb()
         self.layout = SINGLE_SERVER
-        self._path = config.path
+        self._path = config.path.absolute()
         self._has_synced_logs = False
         self._clients: list[Client] = []
         self._lock = threading.Lock()
@@ -100,7 +95,8 @@ class EmbeddedEngine:
             # The blocks of a segment must not depend on the memory, or a repeated insert would store them twice.
             if self._saves_memory and not LOAD_SETTINGS.keys() <= (settings or {}).keys():
                 settings = {**_MEMORY_SAVING_SETTINGS, **(settings or {})}
-            client = self._connect(settings)
+            with nullcontext() if self._clients else neutral_directory():
+                client = self._connect(settings)
             self._clients.append(client)
         return client
 

@@ -20,19 +20,20 @@ def import_chdb() -> None:
     if "chdb" in sys.modules:
         return
     try:
-        with _working_directory(CONFIG_FILE.parent), _utc():
+        with neutral_directory(), _utc():
             importlib.import_module("chdb")
     except (ImportError, RuntimeError, ValueError) as error:
         raise StoreError(f"cannot load the embedded engine: {error}") from error
 
 
 @contextmanager
-def _working_directory(path: Path) -> Iterator[None]:
+def neutral_directory() -> Iterator[None]:
+    """Change the working directory while an engine starts, which takes the files there for tables."""
     # The previous one may be deleted, or closed to this user as after `sudo -u`. No relative path works in it then.
     previous = Path("/")
     with suppress(OSError):
         previous = Path.cwd()
-    os.chdir(path)
+    os.chdir(CONFIG_FILE.parent)
     try:
         yield
     finally:

@@ -28,7 +28,7 @@ if sys.argv[2] == "deleted":
 engine = EmbeddedEngine(EmbeddedConfig(path=pathlib.Path(sys.argv[1])))
 client = engine.client()
 print(client.command("SELECT timezone()"), client.command("SELECT count() FROM system.macros"), time.strftime("%z"))
-print(os.getcwd())
+print(os.getcwd(), client.command("EXISTS TABLE invoices"))
 engine.close()
 """
 
@@ -59,13 +59,15 @@ def test_engine_ignores_the_working_directory_and_the_time_zone(tmp_path, home, 
     (home / ".clickhouse-local/config.xml").write_text("<unfinished")
     if config:
         (directory / "config.xml").write_text(config)
+        (directory / "invoices").write_text("1,2\n")
 
     command = [sys.executable, "-c", OPEN_ENGINE, tmp_path / "engine", state]
     result = subprocess.run(command, cwd=directory, env={**os.environ, "TZ": zone}, capture_output=True, text=True)
 
-    assert result.stdout.splitlines() == [f"UTC 0 {offset}", str(directory) if config else "/"], result.stderr
+    assert result.stdout.splitlines() == [f"UTC 0 {offset}", f"{directory if config else '/'} 0"], result.stderr
 
 
+@pytest.mark.slow
 def test_server_starts_with_a_time_zone_in_posix_syntax(tmp_path):
     with running_server("up", tmp_path / "data", TZ="NZST-12NZDT,M9.5.0,M4.1.0/3") as server:
         assert server.get_json("/api/v1/services")["services"] == []

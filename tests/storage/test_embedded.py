@@ -20,4 +20,6 @@ def test_engine_that_saves_memory_reads_small_blocks_but_inserts_segments_as_usu
     block_size = "SELECT getSetting('max_block_size')"
     with closing(EmbeddedEngine(EmbeddedConfig(path=tmp_path, saves_memory=True))) as engine:
         assert engine.client().command(block_size) == 8192
+        merge_block_size = "SELECT value FROM system.merge_tree_settings WHERE name = 'merge_max_block_size'"
+        assert engine.client().command(merge_block_size) == 1024
         assert engine.client({**LOAD_SETTINGS, "log_comment": "a"}).command(block_size) == 65409
