@@ -30,6 +30,7 @@ def test_defaults_follow_the_limits_and_name_them():
     assert values(Resources(GIB, 4)) == ["576MiB", "200MiB", "32MiB", "8MiB", "2"]
     assert values(SMALL, **SERVER) == ["1GB", "200MiB", "32MiB", "8MiB", "1"]
     assert load({}, None, {}, SMALL).origins["max_body"].place == "default for 512MiB of memory"
+    assert [load({}, None, {}, Resources(size, 2)).settings.query_clients for size in (512 * MIB, GIB)] == [2, 4]
 
 
 def test_explicit_options_win_even_with_the_usual_default():

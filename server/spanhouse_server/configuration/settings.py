@@ -372,7 +372,9 @@ class Settings:
     query_threads: int = QUERIES.option(
         types.count(1, 256), 2, "Limit of CPU cores for a query.", default_text="2, or 1 with one core"
     )
-    query_clients: int = QUERIES.option(types.count(1, 64), 4, "Limit of concurrent queries. Further queries wait.")
+    query_clients: int = QUERIES.option(
+        types.count(1, 64), 4, "Limit of concurrent queries. Further queries wait.", default_text=f"4{_OR_LESS}"
+    )
     mcp: str = QUERIES.option(
         types.choice("read", "off"),
         "read",

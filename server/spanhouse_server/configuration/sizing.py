@@ -20,12 +20,15 @@ def full_memory(settings: Settings) -> int:
 
 def reduced_defaults(settings: Settings, resources: Resources) -> Iterator[tuple[str, int, str]]:
     """Yield each option whose default is lower with these resources, its value and the reason."""
+    reason = f"default for {_format_memory(resources)} of memory"
     if resources.is_below(full_memory(settings)):
         for name in _sizes(settings):
             size = resources.scale(getattr(Settings, name), full_memory(settings))
             if name == "engine_memory":  # the rest of the process needs less than half
                 size = min(max(256, resources.memory * 9 // 16 // MIB) * MIB, Settings.engine_memory)
-            yield name, size, f"default for {_format_memory(resources)} of memory"
+            yield name, size, reason
+    if settings.embedded and resources.is_below(GIB):  # so that queries leave memory for inserts and merges
+        yield "query_clients", 2, reason
     if resources.cores < Settings.query_threads:
         yield "query_threads", resources.cores, "default for one core"
 
