@@ -10,7 +10,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic_core import ErrorDetails
 from spanhouse_access.errors import AccessError, Conflict, Forbidden, NotFound, TooManyAttempts, Unauthenticated
 from spanhouse_storage import QueryCancelled, QueryTimeout, QueryTooLarge, StoreError, StoreUnavailable
-from spanhouse_storage.errors import AccessDamaged, PartUnreadable, is_out_of_memory
+from spanhouse_storage.errors import AccessDamaged, PartUnreadable
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -178,7 +178,7 @@ def store_problem(error: StoreError, hint: str) -> Problem:
         case AccessDamaged():  # the client is not known
             detail = "credentials cannot be checked until an operator runs `spanhouse verify --repair`"
             return Problem(503, "store-damaged", "Stored data is damaged", detail)
-        case StoreUnavailable() if isinstance(error, NotEnoughMemory) or is_out_of_memory(error):
+        case StoreUnavailable() if isinstance(error, NotEnoughMemory) or "memory limit exceeded" in str(error):
             cause = error if isinstance(error, NotEnoughMemory) else "ClickHouse is at its memory limit (engine_memory)"
             detail = f"not enough memory for the query: {cause}; {hint}, or raise the limit"
             return Problem(503, "store-unavailable", "The store is unavailable", detail)

@@ -135,10 +135,8 @@ def test_matrix_that_does_not_fit_into_the_process_is_refused_before_it_is_alloc
 def test_query_above_the_memory_limit_of_the_engine_names_the_option():
     cause = DatabaseError("Code: 241. DB::Exception: (total) memory limit exceeded: would use 301.00 MiB")
     cause.code = 241
-    error = query_error(cause)
-    error.__cause__ = cause
 
-    problem = store_problem(error, "narrow the time range")
+    problem = store_problem(query_error(cause), "narrow the time range")
 
     assert problem.status == 503
     assert "(engine_memory); narrow the time range" in problem.detail
