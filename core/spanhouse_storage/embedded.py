@@ -6,7 +6,6 @@ import os
 import shutil
 import tempfile
 import threading
-from contextlib import nullcontext
 from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
@@ -24,6 +23,7 @@ from spanhouse_storage.engine_import import CONFIG_FILE, import_chdb, neutral_di
 from spanhouse_storage.errors import StoreError, StoreUnavailable
 from spanhouse_storage.spare_space import SpareSpace
 from spanhouse_storage.sql import literal, settings_clause
+from spanhouse_storage.start_errors import explaining_failure
 from spanhouse_storage.write_counts import WRITE_COUNTS
 
 SNAPSHOT = Path("shadow/backup")
@@ -95,10 +95,13 @@ class EmbeddedEngine:
             # The blocks of a segment must not depend on the memory, or a repeated insert would store them twice.
             if self._saves_memory and not LOAD_SETTINGS.keys() <= (settings or {}).keys():
                 settings = {**_MEMORY_SAVING_SETTINGS, **(settings or {})}
-            with nullcontext() if self._clients else neutral_directory():
-                client = self._connect(settings)
+            client = self._connect(settings) if self._clients else self._start(settings)
             self._clients.append(client)
         return client
+
+    def _start(self, settings: Settings | None) -> Client:
+        with _anonymous_file() as output, explaining_failure(self._path, output), neutral_directory():
+            return self._connect(settings)
 
     def _connect(self, settings: Settings | None) -> Client:
         self._path.mkdir(parents=True, exist_ok=True)

@@ -143,6 +143,25 @@ def test_damaged_definition_without_a_copy_is_named(engine, way):
         repair_definitions(engine, {})
 
 
+def test_failed_start_names_the_table_in_one_line(engine, capfd):
+    definition = engine / "metadata/default/logs.sql"
+    definition.write_text(definition.read_text().replace("MergeTree", "MergeTrxe"))
+
+    with pytest.raises(
+        StoreError, match=r"/logs\.sql is damaged \(Unknown table engine MergeTrxe\); restore a backup$"
+    ):
+        open_engine(engine)
+    assert capfd.readouterr().err == ""
+
+
+def test_part_of_any_size_is_set_aside(engine):
+    with largest_file(active_parts(engine, "logs")[0]).open("r+b") as file:
+        file.truncate(2 << 30)
+
+    with open_engine(engine) as store:
+        assert [each.state for each in store.damage.entries] == ["set_aside"]
+
+
 def test_missing_view_without_a_copy_is_named(engine):
     crash(engine)
     (engine / "metadata/default/all_spans.sql").unlink()

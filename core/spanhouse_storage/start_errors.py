@@ -1,0 +1,44 @@
+"""The cause of a failed start of the embedded engine, which prints kilobytes of SQL instead of returning it."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import IO
+
+from spanhouse_storage.errors import StoreError
+
+_STDERR = 2
+_MAX_CAUSE, _MAX_OUTPUT = 160, 1 << 20
+_DEFINITION = re.compile(r"from metadata file (.+?\.sql)")
+
+
+@contextmanager
+def explaining_failure(engine: Path, output: IO[bytes]) -> Iterator[None]:
+    """Hold the standard error back in a file. If the block raises StoreError, summarize it in one line instead."""
+    previous = os.dup(_STDERR)
+    os.dup2(output.fileno(), _STDERR)
+    try:
+        yield
+    except StoreError as error:
+        if b"DB::Exception: " not in (printed := os.pread(output.fileno(), _MAX_OUTPUT, 0)):
+            raise
+        output.truncate(0)
+        raise StoreError(f"cannot open the embedded engine in {engine}: {_summarize(printed)}") from error
+    finally:
+        os.dup2(previous, _STDERR)
+        os.close(previous)
+        with suppress(OSError):
+            os.write(_STDERR, os.pread(output.fileno(), _MAX_OUTPUT, 0))
+
+
+def _summarize(printed: bytes) -> str:
+    text = " ".join(printed.decode(errors="replace").split())
+    cause = re.sub(r" \(in file .+?\.sql\)", "", text.rpartition("DB::Exception: ")[2]).partition(": Cannot ")[0]
+    cause = cause if len(cause) <= _MAX_CAUSE else f"{cause[:_MAX_CAUSE]}…"
+    if definition := _DEFINITION.search(text):
+        return f"the table in {definition[1]} is damaged ({cause}); restore a backup"
+    return cause
