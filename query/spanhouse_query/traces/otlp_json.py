@@ -13,11 +13,18 @@ from spanhouse_query.traces.resources import ResourceGroup, StoredResource
 from spanhouse_query.traces.stored_spans import Event, Link, Scope, StoredSpan, TypedAttributes
 
 Json = dict[str, Any]
+_SPANS_AT_ONCE = 50
 
 
 def encode_json(groups: Sequence[ResourceGroup]) -> bytes:
     """Encode spans as items of the array `resourceSpans` in OTLP/JSON, without the brackets of the array."""
     return orjson.dumps([_resource_spans(*group) for group in groups])[1:-1]
+
+
+def encode_spans(convert: Callable[[StoredSpan], Json], spans: Sequence[StoredSpan]) -> bytes:
+    """Encode spans as JSON, separated by commas. Few at a time, because other threads wait for `orjson`."""
+    batches = (spans[start : start + _SPANS_AT_ONCE] for start in range(0, len(spans), _SPANS_AT_ONCE))
+    return b",".join(orjson.dumps([*map(convert, batch)])[1:-1] for batch in batches)
 
 
 def _resource_spans(resource: StoredResource, scopes: list[tuple[Scope, list[StoredSpan]]]) -> Json:
@@ -30,7 +37,7 @@ def _resource_spans(resource: StoredResource, scopes: list[tuple[Scope, list[Sto
                 "scope": _without_defaults(
                     name=scope.name, version=scope.version, attributes=attribute_list(scope.attributes)
                 ),
-                "spans": [_span(span) for span in spans],
+                "spans": [orjson.Fragment(encode_spans(_span, spans))],
                 **_without_defaults(schemaUrl=scope.schema_url),
             }
             for scope, spans in scopes

@@ -17,7 +17,8 @@ from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.extent import TraceExtent
 
-# Stored bytes of a range. Encoding it needs about twenty times as much memory.
+# Stored bytes of a range, with 100 for the ids and numbers of each span.
+# Encoding it needs about twenty times as much memory.
 RANGE_BYTES = 2 << 20
 # Smaller traces are not split, which saves the query for the sizes of their spans.
 SMALL_TRACE = 2_000
@@ -36,7 +37,7 @@ FROM
         ) AS part
     FROM
     (
-        SELECT ({START}, span_id) AS place, byteSize(name, status_message, attributes, events, links) AS bytes
+        SELECT ({START}, span_id) AS place, 100 + byteSize(name, status_message, attributes, events, links) AS bytes
         FROM all_spans
         WHERE %s
     )

@@ -12,6 +12,7 @@ from operator import attrgetter
 from typing import Any, NamedTuple
 
 import orjson
+from anyio import to_thread
 from spanhouse_storage.span_columns import IMPLAUSIBLE_TIME
 
 from spanhouse_query.filters.literals import KINDS, STATUSES
@@ -126,6 +127,8 @@ _KINDS, _STATUSES = ({name: number for number, name in enumerate(names)} for nam
 _TRACE_ID = slice(2, 34)  # in a line of the result, after ["
 _NO_PARENT = "0" * 16
 _WRAP = 1 << 64
+# Parsing this on the event loop takes a few milliseconds.
+_MAX_BYTES_ON_EVENT_LOOP = 1 << 17
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,6 +169,11 @@ async def read_stored_spans(
         parts = [await _read_lines(context, extent, span_range, ALL_COLUMNS)]
     else:
         parts = await _read_whole_traces(context, extent)
+    is_small = sum(part.nbytes for part in parts) <= _MAX_BYTES_ON_EVENT_LOOP
+    return _parse(parts) if is_small else await to_thread.run_sync(_parse, parts)
+
+
+def _parse(parts: list[_Lines]) -> list[StoredSpan]:
     return sorted((span for part in parts for span in part.parse()), key=attrgetter("start", "span_id"))
 
 

@@ -42,7 +42,7 @@ def _respond(parameters: TraceFileParameters) -> Response:
             raise body_too_large(f"{reason.partition(';')[0]}; split it") from None
         raise invalid_body(reason) from None
     answer = describe_file(request.resource_spans, parameters.trace_id, warning)
-    return Response(answer.model_dump_json(), media_type="application/json")
+    return Response(answer, media_type="application/json")
 
 
 ENDPOINTS = [

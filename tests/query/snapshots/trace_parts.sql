@@ -8,7 +8,7 @@ FROM
         ) AS part
     FROM
     (
-        SELECT ((toUnixTimestamp64Nano(ts) + clock_offset)::UInt64, span_id) AS place, byteSize(name, status_message, attributes, events, links) AS bytes
+        SELECT ((toUnixTimestamp64Nano(ts) + clock_offset)::UInt64, span_id) AS place, 100 + byteSize(name, status_message, attributes, events, links) AS bytes
         FROM all_spans
         WHERE trace_id IN {trace_ids:Array(FixedString(16))}
     )

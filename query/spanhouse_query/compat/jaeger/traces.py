@@ -19,8 +19,8 @@ from spanhouse_query.filters.nested_values import nested_message, plain_value
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.traces.extent import TraceExtent
 from spanhouse_query.traces.merged_spans import read_spans
-from spanhouse_query.traces.otlp import MAX_ON_EVENT_LOOP
-from spanhouse_query.traces.otlp_json import json_double
+from spanhouse_query.traces.otlp import is_small
+from spanhouse_query.traces.otlp_json import encode_spans, json_double
 from spanhouse_query.traces.resources import StoredResource, read_span_resources
 from spanhouse_query.traces.span_ranges import SMALL_TRACE, split_spans
 from spanhouse_query.traces.stored_spans import StoredSpan, TypedAttributes
@@ -44,7 +44,7 @@ async def traces_json(context: RequestContext, traces: Sequence[TraceExtent]) ->
         async for part in split_spans(context.reader, batch):
             spans = sorted(await read_spans(context, batch, part), key=lambda span: order[span.trace_id])
             resources = await read_span_resources(context, spans)
-            if len(spans) <= MAX_ON_EVENT_LOOP:
+            if is_small(spans):
                 yield writer.write(spans, resources)
             else:
                 yield await to_thread.run_sync(writer.write, spans, resources)
@@ -72,7 +72,7 @@ class _TraceWriter:
                 self._trace_id, self._resource_ids = trace_id, set()
             trace_spans = list(group)
             self._resource_ids.update(span.resource_id for span in trace_spans)
-            chunks.append(orjson.dumps([_span(span) for span in trace_spans])[1:-1])
+            chunks.append(encode_spans(_span, trace_spans))
         return b"".join(chunks)
 
     def end_trace(self) -> bytes:

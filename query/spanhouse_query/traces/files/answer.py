@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-import orjson
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, Status
 from pydantic import BaseModel, Field
 
@@ -50,14 +49,16 @@ class TraceFileAnswer(BaseModel):
     warning: str = Field(description="What was invalid and therefore changed or left out, or an empty text.")
 
 
-def describe_file(groups: Iterable[ResourceSpans], trace_id: str | None, warning: str) -> TraceFileAnswer:
-    """List the traces of a file, or select one. Raises Problem (404, 413)."""
+def describe_file(groups: Iterable[ResourceSpans], trace_id: str | None, warning: str) -> bytes:
+    """List the traces of a file, or select one. Return a TraceFileAnswer as JSON. Raises Problem (404, 413)."""
     traces, resources = group_by_trace(groups)
     if trace_id and trace_id not in traces:
         raise not_found(f"the file has no trace {trace_id}")
     selected = [traces[trace_id]] if trace_id else list(traces.values())
-    trace = _describe_trace(selected[0], resources) if len(selected) == 1 else None
-    return TraceFileAnswer(traces=[*map(_summarize, selected)], trace=trace, warning=warning)
+    trace, otlp = _describe_trace(selected[0], resources) if len(selected) == 1 else (None, b"")
+    answer = TraceFileAnswer(traces=[*map(_summarize, selected)], trace=trace, warning=warning)
+    # Parsing and encoding the spans again would keep all other threads waiting. No string can contain this text.
+    return answer.model_dump_json().encode().replace(b'"otlp":{}', b'"otlp":{"resourceSpans":[%b]}' % otlp, 1)
 
 
 def _summarize(trace: Sequence[FileSpan]) -> FileTraceSummary:
@@ -75,12 +76,11 @@ def _summarize(trace: Sequence[FileSpan]) -> FileTraceSummary:
     )
 
 
-def _describe_trace(trace: Sequence[FileSpan], resources: Mapping[int, StoredResource]) -> FileTrace:
+def _describe_trace(trace: Sequence[FileSpan], resources: Mapping[int, StoredResource]) -> tuple[FileTrace, bytes]:
+    """Return a trace with an empty `otlp`, and the items of its `resourceSpans` as JSON."""
     if sum(item.span.ByteSize() for item in trace) > _MAX_TRACE_MIB << 20:
         raise body_too_large(f"the trace has more than {_MAX_TRACE_MIB} MiB as protobuf; import it at /v1/traces")
     spans = merge_traces([span.complete() for span in trace])
-    return FileTrace(
-        columns=to_columns(spans),
-        otlp=orjson.loads(b'{"resourceSpans":[%b]}' % encode_json(group_by_resource(spans, resources))),
-        analysis=TraceFindings(trace_id=spans[0].trace_id, **analyse_tree(tree_of(spans, resources))),
-    )
+    analysis = TraceFindings(trace_id=spans[0].trace_id, **analyse_tree(tree_of(spans, resources)))
+    otlp = encode_json(group_by_resource(spans, resources))
+    return FileTrace(columns=to_columns(spans), otlp={}, analysis=analysis), otlp
