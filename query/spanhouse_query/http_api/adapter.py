@@ -8,6 +8,7 @@ from typing import Any
 from urllib.parse import unquote
 
 import orjson
+from anyio import to_thread
 from spanhouse_access.control import AccessControl
 from spanhouse_storage import Store, StoreError
 from starlette.requests import Request
@@ -78,6 +79,11 @@ class EndpointAdapter:
                 raise invalid_parameter(name, f"{name} is given twice")
             else:
                 values[name] = value
+        return await self._validate(values, now)
+
+    async def _validate(self, values: dict[str, Any], now: int) -> Parameters:
+        if BODY in values:  # it may have thousands of items
+            return await to_thread.run_sync(self._endpoint.validate, values, now)
         return self._endpoint.validate(values, now)
 
     def _error_response(self, problem: Problem, request: Request) -> Response:
@@ -98,7 +104,8 @@ class EndpointAdapter:
         response = await self._operations.run(call, endpoint.permission, parse, endpoint.bound_handler)
         if isinstance(response, Response):
             return response
-        return Response(response.model_dump_json(by_alias=True), media_type="application/json")
+        body = await to_thread.run_sync(lambda: response.model_dump_json(by_alias=True))
+        return Response(body, media_type="application/json")
 
     def _parse_known_parameters(
         self, request: Request, query_parameters: Iterable[tuple[str, str]], now: int

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Annotated, Any, Literal, NamedTuple, cast
 
 import orjson
+from anyio import to_thread
 from pydantic import Field
 
 from spanhouse_query.filters import LOG
@@ -17,7 +18,7 @@ from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.reader import SMALL_READ, Reader
 from spanhouse_query.traces.copies import LOGS
-from spanhouse_query.traces.resources import read_resources
+from spanhouse_query.traces.resources import StoredResource, read_resources
 from spanhouse_query.traces.stored_spans import TypedAttributes
 
 RecordLimit = Annotated[int, Field(ge=1, le=5000, description="Maximum number of records.")]
@@ -126,12 +127,16 @@ async def read_records(
         sql = LOGS.include_copies(sql, where.sql)
     settings = {**(SMALL_READ if is_small else {}), "max_result_bytes": reader.pool.limits.memory // _RESULT_COPIES}
     lines = await reader.json_lines(sql, settings=settings, **where.parameters, limit=limit)
-    return [StoredLog(*orjson.loads(line)) for line in lines]
+    return await to_thread.run_sync(lambda: [StoredLog(*orjson.loads(line)) for line in lines])
 
 
 async def describe_records(context: RequestContext, logs: Sequence[StoredLog]) -> list[LogRecord]:
     """Return stored records in the form of the API, with the attributes of their resources."""
     stored = await read_resources(context, {log.resource_id for log in logs}, LOG.resources)
+    return await to_thread.run_sync(_describe, logs, stored)
+
+
+def _describe(logs: Sequence[StoredLog], stored: dict[int, StoredResource]) -> list[LogRecord]:
     resources = {resource_id: _plain_attributes(resource.attributes) for resource_id, resource in stored.items()}
     return [
         LogRecord.model_construct(

@@ -84,7 +84,8 @@ async def trace_logs(context: RequestContext, parameters: TraceLogsParameters) -
     page = await find_records(
         reader, where, parameters.limit, is_descending=False, after=after, is_small=True, has_copies=has_copies
     )
-    logs = [TraceLogRecord.model_construct(**vars(record)) for record in await describe_records(context, page.logs)]
+    records = await describe_records(context, page.logs)
+    logs = await to_thread.run_sync(lambda: [TraceLogRecord.model_construct(**vars(record)) for record in records])
     if parameters.clocks == "corrected":
         for record, correction in zip(logs, await to_thread.run_sync(_corrections, tree, page.logs), strict=True):
             record.clock_correction_ns = correction

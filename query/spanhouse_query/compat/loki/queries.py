@@ -8,6 +8,7 @@ from typing import Any, Literal
 
 import numpy as np
 import orjson
+from anyio import to_thread
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import SECOND_NS
 
@@ -130,8 +131,9 @@ async def _list_records(context: RequestContext, query: LogQuery, parameters: Lo
     is_descending = parameters.direction.lower() == "backward"
     page = await find_records(context.reader, where, parameters.limit, is_descending=is_descending)
     streams: dict[tuple[tuple[str, str], ...], list[tuple[str, str]]] = {}
-    for log in await describe_records(context, page.logs):
-        streams.setdefault(tuple(record_labels(log).items()), []).append((log.time, log.body))
+    logs = await describe_records(context, page.logs)
+    for log, labels in zip(logs, await to_thread.run_sync(lambda: [*map(record_labels, logs)]), strict=True):
+        streams.setdefault(tuple(labels.items()), []).append((log.time, log.body))
     result = [{"stream": dict(labels), "values": values} for labels, values in streams.items()]
     warnings = ["query_timeout ended the search before the end of the time range"] * page.is_late
     return LokiAnswer(data={"resultType": "streams", "result": result}, warnings=warnings + _damage_warnings(context))

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
+from anyio import to_thread
 from spanhouse_storage.metric_units import REMOTE_WRITE
 
 from spanhouse_query.metrics.clickhouse.catalogue import NamedPart
@@ -59,13 +60,14 @@ async def select_series(search: SeriesSearch, selector: Selector, parts: Sequenc
     for named_parts, ids in series_ids:
         stored_series = await read_stored_series(reader, ids.ids.tolist())
         has_all_metadata &= len(stored_series) == len(ids.ids)  # another replica may have answered
-        candidates += _candidates(named_parts, stored_series, selector, replicated_jobs)
+        candidates += await to_thread.run_sync(_candidates, named_parts, stored_series, selector, replicated_jobs)
     if labels:
-        candidates = [_add_resource_labels(candidate, labels) for candidate in candidates]
+        candidates = await to_thread.run_sync(lambda: [_add_resource_labels(item, labels) for item in candidates])
     infos = [CandidateSeries(info, {}, identity(info.labels)) for info in target_infos]
     # Prometheus may have sent the same `target_info`.
     stored = {candidate.identity for candidate in candidates} if infos else set()
-    series = _merge_duplicates([*candidates, *(info for info in infos if info.identity not in stored)])
+    others = [info for info in infos if info.identity not in stored]
+    series = await to_thread.run_sync(_merge_duplicates, candidates + others)
     selection = Selection(series, selector.point_matchers, is_complete and not infos)
     if not infos and has_all_metadata and all(candidate.series.resource for candidate in candidates):
         cache.put(key, selection)

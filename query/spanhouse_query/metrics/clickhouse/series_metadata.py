@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import Any
 from weakref import WeakKeyDictionary
 
+from anyio import to_thread
 from spanhouse_storage import Store
 from spanhouse_storage.metric_units import UNTRANSLATED
 
@@ -121,15 +123,17 @@ async def read_stored_series(reader: Reader, ids: Sequence[int]) -> list[StoredS
     missing = [series_id for series_id in ids if series_id not in series]
     for first in range(0, len(missing), _BATCH_SIZE):
         rows = await reader.rows(_SERIES, ids=missing[first : first + _BATCH_SIZE])
-        batch = [
-            StoredSeries(row["id"], metric_of(row), row["scope"], row["attributes"], row["resource"]) for row in rows
-        ]
+        batch = await to_thread.run_sync(_parse_rows, rows)
         series |= {s.id: s for s in batch}
         if len(cache) + len(batch) > _CACHE_SIZE:
             cache.clear()
         # A resource is stored shortly after its first series. Until then the metadata is incomplete.
         cache |= {(tenant, s.id): s for s in batch if s.resource}
     return [series[series_id] for series_id in ids if series_id in series]
+
+
+def _parse_rows(rows: Sequence[Mapping[str, Any]]) -> list[StoredSeries]:
+    return [StoredSeries(row["id"], metric_of(row), row["scope"], row["attributes"], row["resource"]) for row in rows]
 
 
 def _drop_empty(attributes: Mapping[str, str]) -> dict[str, str]:
