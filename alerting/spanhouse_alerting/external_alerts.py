@@ -67,7 +67,7 @@ def merge_external_alerts(
             alert = resolve(alert, max(alert.ends_at, alert.active_at), "recovered" if is_reported else "expired")
         if alert.is_flapping:
             alert = calm_down(alert, now)
-        if alert != alerts.get(key):
+        if alert is not (previous := alerts.get(key)) and alert != previous:
             changes.append(alert)
     return changes
 
@@ -84,10 +84,9 @@ def _merge(external: ExternalAlert, alert: Alert | None, now: int, severities: M
         alert = fire(begin(alert, Alert(labels=external.labels, state="pending", active_at=start)), start)
     elif alert.group:
         return None
-    return replace(
-        alert,
-        severity=severity_of(external.labels, severities),
-        annotations=external.annotations,
-        generator_url=external.generator_url,
-        ends_at=external.ends_at,
-    )
+    severity, annotations, url = severity_of(external.labels, severities), external.annotations, external.generator_url
+    # Every round merges all alerts, and a copy takes most of the time.
+    current = alert.severity, alert.annotations, alert.generator_url, alert.ends_at
+    if current == (severity, annotations, url, external.ends_at):
+        return alert
+    return replace(alert, severity=severity, annotations=annotations, generator_url=url, ends_at=external.ends_at)

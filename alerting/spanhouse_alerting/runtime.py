@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
+from typing import TypeVar
 
 from spanhouse_query import QueryConfig
 from spanhouse_query.store_access.query_cache import QueryCache
@@ -23,9 +24,12 @@ from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.files.stored_receiver import StoredReceiver
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.rules.overrides import RuleOverride, apply_overrides
+from spanhouse_alerting.snapshots import Snapshot, SnapshotThread
 from spanhouse_alerting.standby.member import GroupMember
 from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.stored_receivers import add_receivers
+
+T = TypeVar("T")
 
 _EVALUATING_TENANTS = 2
 # A request is given up when the lease ends, so none begins shortly before that.
@@ -68,6 +72,7 @@ class Runtime:
     query_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_EVALUATING_TENANTS))
     examination_slot: asyncio.Lock = field(default_factory=asyncio.Lock)
     retry_slot: asyncio.Lock = field(default_factory=asyncio.Lock)
+    _thread: SnapshotThread = field(init=False, default_factory=SnapshotThread)
     _rule_pool: QueryPool | None = field(init=False, default=None)
     _configs: dict[str, tuple[object, TenantConfig]] = field(init=False, default_factory=dict)
 
@@ -90,6 +95,11 @@ class Runtime:
     @property
     def may_send(self) -> bool:
         return self.sending_seconds >= _MIN_LEASE_SECONDS
+
+    async def compute(self, tenant: str, function: Callable[[Snapshot], T]) -> T:
+        """Call a function with a snapshot of a tenant, outside the event loop."""
+        state = self.journal.states.get(tenant) or TenantState()
+        return await self._thread.run(function, state, self.config(tenant).router, self.options.clock())
 
     def queries(self, tenant: str) -> TenantQueries:
         return TenantQueries(self.store, tenant, self.options.query, self.cache)

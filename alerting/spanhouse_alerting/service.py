@@ -83,7 +83,10 @@ class AlertingStatus:
 
 
 class Alerting:
-    """Alerting in one process. All methods must be called in the same event loop."""
+    """Alerting in one process. All methods must be called in the same event loop.
+
+    compute: see `Runtime.compute`. Work that grows with the number of alerts belongs there.
+    """
 
     def __init__(self, store: Store, options: AlertingOptions, registry: CollectorRegistry) -> None:
         self.clock = options.clock
@@ -101,6 +104,7 @@ class Alerting:
         self._configuration = options.configuration
         self._outage = outage = StoreOutage(options)
         self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry), lambda: bool(outage.error))
+        self.compute = self._runtime.compute
         self._shared_changes = SharedChanges(options.member) if options.member else None
         self._missing_primary = MissingPrimary(options, options.member) if options.member else None
         self._shard_error: ShardUnavailable | None = None

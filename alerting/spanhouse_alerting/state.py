@@ -52,11 +52,32 @@ class TenantState:
 
     def apply(self, records: Iterable[Record]) -> None:
         for record in records:
-            table, key = self._tables[record.kind], record.key
-            for index in table.indexes.values():
-                index.update(table.records.get(key), record)
-            table.records[key] = record
-            self.revision += 1
+            self.put(record.key, record)
+
+    def put(self, key: str, record: Record) -> None:
+        """Apply a record whose key is known. The key of an alert is a hash, which takes most of the time."""
+        table = self._tables[record.kind]
+        for index in table.indexes.values():
+            index.update(table.records.get(key), record)
+        table.records[key] = record
+        self.revision += 1
+
+    def copy(self) -> TenantState:
+        """Return the same records without indexes, for another thread."""
+        copy = TenantState()
+        copy._tables.update({kind: _Table(dict(table.records)) for kind, table in list(self._tables.items())})
+        return copy
+
+    def take_indexes(self, other: TenantState) -> None:
+        """Move the indexes of another copy here, and update them with the records that differ."""
+        for kind, source in list(other._tables.items()):
+            if source.indexes:
+                table = self._tables[kind]
+                table.indexes, source.indexes = source.indexes, {}
+                for key in source.records | table.records:
+                    if (previous := source.records.get(key)) is not (record := table.records.get(key)):
+                        for index in table.indexes.values():
+                            index.update(previous, record)
 
     def updated(self, records: Collection[Record]) -> TenantState:
         """Return a view, only for reading, with changes that are not committed yet. It shares all other kinds."""

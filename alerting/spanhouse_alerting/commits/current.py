@@ -5,7 +5,7 @@ from __future__ import annotations
 import heapq
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from spanhouse_alerting.commits.notification_parts import join_notification, split_notification
 from spanhouse_alerting.notification import Notification
@@ -17,7 +17,7 @@ NEVER = 2**63 - 1
 _REMEMBER_EXPIRED = 86_400_000
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Version:
     """A version of a record. It replaces those with a smaller `(number, batch)`.
 
@@ -28,11 +28,13 @@ class Version:
     record: Record
     number: int
     batch: int
+    key: str = field(init=False)
+    expires_at: int = field(init=False)
 
-    @property
-    def expires_at(self) -> int:
+    def __post_init__(self) -> None:
+        # Versions are created in worker threads, and applied on the event loop.
         expires_at = self.record.expires_at
-        return NEVER if expires_at is None else max(0, min(expires_at, NEVER))
+        self.key, self.expires_at = self.record.key, NEVER if expires_at is None else max(0, min(expires_at, NEVER))
 
 
 class CurrentRecords:
@@ -49,7 +51,7 @@ class CurrentRecords:
         records = {(tenant, record.kind, record.key): record for tenant in changes for record in changes[tenant]}
         for (tenant, _, _), record in list(records.items()):
             if isinstance(record, Notification):
-                parts = split_notification(record, self.states[tenant])
+                parts = split_notification(record, self.states.get(tenant) or TenantState())
                 records |= {(tenant, part.kind, part.key): part for part in parts}
         timed = [
             (change.at, tenant, change.record) if isinstance(change, PastVersion) else (NEVER, tenant, change)
@@ -69,14 +71,14 @@ class CurrentRecords:
         tenants = set()
         # Notifications come last, because they need their parts.
         for version in sorted(versions, key=lambda version: version.record.kind == Notification.kind):
-            identity = (version.tenant, version.record.kind, version.record.key)
+            identity = (version.tenant, version.record.kind, version.key)
             order = (version.number, version.batch, version.expires_at)
             if order > self._orders.get(identity, ()):
                 self._orders[identity] = order
                 state, record = self.states[version.tenant], version.record
                 if isinstance(record, Notification) and record.outcome == "due" and record.omitted_alerts:
                     record = join_notification(record, state)
-                state.apply([record])
+                state.put(version.key, record)
                 tenants.add(version.tenant)
                 if order[2] != NEVER:
                     heapq.heappush(self._expiries, (order[2], version.tenant))

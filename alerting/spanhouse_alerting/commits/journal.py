@@ -13,7 +13,7 @@ from spanhouse_storage import QueryLimits, Store, StoreUnavailable
 from spanhouse_storage.leases import Epoch, Lease, new_claim_id
 
 from spanhouse_alerting.commits.clean_up import confirm_and_retire, delete_invalid_changes
-from spanhouse_alerting.commits.current import CurrentRecords
+from spanhouse_alerting.commits.current import CurrentRecords, Version
 from spanhouse_alerting.commits.encoding import RecordDecoder
 from spanhouse_alerting.commits.history import read_history
 from spanhouse_alerting.commits.tables import LEASE, Tables
@@ -147,7 +147,7 @@ class Journal:
         async with self._lock:
             await self._follow()  # the new versions must be greater than all stored ones
             batch, now = new_claim_id(), self._clock()
-            versions = self._current.next_versions({tenant: records}, batch, now)
+            versions = await self._next_versions({tenant: records}, batch, now)
             self._is_in_doubt = True
             await self._tables.insert(versions, now)
             self._is_in_doubt = False
@@ -190,7 +190,7 @@ class Journal:
         if not self._is_caught_up:
             raise StoreUnavailable("the previous commit of alerting is not visible yet; a replica may lag")
         claim, number, now = new_claim_id(), self._applied.number + 1, self._clock()
-        versions = self._current.next_versions(changes, claim, now)
+        versions = await self._next_versions(changes, claim, now)
         if self._is_only_process and not versions and note == self.note:
             return True
         self._is_in_doubt = True
@@ -202,6 +202,10 @@ class Journal:
         self._applied = Epoch(number, note=note)
         self._current.apply(versions)
         return True
+
+    async def _next_versions(self, changes: Mapping[str, Sequence[Record]], batch: int, now: int) -> list[Version]:
+        """Create versions in a worker thread. The caller holds the lock, so no record changes meanwhile."""
+        return await anyio.to_thread.run_sync(self._current.next_versions, changes, batch, now) if changes else []
 
     async def _follow(self) -> None:
         if self._is_only_process and not self._is_in_doubt:

@@ -94,7 +94,7 @@ def _encode(versions: Sequence[Version], at: int, epoch: int) -> tuple[list[str]
         {
             "tenant": version.tenant,
             "kind": version.record.kind,
-            "key": encode_key(version.record.key),
+            "key": encode_key(version.key),
             "body": encode_record(version.record),
             "at": min(version.number, at),
             "expires_at": version.expires_at,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Self
 
+from anyio import to_thread
 from pydantic import AfterValidator, Field, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_query.http_api.answers import Limit, list_meta
@@ -19,6 +20,7 @@ from spanhouse_alerting.http_api.listing import MAX_VERSIONS, ListParameters, li
 from spanhouse_alerting.incidents.incident import nodes_of
 from spanhouse_alerting.routing.matchers import matches, parse_matchers
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.snapshots import Snapshot
 
 _ORDER_OF_STATES = ("firing", "pending", "resolved")
 
@@ -48,7 +50,7 @@ class AlertsParameters(ListParameters):
 async def list_alerts(alerting: Alerting, context: RequestContext, parameters: AlertsParameters) -> AlertsAnswer:
     tenant, now, matchers = context.reader.tenant, alerting.clock(), parse_matchers(parameters.filter)
     at = now if parameters.at is None else min(now, parameters.at // MILLISECOND_NS)
-    acknowledgements = alerting.state(tenant)[Acknowledgement]
+    acknowledgements = dict(alerting.state(tenant)[Acknowledgement])
 
     def includes(alert: Alert) -> bool:
         return (
@@ -62,11 +64,15 @@ async def list_alerts(alerting: Alerting, context: RequestContext, parameters: A
         versions = await alerting.journal.history(tenant, Alert, at, at, limit=MAX_VERSIONS)
         acks = await alerting.journal.history(tenant, Acknowledgement, at, at, limit=MAX_VERSIONS)
         acknowledgements = {ack.key: ack for _, ack in acks}
-        selected = sorted(filter(includes, {alert.key: alert for _, alert in versions}.values()), key=alert_order)
-        return AlertsAnswer(
-            alerts=[alert_answer(alert, acknowledgements, at) for alert in selected[: parameters.limit]],
-            meta=list_meta(selected, parameters.limit, is_incomplete=len(versions) >= MAX_VERSIONS),
-        )
+
+        def describe_past() -> AlertsAnswer:
+            selected = sorted(filter(includes, {alert.key: alert for _, alert in versions}.values()), key=alert_order)
+            return AlertsAnswer(
+                alerts=[alert_answer(alert, acknowledgements, at) for alert in selected[: parameters.limit]],
+                meta=list_meta(selected, parameters.limit, is_incomplete=len(versions) >= MAX_VERSIONS),
+            )
+
+        return await to_thread.run_sync(describe_past)
     alerts, meta = await list_records(
         alerting,
         tenant,
@@ -77,19 +83,20 @@ async def list_alerts(alerting: Alerting, context: RequestContext, parameters: A
         order=alert_order,
         identity=lambda alert: (alert.key, alert.active_at),
     )
-    return AlertsAnswer(alerts=[current_alert_answer(alerting, tenant, alert) for alert in alerts], meta=meta)
+    answers = await alerting.compute(tenant, lambda snapshot: [current_alert_answer(snapshot, a) for a in alerts])
+    return AlertsAnswer(alerts=answers, meta=meta)
 
 
 def alert_order(alert: Alert) -> tuple[int, int, int, str]:
     return _ORDER_OF_STATES.index(alert.state), -SEVERITIES.index(alert.severity), -alert.active_at, alert.name
 
 
-def current_alert_answer(alerting: Alerting, tenant: str, alert: Alert) -> AlertAnswer:
+def current_alert_answer(snapshot: Snapshot, alert: Alert) -> AlertAnswer:
     """Describe an alert, with what suppresses its notifications now."""
-    state, now = alerting.state(tenant), alerting.clock()
+    state, now = snapshot.state, snapshot.now
     answer = alert_answer(alert, state[Acknowledgement], now)
     if alert.state != "resolved":
-        suppression = alerting.config(tenant).router.suppression(alert, state, now)
+        suppression = snapshot.router.suppression(alert, state, now)
         answer.silenced_by = list(suppression.silenced_by)
         answer.inhibited_by = list(suppression.inhibited_by)
         answer.muted_by = list(suppression.muted_by)

@@ -8,20 +8,20 @@ from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, SilencedA
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.routing.silence_index import SilenceIndex
-from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.snapshots import Snapshot
 
 
-def find_acknowledged(alerting: Alerting, tenant: str, incident: Incident) -> AcknowledgementAnswer | None:
-    acknowledgement = alerting.state(tenant)[Acknowledgement].get(incident.id)
-    if acknowledgement is None or acknowledgement.until <= alerting.clock():
+def find_acknowledged(snapshot: Snapshot, incident: Incident) -> AcknowledgementAnswer | None:
+    acknowledgement = snapshot.state[Acknowledgement].get(incident.id)
+    if acknowledgement is None or acknowledgement.until <= snapshot.now:
         return None
     return AcknowledgementAnswer.model_validate(acknowledgement)
 
 
-def find_silenced(alerting: Alerting, tenant: str, incident: Incident) -> SilencedAnswer | None:
+def find_silenced(snapshot: Snapshot, incident: Incident) -> SilencedAnswer | None:
     """Return the silences of an open incident if they cover all firing alerts. While none fires, all alerts count."""
-    state, router = alerting.state(tenant), alerting.config(tenant).router
-    index = SilenceIndex.at(state, alerting.clock())
+    state, router = snapshot.state, snapshot.router
+    index = SilenceIndex.at(state, snapshot.now)
     if incident.ended_at is not None or not index.active:
         return None
     alerts = [alert for key in incident.alerts if (alert := state[Alert].get(key)) and alert.incident == incident.id]

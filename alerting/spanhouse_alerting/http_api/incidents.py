@@ -28,6 +28,7 @@ from spanhouse_alerting.incidents.examination import next_examination
 from spanhouse_alerting.incidents.incident import Cause, Incident
 from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.snapshots import Snapshot
 
 _MAX_ALERTS = 1000
 _RECURRENCE_WINDOW = 86_400_000
@@ -50,7 +51,8 @@ async def list_incidents(alerting: Alerting, context: RequestContext, parameters
         includes=lambda incident: not incident.merged_into,
         order=_incident_order,
     )
-    return IncidentsAnswer(incidents=[_incident_answer(alerting, tenant, item) for item in incidents], meta=meta)
+    answers = await alerting.compute(tenant, lambda snapshot: [_incident_answer(snapshot, item) for item in incidents])
+    return IncidentsAnswer(incidents=answers, meta=meta)
 
 
 async def get_incident(
@@ -68,30 +70,35 @@ async def get_incident(
     alert_versions = await history(tenant, Alert, *period, keys=keys, limit=MAX_VERSIONS)
     acks = await history(tenant, Acknowledgement, *period, keys=[incident.id, *keys], limit=MAX_VERSIONS)
     messages = await history(tenant, Notification, *period, limit=_MAX_NOTIFICATION_VERSIONS)
+    earlier = await _read_earlier(alerting, tenant, incident)
 
-    alerts = [*(alert for _, alert in alert_versions), *(state[Alert][key] for key in keys if key in state[Alert])]
-    episodes = {(alert.key, alert.fired_at): alert for alert in alerts if alert.incident == incident.id}.values()
-    notifications = {
-        notification.key: notification
-        for notification in (*(notification for _, notification in messages), *state[Notification].values())
-        if incident.id in notification.incidents
-    }.values()
-    events = [
-        *_incident_events(incident, versions),
-        *_alert_events(episodes),
-        *_other_events((ack for _, ack in acks), notifications),
-    ]
-    latest = sorted({alert.key: alert for alert in episodes}.values(), key=alert_order)
-    return IncidentDetailsAnswer(
-        incident=_incident_answer(alerting, tenant, incident),
-        alerts=[current_alert_answer(alerting, tenant, alert) for alert in latest],
-        history=sorted(events, key=lambda event: event.at),
-        earlier=[_incident_answer(alerting, tenant, item) for item in await _read_earlier(alerting, tenant, incident)],
-        notifications=[notification_answer(notification) for notification in notifications],
-        truncated=len(incident.alerts) > _MAX_ALERTS
-        or max(len(versions), len(alert_versions)) >= MAX_VERSIONS
-        or len(messages) >= _MAX_NOTIFICATION_VERSIONS,
-    )
+    def describe(snapshot: Snapshot) -> IncidentDetailsAnswer:
+        state = snapshot.state
+        alerts = [*(alert for _, alert in alert_versions), *(state[Alert][key] for key in keys if key in state[Alert])]
+        episodes = {(alert.key, alert.fired_at): alert for alert in alerts if alert.incident == incident.id}.values()
+        notifications = {
+            notification.key: notification
+            for notification in (*(notification for _, notification in messages), *state[Notification].values())
+            if incident.id in notification.incidents
+        }.values()
+        events = [
+            *_incident_events(incident, versions),
+            *_alert_events(episodes),
+            *_other_events((ack for _, ack in acks), notifications),
+        ]
+        latest = sorted({alert.key: alert for alert in episodes}.values(), key=alert_order)
+        return IncidentDetailsAnswer(
+            incident=_incident_answer(snapshot, incident),
+            alerts=[current_alert_answer(snapshot, alert) for alert in latest],
+            history=sorted(events, key=lambda event: event.at),
+            earlier=[_incident_answer(snapshot, item) for item in earlier],
+            notifications=[notification_answer(notification) for notification in notifications],
+            truncated=len(incident.alerts) > _MAX_ALERTS
+            or max(len(versions), len(alert_versions)) >= MAX_VERSIONS
+            or len(messages) >= _MAX_NOTIFICATION_VERSIONS,
+        )
+
+    return await alerting.compute(tenant, describe)
 
 
 def find_open_incident(alerting: Alerting, tenant: str, incident_id: str, verb: str) -> Incident:
@@ -123,8 +130,8 @@ def _incident_order(incident: Incident) -> tuple[int, int]:
     return -SEVERITIES.index(incident.severity) if incident.ended_at is None else 1, -incident.started_at
 
 
-def _incident_answer(alerting: Alerting, tenant: str, incident: Incident) -> IncidentAnswer:
-    acknowledgement = find_acknowledged(alerting, tenant, incident)
+def _incident_answer(snapshot: Snapshot, incident: Incident) -> IncidentAnswer:
+    acknowledgement = find_acknowledged(snapshot, incident)
     return IncidentAnswer(
         id=incident.id,
         status="acknowledged" if acknowledgement and incident.ended_at is None else incident.status,
@@ -136,7 +143,7 @@ def _incident_answer(alerting: Alerting, tenant: str, incident: Incident) -> Inc
         alerts=len(incident.alerts),
         services=list(incident.services),
         acknowledged=acknowledgement,
-        silenced=find_silenced(alerting, tenant, incident),
+        silenced=find_silenced(snapshot, incident),
         cause=_cause_answer(incident.cause) if incident.cause else None,
         analysis=AnalysisAnswer(
             pending=incident.awaits_examination,

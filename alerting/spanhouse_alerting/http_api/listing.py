@@ -6,6 +6,7 @@ from collections.abc import Callable, Hashable
 from operator import attrgetter
 from typing import Self, TypeVar
 
+from anyio import to_thread
 from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_query.http_api.answers import Limit, ListMeta, list_meta
@@ -56,7 +57,7 @@ async def list_records(
 ) -> tuple[list[R], ListMeta]:
     """Return the first of the current records, or of those in the time range.
 
-    identity: of the versions that have the same one, only the last counts.
+    identity: of the versions that have the same one, only the last counts. A worker thread calls the functions.
     """
     versions: list[tuple[int, R]] = []
     if parameters.from_ is not None:
@@ -64,7 +65,11 @@ async def list_records(
         since = parameters.from_ // MILLISECOND_NS
         versions = await alerting.journal.history(tenant, record_type, since, until, limit=MAX_VERSIONS)
     records = (*(record for _, record in versions), *alerting.state(tenant)[record_type].values())
-    latest = {identity(record): record for record in records}.values()
-    selected = sorted((item for item in latest if parameters.overlaps(*period(item)) and includes(item)), key=order)
+
+    def select() -> list[R]:
+        latest = {identity(record): record for record in records}.values()
+        return sorted((item for item in latest if parameters.overlaps(*period(item)) and includes(item)), key=order)
+
+    selected = await to_thread.run_sync(select)
     meta = list_meta(selected, parameters.limit, is_incomplete=len(versions) >= MAX_VERSIONS)
     return selected[: parameters.limit], meta

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from anyio import to_thread
 from pydantic import Field
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters
@@ -43,8 +44,9 @@ async def list_notifications(
         ),
         order=lambda item: (not failed_attempts(item), -item.created_at),
     )
+    reason = alerting.standby_reason()
     return NotificationsAnswer(
-        notifications=[notification_answer(notification, alerting.standby_reason()) for notification in notifications],
+        notifications=await to_thread.run_sync(lambda: [notification_answer(item, reason) for item in notifications]),
         receivers=list(alerting.config(tenant).alertmanager_file.receivers_by_name),
         meta=meta,
     )

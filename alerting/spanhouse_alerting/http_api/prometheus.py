@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, Literal
 
 import orjson
+from anyio import to_thread
 from pydantic import Field
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters
@@ -37,6 +39,11 @@ async def prometheus_rules(
     alerting: Alerting, context: RequestContext, parameters: PrometheusRulesParameters
 ) -> Response:
     tenant = context.reader.tenant
+    states = list(group_states(alerting, tenant, alerting.rule_groups(tenant)))
+    return await to_thread.run_sync(_describe_groups, states, parameters)
+
+
+def _describe_groups(states: Iterable[GroupState], parameters: PrometheusRulesParameters) -> Response:
     groups = [
         {
             "name": state.group.name,
@@ -47,7 +54,7 @@ async def prometheus_rules(
             "evaluationTime": state.status.duration / 1000 if state.status else 0,
             "lastEvaluation": _last_evaluation(state),
         }
-        for state in group_states(alerting, tenant, alerting.rule_groups(tenant))
+        for state in states
         if (rules := [_rule(state, rule, parameters) for rule in state.rules if parameters.includes(state, rule)])
     ]
     return _success({"groups": groups})
@@ -55,7 +62,8 @@ async def prometheus_rules(
 
 async def prometheus_alerts(alerting: Alerting, context: RequestContext, parameters: NoParameters) -> Response:
     alerts = alerting.state(context.reader.tenant)[Alert].values()
-    return _success({"alerts": [_alert(alert) for alert in alerts if alert.group and alert.state != "resolved"]})
+    active = [alert for alert in alerts if alert.group and alert.state != "resolved"]
+    return await to_thread.run_sync(lambda: _success({"alerts": [*map(_alert, active)]}))
 
 
 def _rule(group: GroupState, state: RuleState, parameters: PrometheusRulesParameters) -> dict[str, Any]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 import xxhash
@@ -23,6 +24,7 @@ from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.snapshots import Snapshot
 from spanhouse_alerting.state import TenantState
 
 
@@ -53,22 +55,28 @@ class AlertingSource:
 
 async def alerts_summary(alerting: Alerting, context: RequestContext, parameters: NoParameters) -> SummaryAnswer:
     tenant = context.reader.tenant
-    state = alerting.state(tenant)
+    return await alerting.compute(
+        tenant, partial(_summarize, _health(alerting, tenant), context.may(Action.ACKNOWLEDGE))
+    )
+
+
+def _summarize(health: HealthAnswer, can_write: bool, snapshot: Snapshot) -> SummaryAnswer:
+    state = snapshot.state
     incidents = [incident for incident in state[Incident].values() if incident.ended_at is None]
     unhandled = [
         incident
         for incident in incidents
-        if not (find_acknowledged(alerting, tenant, incident) or find_silenced(alerting, tenant, incident))
+        if not (find_acknowledged(snapshot, incident) or find_silenced(snapshot, incident))
     ]
     firing = [alert for alert in state[Alert].values() if alert.state == "firing"]
     firing.sort(key=lambda alert: SEVERITIES.index(alert.severity))  # so that the highest one of a node counts
     return SummaryAnswer(
-        **dict(_health(alerting, tenant)),
+        **dict(health),
         incidents=_count_by_severity(incidents),
         unhandled=_count_by_severity(unhandled),
         firing=len(firing),
         nodes={node: alert.severity for alert in firing for node in nodes_of(alert.labels)},
-        can_write=context.may(Action.ACKNOWLEDGE),
+        can_write=can_write,
         changed=_latest_change(state),
     )
 

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
 
+from anyio import to_thread
 from spanhouse_query.explain.explanation import explain
 from spanhouse_query.explain.first_data import explain_with_any_baseline
 from spanhouse_query.explain.question import Question
@@ -53,7 +54,7 @@ async def find_cause(
     callers = Reachability((server, client) for client, server in graph.first_calls)
     services = _select_services(nodes, graph, other_nodes)
     cause = await _explain_alerts(context, alerts, period, services) if services else None
-    if (cause := cause or guess_cause(alerts, graph)) is None:
+    if (cause := cause or await to_thread.run_sync(guess_cause, alerts, graph)) is None:
         return None
     affected = sorted(callers.called_by([cause.node]) - {cause.node}, key=lambda node: (node not in nodes, node))
     nodes.update(candidate.node for candidate in cause.candidates)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from anyio import to_thread
 from spanhouse_query.tenant_queries import TenantQueries
 
 from spanhouse_alerting.alert import Alert
@@ -44,7 +45,30 @@ async def correlate(
 
     Only new alerts cause queries. If these fail or take more than `query_seconds`, alerts are grouped by their labels
     alone. The next examination then merges the incidents that turn out to be connected.
+
+    Worker threads read the state, so it must not change meanwhile.
     """
+    if not (state[Alert] or state[Incident] or state[IncidentRequest]):
+        return []
+    cases, records, graph = await to_thread.run_sync(_update_cases, state, now, examinations)
+    new_cases = await to_thread.run_sync(_open_cases, cases, state, now)
+    cases |= {case.incident.id: case for case in new_cases}
+    if any(case.incident.services for case in new_cases):
+        try:
+            period = await to_thread.run_sync(recent_period, list(cases.values()), now)
+            with limited_queries(queries, now, query_seconds) as context:
+                graph = await read_call_graph(context, period)
+        except Exception as error:  # an alert matters more than its explanation
+            log_failure(queries.tenant, error)
+    if new_cases or graph:
+        await to_thread.run_sync(_merge, list(cases.values()), graph or CallGraph(), state, now)
+    return records + await to_thread.run_sync(_collect_changes, cases, graph, state, now)
+
+
+def _update_cases(
+    state: TenantState, now: int, examinations: Sequence[Examination]
+) -> tuple[dict[str, Case], list[Record], CallGraph | None]:
+    """Apply examinations and requests. Return the cases, the other records that change, and the latest graph."""
     cases, records = collect_cases(state), list[Record]()
     graph = None
     for examination in examinations:
@@ -55,16 +79,11 @@ async def correlate(
     requests = [request for request in state[IncidentRequest].values() if request.done_at is None]
     for request in sorted(requests, key=lambda request: (request.at, request.id)):
         records += apply_request(request, cases, state, now)
-    new_cases = _open_cases(cases, state, now)
-    cases |= {case.incident.id: case for case in new_cases}
-    if any(case.incident.services for case in new_cases):
-        try:
-            with limited_queries(queries, now, query_seconds) as context:
-                graph = await read_call_graph(context, recent_period(list(cases.values()), now))
-        except Exception as error:  # an alert matters more than its explanation
-            log_failure(queries.tenant, error)
-    if new_cases or graph:
-        _merge(list(cases.values()), graph or CallGraph(), state, now)
+    return cases, records, graph
+
+
+def _collect_changes(cases: dict[str, Case], graph: CallGraph | None, state: TenantState, now: int) -> list[Record]:
+    records: list[Record] = []
     for key, case in cases.items():
         if case.has_changed and case.alerts:
             _describe(case, graph, now)

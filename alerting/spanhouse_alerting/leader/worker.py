@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import partial
+from typing import TypeVar
 
+from anyio import to_thread
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import ShardUnavailable
 from spanhouse_storage.tenant import OWN_TENANT
@@ -31,9 +33,11 @@ from spanhouse_alerting.runtime import Runtime
 from spanhouse_alerting.state import TenantState
 
 logger = logging.getLogger("spanhouse.alerts")
+T = TypeVar("T")
 
 _MAX_PAUSE = 5000
 _MIN_PAUSE = 100
+_LOGGED_AT_ONCE = 200
 CAUSE_WAIT = 5000
 """How long after an alert has joined an incident its notification waits for the cause, if `group_wait` is shorter."""
 
@@ -77,9 +81,9 @@ class TenantWorker:
             tasks.create_task(job("send requests", self._send_requests).repeat(seconds, delay=seconds))
             while True:
                 self._awake.clear()
-                is_done = await evaluation.attempt()
+                pause = await self._pause() if await evaluation.attempt() else _MAX_PAUSE
                 with suppress(TimeoutError):
-                    async with asyncio.timeout((self._pause() if is_done else _MAX_PAUSE) / 1000):
+                    async with asyncio.timeout(pause / 1000):
                         await self._awake.wait()
 
     async def step(self) -> None:
@@ -107,12 +111,15 @@ class TenantWorker:
                     changes = await self.evaluator.evaluate(groups, self._state, now, config.evaluation)
                 except ShardUnavailable as error:  # notifications and alerts of other programs need no shard
                     changes, shard_error = [], error
-                changes += merge_external_alerts(self._state.updated(changes), now, config.evaluation.severities)
+                severities = config.evaluation.severities
+                changes += await self._compute(changes, lambda state: merge_external_alerts(state, now, severities))
                 changes += await self._correlate(changes, now)
             await self._await_causes(changes, now)
             async with self.outbox.lock:
                 if not config.settings.alertmanagers:
-                    changes += dispatch(config.router, self._state.updated(changes), now, self._tenant)
+                    changes += await self._compute(
+                        changes, partial(dispatch, config.router, now=now, tenant=self._tenant)
+                    )
                 await self._commit(changes)
             self.outbox.wake()
             if shard_error:
@@ -122,28 +129,38 @@ class TenantWorker:
             raise
         self._has_advanced = True
 
+    async def _compute(self, changes: Sequence[Record], function: Callable[[TenantState], T]) -> T:
+        """Call a function outside the event loop, with a copy of the state that has the uncommitted changes.
+
+        What users store meanwhile starts another round.
+        """
+        return await self._runtime.compute(
+            self._tenant, lambda snapshot: function(snapshot.state.updated(changes) if changes else snapshot.state)
+        )
+
     async def _correlate(self, changes: Sequence[Record], now: int) -> list[Record]:
-        records = await correlate(self._queries, self._state.updated(changes), now, self._examiner.take_results())
-        self._examiner.start_due(self._state.updated([*changes, *records]), now)
+        state = await to_thread.run_sync(self._state.copy().updated, changes) if changes else self._state.copy()
+        records = await correlate(self._queries, state, now, self._examiner.take_results())
+        self._examiner.start_due(await to_thread.run_sync(state.updated, records) if records else state, now)
         return records
 
     async def _await_causes(self, changes: list[Record], now: int) -> None:
         """Add the causes that arrive in time for the notifications that are due. Nothing waits for a retry."""
-        start = time.monotonic()
-        while (deadline := self._cause_deadline(self._state.updated(changes), now)) is not None:
+        start, config = time.monotonic(), self._config
+        while (deadline := await self._compute(changes, partial(self._cause_deadline, config, now))) is not None:
             if not await self._examiner.wait((deadline - now) / 1000 - (time.monotonic() - start)):
                 return
             changes += await self._correlate(changes, now)
 
-    def _cause_deadline(self, state: TenantState, now: int) -> int | None:
+    def _cause_deadline(self, config: TenantConfig, now: int, state: TenantState) -> int | None:
         deadlines = {
             key: incident.revised_at + CAUSE_WAIT
             for key, incident in state[Incident].items()
             if incident.awaits_examination and not incident.failures and now < incident.revised_at + CAUSE_WAIT
         }
-        if not deadlines or self._config.settings.alertmanagers:
+        if not deadlines or config.settings.alertmanagers:
             return None
-        records = dispatch(self._config.router, state, now, self._tenant)
+        records = dispatch(config.router, state, now, self._tenant)
         notified = {key for record in records if isinstance(record, Notification) for key in record.incidents}
         return min((deadlines[key] for key in notified & deadlines.keys()), default=None)
 
@@ -185,17 +202,22 @@ class TenantWorker:
         incidents = {change.key: change for change in changes if isinstance(change, Incident)}
         previous = {key: self._state[Incident].get(key) for key in incidents}
         await self._runtime.journal.commit({self._tenant: changes})
-        for key, incident in incidents.items():
+        for number, (key, incident) in enumerate(incidents.items(), 1):
             _log_incident(self._tenant, incident, previous[key])
+            if number % _LOGGED_AT_ONCE == 0:
+                await asyncio.sleep(0)
 
-    def _pause(self) -> int:
+    async def _pause(self) -> int:
         """Return the time until something is due."""
-        config, state, now = self._config, self._state, self._clock()
+        config, dispatch_at = self._config, None
+        if not config.settings.alertmanagers:
+            dispatch_at = await self._compute((), partial(next_dispatch, config.router, now=self._clock()))
+        state, now = self._state, self._clock()
         times = (
             self.evaluator.next_due(self._runtime.rule_groups(self._tenant), state, now),
             next_correlation(state, now),
             self._examiner.next_due(state),
-            None if config.settings.alertmanagers else next_dispatch(config.router, state, now),
+            dispatch_at,
         )
         return max(_MIN_PAUSE, min([_MAX_PAUSE, *(at - now for at in times if at is not None)]))
 

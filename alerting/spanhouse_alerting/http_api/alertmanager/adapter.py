@@ -56,7 +56,7 @@ class AlertmanagerAdapter(EndpointAdapter):
 
     async def _parse_parameters(self, request: Request, now: int) -> Parameters:
         if self._endpoint.body_model:
-            return self._endpoint.validate(await self._body_values(request), now)
+            return await self._validate(await self._body_values(request), now)
         return self._parse_known_parameters(request, request.query_params.multi_items(), now)
 
     def _error_response(self, problem: Problem, request: Request) -> Response:

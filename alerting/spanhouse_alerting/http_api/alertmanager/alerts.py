@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import Literal
+from functools import partial
+from typing import Literal, TypeVar
 
 from anyio import to_thread
 from pydantic import Field, RootModel
@@ -24,8 +25,11 @@ from spanhouse_alerting.routing.backlog import by_importance
 from spanhouse_alerting.routing.matchers import matches, parse_matchers
 from spanhouse_alerting.routing.router import AlertGroup, Router
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.snapshots import Snapshot
 from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.templates import TemplateError, notification_data
+
+T = TypeVar("T")
 
 MAX_EXTERNAL_ALERTS = 20_000
 """The most alerts of other programs in a tenant, including those that resolved in the last hour."""
@@ -132,11 +136,23 @@ class FiringAlertsParameters(ReceiversParameters):
 async def post_alerts(alerting: Alerting, context: RequestContext, parameters: PostAlertsParameters) -> Response:
     tenant, now = context.reader.tenant, alerting.clock()
     timeout = alerting.config(tenant).alertmanager_file.global_.resolve_timeout
-    known = alerting.state(tenant)[ExternalAlert]
+    known = dict(alerting.state(tenant)[ExternalAlert])
+    accepted, problems = await to_thread.run_sync(_accept, parameters.body, known, now, timeout)
+    if accepted:
+        await alerting.write(tenant, accepted)
+    if problems:
+        raise invalid_body(f"rejected {len(problems)} of {len(parameters.body.root)} alerts; {'; '.join(problems[:5])}")
+    return Response()
+
+
+def _accept(
+    body: PostableAlerts, known: Mapping[str, ExternalAlert], now: int, timeout: int
+) -> tuple[list[ExternalAlert], list[str]]:
+    """Return the valid alerts, and why each of the others is rejected."""
     accepted: dict[str, ExternalAlert] = {}
     problems: list[str] = []
     room = MAX_EXTERNAL_ALERTS - len(known)
-    for index, posted in enumerate(parameters.body.root):
+    for index, posted in enumerate(body.root):
         try:
             alert = _external_alert(posted, now, timeout)
         except ValueError as error:
@@ -151,17 +167,16 @@ async def post_alerts(alerting: Alerting, context: RequestContext, parameters: P
         if previous and previous.starts_at < alert.starts_at <= previous.ends_at and now < previous.ends_at:
             alert = replace(alert, starts_at=previous.starts_at)
         accepted[alert.key] = alert
-    if accepted:
-        await alerting.write(tenant, list(accepted.values()))
-    if problems:
-        raise invalid_body(f"rejected {len(problems)} of {len(parameters.body.root)} alerts; {'; '.join(problems[:5])}")
-    return Response()
+    return list(accepted.values()), problems
 
 
 async def list_firing_alerts(
     alerting: Alerting, context: RequestContext, parameters: FiringAlertsParameters
 ) -> GettableAlerts:
-    router, state, now = _current_view(alerting, context.reader.tenant)
+    return await _compute_current(alerting, context.reader.tenant, partial(_list_firing, parameters))
+
+
+def _list_firing(parameters: FiringAlertsParameters, router: Router, state: TenantState, now: int) -> GettableAlerts:
     receivers = parameters.select_receivers(router).keys()
     alerts = (
         alert
@@ -176,16 +191,9 @@ async def list_firing_alerts(
 async def list_alert_groups(
     alerting: Alerting, context: RequestContext, parameters: FiringAlertsParameters
 ) -> GettableGroups:
-    router, state, now = _current_view(alerting, context.reader.tenant)
-    receivers, destinations = parameters.select_receivers(router), alerting.config(context.reader.tenant).destinations
-    groups = [
-        (group, alerts)
-        for group in router.groups(state)
-        if group.receiver in receivers
-        and parameters.includes_receiver(group.receiver)
-        and (parameters.muted or not group.route.muted_by(now))
-        and (alerts := _select(group.alerts, parameters, router, state, now))
-    ]
+    tenant = context.reader.tenant
+    destinations = alerting.config(tenant).destinations
+    groups, now = await _compute_current(alerting, tenant, partial(_select_groups, parameters)), alerting.clock()
 
     def describe(group: AlertGroup, alerts: list[GettableAlert]) -> GettableGroup:
         return GettableGroup(
@@ -196,6 +204,20 @@ async def list_alert_groups(
         )
 
     return await to_thread.run_sync(lambda: GettableGroups([describe(group, alerts) for group, alerts in groups]))
+
+
+def _select_groups(
+    parameters: FiringAlertsParameters, router: Router, state: TenantState, now: int
+) -> list[tuple[AlertGroup, list[GettableAlert]]]:
+    receivers = parameters.select_receivers(router)
+    return [
+        (group, alerts)
+        for group in router.groups(state)
+        if group.receiver in receivers
+        and parameters.includes_receiver(group.receiver)
+        and (parameters.muted or not group.route.muted_by(now))
+        and (alerts := _select(group.alerts, parameters, router, state, now))
+    ]
 
 
 def _expand_route_labels(group: AlertGroup, destinations: Destinations, now: int) -> dict[str, str]:
@@ -239,11 +261,15 @@ def _external_alert(posted: PostableAlert, now: int, timeout: int) -> ExternalAl
     )
 
 
-def _current_view(alerting: Alerting, tenant: str) -> tuple[Router, TenantState, int]:
-    """Return a state that already has the posted alerts, so that clients need not wait for the leader's next round."""
-    config, state, now = alerting.config(tenant), alerting.state(tenant), alerting.clock()
-    changes = merge_external_alerts(state, now, config.evaluation.severities)
-    return config.router, state.updated(changes) if changes else state, now
+async def _compute_current(alerting: Alerting, tenant: str, function: Callable[[Router, TenantState, int], T]) -> T:
+    """Use a state that already has the posted alerts, so that clients need not wait for the leader's next round."""
+    severities = alerting.config(tenant).evaluation.severities
+
+    def compute(snapshot: Snapshot) -> T:
+        changes = merge_external_alerts(snapshot.state, snapshot.now, severities)
+        return function(snapshot.router, snapshot.state.updated(changes) if changes else snapshot.state, snapshot.now)
+
+    return await alerting.compute(tenant, compute)
 
 
 def _select(
