@@ -7,6 +7,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
 
+from anyio import to_thread
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.service import Alerting
@@ -142,9 +143,14 @@ class Leader:
         self, tenant: str, source: str, conditions: Iterable[Condition], is_undecided: Callable[[Labels], bool]
     ) -> None:
         if self._alerting and self.is_leading:
-            stored = self._alerting.state(tenant)[ExternalAlert]
+            stored = dict(self._alerting.state(tenant)[ExternalAlert])
             url, now = self._alerting.config(tenant).evaluation.external_url, self._clock()
-            if changes := changed_alerts(stored, source, conditions, now, external_url=url, is_undecided=is_undecided):
+            compare = partial(
+                changed_alerts, stored, source, conditions, now, external_url=url, is_undecided=is_undecided
+            )
+            # For checks, `is_undecided` reads what the event loop changes.
+            changes = await to_thread.run_sync(compare) if source == "nodes" else compare()
+            if changes and self.is_leading:
                 await self._alerting.write(tenant, changes)
 
     async def _for_each_tenant(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 
+from anyio import to_thread
 from spanhouse_query.store_access.reader import Reader
 
 from spanhouse_monitors.agreement.agreement import Agreement
@@ -29,7 +30,7 @@ async def read_snapshot(nodes: Nodes, agreement: Agreement, reader: Reader, min_
     all_nodes, states = await nodes.read(reader.tenant, now), await agreement.states(reader.tenant, now)
     window = nodes.peer_window(reader.tenant)
     durations = await read_peer_durations(reader, now, window) if any(node.watchers for node in all_nodes) else {}
-    return build_snapshot(all_nodes, states, durations, min_nodes)
+    return await to_thread.run_sync(build_snapshot, all_nodes, dict(states), durations, min_nodes)
 
 
 def build_snapshot(

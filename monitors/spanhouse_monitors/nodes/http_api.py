@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
+from anyio import to_thread
 from pydantic import Field
 from spanhouse_access.roles import Action
 from spanhouse_query.http_api.answers import Limit, list_meta
@@ -47,7 +48,7 @@ async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesPar
     selected = [node for node in selected if parameters.status in (None, node.status)]
     selected.sort(key=lambda node: (STATUSES.index(node.status), node.agent.name))
     return NodesAnswer(
-        nodes=[describe_node(node) for node in selected[: parameters.limit]],
+        nodes=await to_thread.run_sync(lambda: [*map(describe_node, selected[: parameters.limit])]),
         statuses={status: counts[status] for status in STATUSES},
         meta=list_meta(selected, parameters.limit),
     )

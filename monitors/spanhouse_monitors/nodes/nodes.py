@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
+from anyio import to_thread
 from spanhouse_query.metrics.clickhouse.target_labels import AGENT_JOB
 from spanhouse_query.store_access.reader import Reader
 
@@ -45,7 +46,8 @@ class Nodes:
         agents = await self._registry.agents(tenant)
         if not agents:
             return []
-        return judge_nodes(agents, await self._usages.get(tenant, now), await self._peer_results.get(tenant, now), now)
+        usages, results = await self._usages.get(tenant, now), await self._peer_results.get(tenant, now)
+        return await to_thread.run_sync(judge_nodes, agents, usages, results, now)
 
     async def conditions(self, tenant: str, now: int) -> list[Condition]:
         """Return a condition for each node that is down or not reporting. Rules alert on CPU, memory and disks."""
@@ -53,12 +55,15 @@ class Nodes:
         silent = {agent.id for agent in agents if not agent.has_stopped and not agent.is_live(now)}
         if not silent:
             return []
-        results = {
-            pair: last for pair, last in (await self._peer_results.get(tenant, now)).items() if pair[1] in silent
-        }
-        involved = silent | {watcher for watcher, _ in results}
-        nodes = judge_nodes([agent for agent in agents if agent.id in involved], {}, results, now)
-        return [_build_condition(node) for node in nodes if node.agent.id in silent]
+        all_results = await self._peer_results.get(tenant, now)
+
+        def judge() -> list[Condition]:
+            results = {pair: last for pair, last in all_results.items() if pair[1] in silent}
+            involved = silent | {watcher for watcher, _ in results}
+            nodes = judge_nodes([agent for agent in agents if agent.id in involved], {}, results, now)
+            return [_build_condition(node) for node in nodes if node.agent.id in silent]
+
+        return await to_thread.run_sync(judge)
 
 
 @dataclass(slots=True)

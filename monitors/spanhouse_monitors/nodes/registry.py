@@ -131,12 +131,14 @@ class Registry:
         with self._queries(tenant).context(now) as context:
             points = list(map(orjson.loads, await context.reader.json_lines(_LAST_POINTS, **window)))
             if any(series not in known for series, _, _ in points):
-                known = known | _parse_series(await context.reader.json_lines(_SERIES, **window))
+                lines = await context.reader.json_lines(_SERIES, **window)
+                known = known | await anyio.to_thread.run_sync(_parse_series, lines)
         current = {} if is_complete else {key: series for key, series in known.items() if series.at >= now - DAY_MS}
         for key, at, has_ended in points:
             if series := known.get(key):  # a point may be stored a moment before its series
                 series.at, series.has_ended, current[key] = at, bool(has_ended), series
-        listing.series, listing.agents, listing.read_at = current, _list_agents(current.values()), now
+        agents = await anyio.to_thread.run_sync(_list_agents, current.values())
+        listing.series, listing.agents, listing.read_at = current, agents, now
         if is_complete:
             listing.completely_read_at = now
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TypeAlias
 
 import orjson
+from anyio import to_thread
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 
@@ -95,6 +96,10 @@ async def read_usage(reader: Reader, now: int) -> dict[str, Usage]:
     """Return the usage in the last five minutes, by the id of the agent."""
     metrics = [_CPU, _MEMORY, _DISK, _PACKETS, _ERRORS]
     lines = await reader.json_lines(_TOTALS, metrics=metrics, agent="", since=now - WINDOW, until=now)
+    return await to_thread.run_sync(_parse_usages, lines)
+
+
+def _parse_usages(lines: list[bytes]) -> dict[str, Usage]:
     usages: defaultdict[str, Usage] = defaultdict(Usage)
     for agent_id, metric, mountpoint, total, points in map(orjson.loads, lines):
         if total is not None:  # JSON has no number for a sum that overflows

@@ -14,6 +14,7 @@ from starlette.testclient import TestClient
 
 from tests.alerting.clock import NOON
 from tests.monitors.nodes.reports import DAY, HOUR, MINUTE, SECOND, Network
+from tests.support.loop_work import calls_per_callback
 
 
 def test_restarted_agent_is_one_agent_with_its_latest_settings(network):
@@ -247,3 +248,14 @@ def test_node_has_its_watchers_and_history(network, get):
         {"at": now, "cpu": None, "memory": 0.5, "disk": None},
     ]
     assert get("/api/v1/nodes/c").status_code == 404
+
+
+def test_event_loop_does_little_for_each_silent_node(network):
+    for number in range(500):
+        network.report(f"host-{number}", ago=2 * MINUTE, cpu=0.5)
+    network.flush()
+
+    with calls_per_callback() as calls:
+        assert len(network.conditions()) == len(network.read()) == 500
+
+    assert max(calls) < 15 * 500
