@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from contextlib import AsyncExitStack
+from importlib.metadata import version
 
 from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_latest
 from spanhouse_monitors.primary.connection import PATH
@@ -17,6 +18,7 @@ from spanhouse_server.configuration.address import Address
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ServerError
 from spanhouse_server.http.server import HttpServers, bound_address, closer, listen
+from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from spanhouse_server.logging_setup import configure_logging
 from spanhouse_server.membership import Membership
 from spanhouse_server.reloaded_files import ReloadedFiles
@@ -64,5 +66,7 @@ async def _start(settings: Settings, shutdown: Shutdown, stack: AsyncExitStack) 
     stack.push_async_callback(servers.stop)
     await servers.start(Router(routes), listener, tls)
     stack.callback(asyncio.create_task(files.watch(), name="file-watcher").cancel)
+    metrics = ProcessMetrics(registry, service="spanhouse-witness", version=version("spanhouse"))
+    stack.callback(asyncio.create_task(metrics.measure_loop_delay(), name="loop-delay").cancel)
     membership.start()
     logger.info("ready, voting as %s", settings.member, extra={"otlp_http": str(bound_address(address, listener))})
