@@ -60,7 +60,7 @@ def metrics() -> str:
         ("Damage", "The same processes have these metrics.", DAMAGE_METRICS),
         ("Alerting", "`spanhouse up` and `spanhouse query` have these metrics if `alerting` is on.", ALERTING_METRICS),
         ("Group", "`spanhouse up` with `members` and `spanhouse witness` have these metrics.", GROUP_METRICS),
-        ("Process", "All processes have this metric.", PROCESS_METRICS),
+        ("Process", "All processes have these metrics.", PROCESS_METRICS),
     )
     return "\n".join(
         f"## {title}\n\n{scope}\n\n{_table(head, map(_metric_cells, members))}" for title, scope, members in sections

@@ -45,6 +45,7 @@ from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.damage_monitor import DamageMonitor
 from spanhouse_server.errors import ConfigurationError, ServerError
 from spanhouse_server.exposure import exposure_warnings
+from spanhouse_server.garbage_collection import FullCollections
 from spanhouse_server.http import test_trace, trace_file
 from spanhouse_server.http.foreign_pages import DATA_PATHS, ForeignPageMiddleware, reject_export, reject_query
 from spanhouse_server.http.host_names import HostNames
@@ -92,6 +93,7 @@ def run(role: Role, settings: Settings) -> None:
     check_start(settings, uses_data_dir=role.collects)
     keep_freed_memory()
     freeze_imports()
+    FullCollections().install()
     raise_file_limit()
     try:
         asyncio.run(_run(role, settings))
@@ -138,7 +140,7 @@ class Server:
         self._host_names = HostNames((*settings.hosts, *own_names, urlsplit(settings.public_url or "").hostname or ""))
         self._http_servers = HttpServers()
         self._registry = CollectorRegistry()
-        ProcessMetrics(self._registry, service=role.service, version=VERSION)
+        self._process_metrics = ProcessMetrics(self._registry, service=role.service, version=VERSION)
 
     async def run(self) -> None:
         """Start the parts, and wait until a shutdown is requested. Each step skips what this process does not need."""
@@ -358,6 +360,7 @@ class Server:
         settings, service = self._settings, self._role.service
         watching = asyncio.create_task(self._files.watch(), name="file-watcher")
         self._stack.callback(watching.cancel)
+        self._stack.callback(asyncio.create_task(self._process_metrics.measure_loop_delay(), name="loop-delay").cancel)
         if self._role.answers:
             self._stack.callback(asyncio.create_task(follow_deletions(self._store), name="deletions").cancel)
         accept = self._collector.accept_own_telemetry if self._collector else None
