@@ -11,6 +11,7 @@ import asyncio
 import gzip
 import json
 import random
+import re
 import resource
 import struct
 import time
@@ -28,7 +29,7 @@ from spanhouse_agent.scrapers.host import SCRAPERS, HostScrapers
 from spanhouse_agent.telemetry import Metric, Point
 
 from benchmarks.processes import data_directory
-from benchmarks.reporting import compare_with_goals, log_progress
+from benchmarks.reporting import compare_with_goals, environment, log_progress, result_path, write_result
 from benchmarks.spanhouse_process import Spanhouse, run_spanhouse
 
 _GOALS = {"refused_requests": 0, "slowest_query_seconds": 10, "cores": 1, "memory_growth_megabytes": 100}
@@ -161,17 +162,25 @@ def _has_result(address: str, expression: str) -> bool:
         return False
 
 
+def _read_loop_delay(address: str) -> float:
+    """Return the greatest delay of the server's event loop in the last minute."""
+    with urlopen(f"http://{address}/metrics") as response:
+        (seconds,) = re.findall(r"^spanhouse_event_loop_delay_seconds (\S+)$", response.read().decode(), re.MULTILINE)
+    return float(seconds)
+
+
 async def _measure(target: Spanhouse, agents: int, interval: int, seconds: int) -> dict[str, Any]:
     load = _Load(target.addresses["otlp_http"], agents, interval)
     async with asyncio.TaskGroup() as tasks:
         running = [tasks.create_task(load.run_agent(number)) for number in range(agents)]
         await asyncio.sleep(interval)  # until every agent has registered
         start, cpu, own_cpu = time.monotonic(), target.cpu_seconds, time.process_time()
-        delays, memory = [], []
+        delays, loop_delays, memory = [], [], []
         while (elapsed := time.monotonic() - start) < seconds:
             # The pause varies, so that reports are sampled at every age of the log's segment.
             await asyncio.sleep(random.uniform(0, 2 * _SAMPLE_SECONDS))
             delays.append(await _measure_delay(target, *load.last_report))
+            loop_delays.append(await asyncio.to_thread(_read_loop_delay, target.addresses["http"]))
             memory.append(target.tree.memory >> 20)
             log_progress(f"{dict(load.outcomes)}; queried after {delays[-1]:.1f} s; {memory[-1]} MB")
         cores, own_cores = (target.cpu_seconds - cpu) / elapsed, (time.process_time() - own_cpu) / elapsed
@@ -189,6 +198,9 @@ async def _measure(target: Spanhouse, agents: int, interval: int, seconds: int) 
         "nodes": statuses,
         "median_query_seconds": round(median(delays), 1),
         "slowest_query_seconds": round(max(delays), 1),
+        # Of the greatest delays in a minute. They include the time that the server waits for a core.
+        "median_loop_delay_seconds": round(median(loop_delays), 3),
+        "greatest_loop_delay_seconds": round(max(loop_delays), 3),
         "cores": round(cores, 2),
         "load_generator_cores": round(own_cores, 2),
         "peak_megabytes": target.peak_memory >> 20,
@@ -202,6 +214,7 @@ def main() -> None:
     parser.add_argument("--agents", type=int, default=5000)
     parser.add_argument("--interval", type=int, default=30, help="seconds between two reports of an agent")
     parser.add_argument("--seconds", type=int, default=1800, help="duration of the measurement")
+    parser.add_argument("--save", action="store_true", help="write the result to benchmarks/results")
     options = parser.parse_args()
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
@@ -209,7 +222,10 @@ def main() -> None:
         (directory / "checks.yaml").write_text(json.dumps(_CHECKS_FILE), "utf-8")
         with run_spanhouse(f"--checks-file={directory / 'checks.yaml'}", "--no-local-agent") as target:
             result = asyncio.run(_measure(target, options.agents, options.interval, options.seconds))
-    print(json.dumps(compare_with_goals(result, _GOALS), indent=1))
+    report = environment() | compare_with_goals(result, _GOALS)
+    print(json.dumps(report, indent=1))
+    if options.save:
+        write_result(result_path("agents"), report)
 
 
 if __name__ == "__main__":
