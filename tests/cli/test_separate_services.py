@@ -88,9 +88,8 @@ def test_collector_serves_only_probes_metrics_and_status(store_flags, tmp_path):
     with running_server("collector", tmp_path / "data", *store_flags) as collector:
         assert [collector.get(path)[0] for path in ("/healthz", "/readyz", "/metrics", "/api/v1/status")] == [200] * 4
         assert collector.get("/api/v1/services")[0] == 404
-        eventually(
-            lambda: re.search(rb"^spanhouse_event_loop_delay_seconds (?!0\.0$)", collector.get("/metrics")[1], re.MULTILINE)
-        )
+        measured_delay = re.compile(rb"\nspanhouse_event_loop_delay_seconds (?!0\.0\n)")
+        eventually(lambda: measured_delay.search(collector.get("/metrics")[1]))
         assert invoke_command("status", f"--data-dir={collector.data_dir}").returncode == 0
 
 
