@@ -76,7 +76,7 @@ class CurrentRecords:
             if order > self._orders.get(identity, ()):
                 self._orders[identity] = order
                 state, record = self.states[version.tenant], version.record
-                if isinstance(record, Notification) and record.outcome == "due" and record.omitted_alerts:
+                if type(record) is Notification and record.outcome == "due" and record.omitted_alerts:
                     record = join_notification(record, state)
                 state.put(version.key, record)
                 tenants.add(version.tenant)

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from itertools import chain
 
+from anyio import to_thread
 from spanhouse_storage import StoreError
 
 from spanhouse_alerting.commits.journal import LeaseLost
@@ -75,8 +76,13 @@ class Outbox:
                 return _RETRY_SECONDS if self._runtime.is_primary else _MAX_PAUSE_SECONDS
             destinations, now = self._destinations, self._runtime.options.clock()
             needless = {notification.id for notification in self._find_needless()}
-            notifications = (item for item in self._notifications.values() if item.id not in needless)
-            schedule = Schedule(notifications, self.tasks, destinations, now)
+            notifications = [item for item in self._notifications.values() if item.id not in needless]
+            if not notifications:
+                return _MAX_PAUSE_SECONDS
+            # There can be thousands. The lock keeps responses from being stored meanwhile.
+            schedule = await to_thread.run_sync(Schedule, notifications, list(self.tasks), destinations, now)
+            if not self._runtime.may_send:
+                return _RETRY_SECONDS
             for delivery in schedule.deliveries:
                 self.tasks[delivery] = asyncio.create_task(self._send(delivery, destinations), name="notification")
             await self._commit([record_attempts(item, (), destinations, now)[0] for item in schedule.finished])
