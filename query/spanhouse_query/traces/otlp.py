@@ -13,7 +13,7 @@ from spanhouse_query.traces.otlp_json import encode_json
 from spanhouse_query.traces.otlp_protobuf import encode_protobuf
 from spanhouse_query.traces.resources import ResourceGroup, group_by_resource, read_span_resources
 from spanhouse_query.traces.span_ranges import RANGE_BYTES, SMALL_TRACE, SpanRange, split_spans
-from spanhouse_query.traces.stored_spans import StoredSpan
+from spanhouse_query.traces.stored_spans import Event, Link, StoredSpan
 
 # So many spans are encoded on the event loop, which takes a few milliseconds. More are encoded in a thread.
 MAX_ON_EVENT_LOOP = 100
@@ -24,7 +24,9 @@ def is_small(spans: Sequence[StoredSpan]) -> bool:
     """Return whether spans may be encoded on the event loop. Each attribute, event and link counts as some text."""
     if len(spans) > MAX_ON_EVENT_LOOP:
         return False
-    owners = [owner for span in spans for owner in (span, *span.events, *span.links)]
+    owners: list[StoredSpan | Event | Link] = list(spans)
+    for span in spans:
+        owners += [*span.events, *span.links]
     sizes = (50 + len(text) for owner in owners for _, text in owner.attributes.pairs)
     return 50 * len(owners) + sum(sizes) <= _MAX_TEXT_ON_EVENT_LOOP
 
