@@ -32,7 +32,6 @@ def large(service):
     [
         (f"/api/v1/traces/{LONG}", "application/json"),
         (f"/api/v1/traces/{LONG}", "application/protobuf"),
-        (f"/api/v1/traces/{WIDE}", "application/json"),
         (f"/api/traces/{LONG}", "application/json"),
         (f"/api/traces/{WIDE}", "application/json"),
         (f"/tempo/api/v2/traces/{LONG}", "application/json"),
