@@ -48,7 +48,7 @@ async def correlate(
 
     Worker threads read the state, so it must not change meanwhile.
     """
-    if not (state[Alert] or state[Incident] or state[IncidentRequest]):
+    if not any(state[record_type] for record_type in (Alert, Incident, IncidentRequest)):
         return []
     cases, records, graph = await to_thread.run_sync(_update_cases, state, now, examinations)
     new_cases = await to_thread.run_sync(_open_cases, cases, state, now)

@@ -71,9 +71,10 @@ class Outbox:
 
     async def start_due(self) -> float:
         """Start the attempts that are due, and return the seconds until the next one."""
+        runtime = self._runtime
         async with self.lock:
-            if not self._runtime.may_send:
-                return _RETRY_SECONDS if self._runtime.is_primary else _MAX_PAUSE_SECONDS
+            if not runtime.may_send:
+                return _RETRY_SECONDS if runtime.is_primary else _MAX_PAUSE_SECONDS
             destinations, now = self._destinations, self._runtime.options.clock()
             needless = {notification.id for notification in self._find_needless()}
             notifications = [item for item in self._notifications.values() if item.id not in needless]
@@ -81,7 +82,7 @@ class Outbox:
                 return _MAX_PAUSE_SECONDS
             # There can be thousands. The lock keeps responses from being stored meanwhile.
             schedule = await to_thread.run_sync(Schedule, notifications, list(self.tasks), destinations, now)
-            if not self._runtime.may_send:
+            if not self._runtime.may_send:  # the lease may have ended meanwhile
                 return _RETRY_SECONDS
             for delivery in schedule.deliveries:
                 self.tasks[delivery] = asyncio.create_task(self._send(delivery, destinations), name="notification")
