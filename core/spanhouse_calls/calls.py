@@ -62,13 +62,13 @@ class Calls(Table):
     callee_count: NDArray[np.float64]
 
 
-def calls_to_services(pairs: Pairs, parents: Pairs, is_duplicate: Flags) -> Calls:
+def calls_to_services(pairs: Pairs, parents: Pairs, is_duplicate: Flags, only_waits: Flags) -> Calls:
     """Return the calls that services received, from called spans and the spans that called them.
 
     pairs: called spans and span links, each with its calling span.
     parents: the same called spans, each with its parent span if that is not a calling span, such as an INTERNAL span.
-    is_duplicate: True for each span that only receives a message which another span processes, or repeats
-    the call of a SERVER span.
+    is_duplicate: True for each row whose message another span counts, or that repeats the call of a SERVER span.
+    only_waits: True for each row that only adds the time of a message in a queue.
     """
     callee, caller, _, near_caller, from_caller, in_time = pairs
     is_link = callee.side == Side.LINK
@@ -100,11 +100,11 @@ def calls_to_services(pairs: Pairs, parents: Pairs, is_duplicate: Flags) -> Call
             [_MESSAGING, _RPC],
             _INTERNAL,
         ),
-        is_call=np.where(is_link, ~names_queue, has_client | from_user),
+        is_call=~only_waits & (is_link | has_client | from_user),
         error=callee.error | (is_direct & caller.error & ~is_link),
         retry=is_direct & caller.retry & ~is_link,
         client_ns=np.where(is_direct, _to_signed(caller.duration), -1),
-        server_ns=np.where(is_link & names_queue, -1, _to_signed(callee.duration)),
+        server_ns=np.where(only_waits, -1, _to_signed(callee.duration)),
         gap_ns=np.select(
             [by_message & ~in_time, by_message, is_direct],
             [

@@ -37,7 +37,7 @@ from spanhouse_calls.edges import EDGE, EdgeTable
 from spanhouse_calls.groups import select_known
 from spanhouse_calls.nested_clients import NestedClients, add_sending, nested_clients, only_nests
 from spanhouse_calls.reading import Part, Read, SpanReader, split
-from spanhouse_calls.received_messages import only_receives, processed_elsewhere, received_messages
+from spanhouse_calls.received_messages import find_repeated_messages, is_consumer, received_messages
 from spanhouse_calls.spans import EXTERNAL, NO_SPANS, SERVICE, CallSpans, KeyIndex, Operation, Pairs, Side, pair
 
 BYTES_PER_SPAN = 400
@@ -224,18 +224,17 @@ class Matching:
         self, part: Part, pairs: Pairs, parents: CallSpans, later_callees: CallSpans, to_peers: CallSpans
     ) -> tuple[Calls, int]:
         """Return the calls in a part of the time range, and how many are left out because they may be answered."""
-        is_duplicate = np.zeros(len(pairs.position), bool)
+        is_duplicate, only_waits = find_repeated_messages(pairs, later_callees, self.lookback)
         if pairs.callee.related.any():
-            is_duplicate = processed_elsewhere(pairs, later_callees, self.lookback)
-            key = np.where(only_receives(pairs.callee), pairs.callee.related, pairs.callee.key)
+            key = np.where(is_consumer(pairs.callee), pairs.callee.related, pairs.callee.key)
             rows = part.contains(key) & ~only_nests(pairs) & ~(is_duplicate & (pairs.callee.side == Side.LINK))
-            pairs, is_duplicate = pairs.select(rows), is_duplicate[rows]
+            pairs, is_duplicate, only_waits = pairs.select(rows), is_duplicate[rows], only_waits[rows]
         with_parents = pair(pairs.callee, parents, KeyIndex(parents).find(pairs.callee.key), self.lookback)
         # Such a parent makes no call of its own, so no other minute has to agree that it is near.
         with_parents = with_parents._replace(is_near=with_parents.position >= 0)
         is_waiting = self._may_be_answered(to_peers)
         calls = [
-            calls_to_services(pairs, with_parents, is_duplicate | repeats_server_call(pairs)),
+            calls_to_services(pairs, with_parents, is_duplicate | repeats_server_call(pairs), only_waits),
             calls_between_queues(pairs.select(~is_duplicate)),
             calls_to_peers(to_peers[~is_waiting]),
         ]

@@ -24,15 +24,15 @@ _RETRY_BIT = 8
 HALF_COLUMNS = tuple(field.name for field in fields(CallSpans))
 NATIVE_COLUMNS = (
     *("sides", "key", "own_key", "kind", "ts", "service", "duration", "error", "has_parent", "peer_type", "peer"),
-    *("trace_id", "resource_id", "adjusted_count", "operation", "minute", "arrival"),
+    *("trace_id", "resource_id", "adjusted_count", "operation", "minute", "arrival", "is_batch"),
 )
 
 _NO_PARENT = "toFixedString('', 8)"
 _OWN_KEY = "cityHash64(s.trace_id, s.span_id)"
 _IS_CALLER = "bitTest(s.sides, 0)"
-_LINKS = f"""arrayDistinct(arrayFilter(
+_LINKS = f"""arrayFilter(
     l -> length(l.1) = 16 AND length(l.2) = 8 AND ({_IS_CALLER} OR (l.1, l.2) != (s.trace_id, s.parent_span_id)),
-    arrayZip(s.links.trace_id, s.links.span_id)))"""
+    arrayZip(s.links.trace_id, s.links.span_id))"""
 
 _COMMON = {
     "arrival": "toUnixTimestamp(toStartOfMinute(s.arrived))",
@@ -47,20 +47,22 @@ _CALLER = _COMMON | {
     "own_key": _OWN_KEY,
     "arrived_ns": "toUnixTimestamp64Nano(s.arrived)",
     "related": "toUInt64(0)",
+    "is_batch": "false",
     "has_parent": f"s.parent_span_id != {_NO_PARENT}",
 }
 _CALLEE = _CALLER | {
     "key": f"cityHash64(s.trace_id, if({_IS_CALLER} AND s.operation >= 'receive', {_NO_PARENT}, s.parent_span_id))",
-    "related": f"if({_IS_CALLER} OR s.operation = 'receive', {_OWN_KEY}, 0)",
+    "related": f"if({_IS_CALLER} OR s.kind = 'consumer', {_OWN_KEY}, 0)",
 }
 _LINK = _CALLEE | {
     "key": "cityHash64(toFixedString(link.1, 16), toFixedString(link.2, 8))",
     "linked_trace_id": "toFixedString(link.1, 16)",
+    "is_batch": f"toBool(NOT {_IS_CALLER} AND length({_LINKS}) > 1)",
 }
 _PARENT = {
     **_TIMES,
     **dict.fromkeys(("side", "peer_type", "operation"), "0::UInt8"),
-    **dict.fromkeys(("error", "root", "retry"), "false"),
+    **dict.fromkeys(("error", "root", "retry", "is_batch"), "false"),
     "kind": _COMMON["kind"],
     "key": _OWN_KEY,
     "peer": "''::LowCardinality(String)",
@@ -101,7 +103,9 @@ WHERE {where} AND {self.condition}
 NATIVE_SOURCES = {
     Side.CALLER: Source("spans_v2 AS s", _IS_CALLER, "s.ts", _CALLER),
     Side.CALLEE: Source("spans_v2 AS s", "bitTest(s.sides, 1)", "s.ts", _CALLEE),
-    Side.LINK: Source(f"spans_v2 AS s ARRAY JOIN {_LINKS} AS link", "bitTest(s.sides, 2)", "s.ts", _LINK),
+    Side.LINK: Source(
+        f"spans_v2 AS s ARRAY JOIN arrayDistinct({_LINKS}) AS link", "bitTest(s.sides, 2)", "s.ts", _LINK
+    ),
 }
 NATIVE_SPANS = replace(NATIVE_SOURCES[Side.CALLEE], condition="s.sides != 0")
 """One row for each span in `spans_v2` that is a caller, a callee or both. `key` is that of the callee."""
@@ -138,6 +142,7 @@ def spans_in_role(columns: Columns, side: Side) -> CallSpans:
         root=(span["has_parent"] == 0) | receives,
         retry=span["sides"] & _RETRY_BIT != 0,
         related=np.zeros(len(rows), np.uint64),
+        is_batch=span["is_batch"] != 0,
         **{name: span[name] for name in ("ts", "service", "duration", "peer_type", "peer", "trace_id")},
         **{name: span[name] for name in ("resource_id", "adjusted_count", "operation", "minute", "arrival")},
     )
@@ -151,5 +156,5 @@ def spans_in_role(columns: Columns, side: Side) -> CallSpans:
         retry=np.zeros(len(rows), bool),
         peer_type=np.where(has_peer, spans.peer_type, np.uint8(NONE)),
         peer=np.where(has_peer, spans.peer, np.uint32(0)),
-        related=np.where(is_caller | (spans.operation == Operation.RECEIVE), spans.key, np.uint64(0)),
+        related=np.where(is_caller | (spans.kind == Kind.CONSUMER), spans.key, np.uint64(0)),
     )

@@ -54,6 +54,7 @@ class CallSpans(Table):
 
     key: hash of the calling span's trace id and span id, by which called spans and span links refer to it.
     related: the span's own key if another span can belong to the same call or message, otherwise 0.
+    is_batch: for a span link, whether its CONSUMER span has several.
     minute: the minute in which the span counts, in unix seconds. That of a long span is at its end.
     arrival: the minute in which it arrived. ts: start of the span in unix nanoseconds. duration: nanoseconds.
     service, peer: indexes of names, 0 for none. peer_type: index in NODE_TYPES.
@@ -77,6 +78,7 @@ class CallSpans(Table):
     operation: NDArray[np.uint8]
     related: NDArray[np.uint64]
     arrival: NDArray[np.uint32]
+    is_batch: Flags
 
     @property
     def start_minute(self) -> NDArray[np.int64]:
@@ -90,7 +92,7 @@ class CallSpans(Table):
 
 _TYPES = (
     *("u1", "u1", "<u4", "<u8", "<i8", "<u4", "<u8", "?", "?", "?", "u1", "<u4", "V16", "<u8", "<f8", "u1", "<u8"),
-    "<u4",
+    *("<u4", "?"),
 )
 _BLANK = CallSpans(*(np.zeros(1, kind) for kind in _TYPES))
 NO_SPANS = _BLANK[:0]

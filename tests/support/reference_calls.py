@@ -59,6 +59,7 @@ class _Matching:
         self._inside = defaultdict(list)  # client spans directly in client spans
         self._sending = defaultdict(list)  # spans that send a created message
         self._processed = set()  # receipts of messages that another span processes
+        self._replaced = {}  # by span that has inner spans, the messages that it still adds: a "call" or a "wait"
 
     def result(self):
         for service, span in self._spans:
@@ -66,6 +67,7 @@ class _Matching:
             self._mark_nested(service, span)
             self._note_answer(service, span)
         self._mark_processed()
+        self._mark_replaced()
         for service, span in self._spans:
             if self._traces is None or span.trace_id in self._traces:
                 self._callee(service, span)
@@ -146,8 +148,7 @@ class _Matching:
 
     def _mark_processed(self):
         """Mark received messages that a span of the same service processes."""
-        processing = [(service, span) for service, span in self._spans if receives(span) and queue(span)]
-        processing = [one for one in processing if operation(one[1]) not in ("receive", "settle")]
+        processing = [(service, span) for service, span in self._spans if _processes(span)]
         for service, span in self._spans:
             if not receives(span) or operation(span) != "receive":
                 continue
@@ -158,8 +159,44 @@ class _Matching:
             for other, process in processing:
                 related = {(process.trace_id, process.parent_span_id) if process.parent_span_id else None}
                 related |= {(link.trace_id, link.span_id) for link in process.links}
-                if other == service and self._is_near(span, process) and related & {_id(span), *senders}:
+                targets = {_id(span), *senders} if queue(process) else set(filter(self._is_sender, senders))
+                if other == service and self._is_near(span, process) and related & targets:
                     self._processed.add(_id(span))
+
+    def _is_sender(self, span_id):
+        return span_id in self._by_id and self._by_id[span_id][1].kind == PRODUCER
+
+    def _mark_replaced(self):
+        """Mark spans that process messages for which the same service has other spans."""
+        processing = [(service, span) for service, span in self._spans if _processes(span)]
+        references = {_id(span): _references(span) for _, span in processing}
+        for service, span in processing:
+            others = [other for name, other in processing if name == service and other is not span]
+            others = [other for other in others if not queue(span) or queue(other) in (queue(span), "")]
+            others = [other for other in others if other.start_time_unix_nano >= span.start_time_unix_nano]
+            last = span.end_time_unix_nano
+            if _linked(span) and not _has_error(span):
+                last = (_minute(span) + self._lookback) * MINUTE
+            others = [other for other in others if other.start_time_unix_nano <= last]
+            inner = [other for other in others if _id(span) in _references(other)]
+            sent = set(filter(self._is_sender, _references(span)))
+            repeated = {message for outer in _references(span) for message in references.get(outer, ())}
+            covered = {
+                message
+                for message in sent | set(_linked(span))
+                for other in others
+                if message in _references(other)
+                and (queue(other) or message in sent)
+                and (inner or (message not in repeated and _stands_for(other, span, message)))
+            }
+            if covered:
+                self._replaced[_id(span)] = dict.fromkeys(sent - covered, "call")
+            elif any(map(queue, inner)):
+                has_waits = queue(span) and span.end_time_unix_nano // MINUTE == _minute(span)
+                self._replaced[_id(span)] = dict.fromkeys(sent if has_waits else (), "wait")
+
+    def _role(self, span, message, default):
+        return self._replaced[_id(span)].get(message) if _id(span) in self._replaced else default
 
     def _callee(self, service, span):
         if _settles(span) or self._repeats_server_call(service, span):
@@ -172,7 +209,8 @@ class _Matching:
         if entry and _has_parent(span):
             self._out.named += 1
             self._out.found += parent is not None
-        if _id(span) in self._processed:
+        role = self._role(span, _parent_id(span), "call")
+        if _id(span) in self._processed or not role:
             return
         crosses = parent is not None and parent[0] != service
         by_caller = parent is not None and _is_caller(parent[1]) and (entry or crosses)
@@ -181,7 +219,10 @@ class _Matching:
         if sender and name:
             self._between_queues(sender, name)
         name = name or (_queue_of(sender) if sender else "")
-        if name:
+        if sender and role == "wait":
+            ends = Ends(name, "messaging", service, "service", "messaging")
+            self._out.gap_ns[ends].extend(self._queue_times(sender, span))
+        elif name:
             waited = self._queue_times(sender, span) if sender else []
             self._add(
                 Ends(name, "messaging", service, "service", "messaging"),
@@ -256,12 +297,16 @@ class _Matching:
             link_ids.discard((span.trace_id, span.parent_span_id))
         for trace_id, span_id in link_ids:
             producer = self._find(trace_id, span_id)
-            if producer is None or producer[1].kind != PRODUCER:
+            role = self._role(span, (trace_id, span_id), "wait")
+            if producer is None or producer[1].kind != PRODUCER or not role:
                 continue
             waited = self._queue_times(producer[1], span)
             if name := queue(span):
                 self._between_queues(producer[1], name)
-                self._out.gap_ns[Ends(name, "messaging", service, "service", "messaging")].extend(waited)
+                ends = Ends(name, "messaging", service, "service", "messaging")
+                self._out.gap_ns[ends].extend(waited)
+                if role == "call":
+                    self._add(ends, _has_error(span), server=_duration(span))
             elif name := _queue_of(producer[1]):
                 ends = Ends(name, "messaging", service, "service", "messaging")
                 self._add(ends, _has_error(span), server=_duration(span), gap=waited)
@@ -337,6 +382,35 @@ def _id(span):
 def receives(span):
     """Return whether a span receives messages. Current conventions use CLIENT spans for that."""
     return span.kind == CONSUMER or (span.kind == CLIENT and operation(span) in ("receive", "process"))
+
+
+def _processes(span):
+    is_empty_client = span.kind == CLIENT and is_empty(span)
+    return receives(span) and operation(span) not in ("receive", "settle") and not is_empty_client
+
+
+def _parent_id(span):
+    return (span.trace_id, span.parent_span_id) if _has_parent(span) else None
+
+
+def _linked(span):
+    return [(link.trace_id, link.span_id) for link in span.links if (link.trace_id, link.span_id) != _parent_id(span)]
+
+
+def _references(span):
+    return {_parent_id(span), *_linked(span)} - {None}
+
+
+def _stands_for(other, span, message):
+    """Return whether another span, which does not refer to a span, is the call for one of its linked messages."""
+
+    def is_in_batch(consumer):
+        return consumer.kind == CONSUMER and len(_linked(consumer)) > 1 and message in _linked(consumer)
+
+    if is_in_batch(span):
+        return not is_in_batch(other)
+    starts_during = other.start_time_unix_nano <= span.end_time_unix_nano
+    return message in _linked(span) and message == _parent_id(other) and starts_during
 
 
 def _is_caller(span):

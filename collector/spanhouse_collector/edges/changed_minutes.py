@@ -60,7 +60,7 @@ _NEW_TRACES = union(
     [
         NATIVE_SPANS.select(["trace_id"], _IS_NEW, "first", "end"),
         _LINKS.select(["linked_trace_id"], _IS_NEW, "first", "end"),
-        _LINKS.select(["linked_trace_id"], f"{_OF_TENANTS} AND {_LINKS.expressions['related']} != 0"),
+        _LINKS.select(["linked_trace_id"], f"{_OF_TENANTS} AND (s.kind != 'consumer' OR s.operation = 'receive')"),
     ]
 )
 _TRACES = union(
