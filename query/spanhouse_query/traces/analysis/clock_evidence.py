@@ -13,7 +13,7 @@ from typing import NamedTuple
 from spanhouse_query.traces.analysis.tree import Span, SpanTree
 
 _HTTP_STATUS = ("http.response.status_code", "http.status_code")
-_RPC_STATUS = ("rpc.grpc.status_code", "rpc.response.status_code")
+_RPC_STATUS = ("rpc.grpc.status_code", "rpc.response.status_code", "rpc.status_code")
 _RPC_SYSTEM = ("rpc.system", "rpc.system.name")
 _HTTP_METHOD = ("http.request.method", "http.method")
 # Not 101, after which a stream begins, and not 202, which accepts work for later.

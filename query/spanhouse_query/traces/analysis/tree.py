@@ -39,7 +39,8 @@ SELECT
     mapFilter((key, _) -> kind IN ('client', 'server') AND key IN (
         'error.type', 'faas.trigger', 'http.method', 'http.request.method', 'http.response.status_code',
         'http.status_code', 'messaging.destination', 'messaging.destination.name', 'messaging.system',
-        'network.transport', 'rpc.grpc.status_code', 'rpc.response.status_code', 'rpc.system', 'rpc.system.name'
+        'network.transport', 'rpc.grpc.status_code', 'rpc.response.status_code', 'rpc.status_code', 'rpc.system',
+        'rpc.system.name'
     ), attributes) AS call_attributes,
     attributes['opentracing.ref_type'] = 'follows_from' OR arrayExists(
         link -> hex(link.span_id) = hex(parent_span_id) AND link.attributes['opentracing.ref_type'] != 'child_of', links

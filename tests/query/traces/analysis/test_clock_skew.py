@@ -84,6 +84,7 @@ def aged(spans):
 WAITS = {
     "failed": call(LATE, {"error": True}),
     "cancelled": call(LATE, attributes({"rpc.grpc.status_code": 1})),
+    "deadline": call(LATE, attributes({"rpc.status_code": "DEADLINE_EXCEEDED"})),
     "error type": call(LATE, attributes({"error.type": "TaskCanceledException"})),
     "gateway timeout": call(LATE, attributes({"http.status_code": 504})),
     "accepted": call(LATE, attributes({STATUS: 202})),
@@ -117,6 +118,10 @@ WAITS = {
 SKEWS = {
     "ahead": (call(LATE), -2940, 1),
     "ahead with a response": (call(LATE, {"name": "POST /start", **attributes({STATUS: 200})}), -2940, 1),
+    **{
+        key: (call(LATE, {"name": "SubmitOrder", **attributes({key: ok})}, attributes({key: ok})), -2940, 1)
+        for key, ok in (("rpc.grpc.status_code", 0), ("rpc.response.status_code", "OK"), ("rpc.status_code", "OK"))
+    },
     "ahead on another host": (call(LATE, services=("first on a", "third on b")), -2940, 1),
     "behind": (call(EARLY), 3000, 1),
     "behind a failed call": (call(EARLY, {"error": True}), 3000, 1),
