@@ -19,6 +19,9 @@ STACK_PATTERNS = {
     "frames": r"(?s)\n[ \t]+at .*",
 }
 
+# The mark is only set for a type or a stack trace. The keys of attributes are read without their values.
+_HAS_EXCEPTION = "(bitAnd(marks, 64) != 0 OR has(attributes.keys, 'exception.message'))"
+
 # The same exception has the same type, with or without its module, or the same message: on spans, Node.js replaces
 # the type by the error's code. Web servers log it after its span has ended, so without a trace its second is compared.
 _SHORT_TYPE = "extract({}, '[^.$+]*$')".format
@@ -72,9 +75,9 @@ def logged_exceptions_sql(*, of_service: bool, spans: str | None = None) -> str:
                 if(length(parts) > 1, parts[-1], '') AS traceback,
                 replaceRegexpOne(parts[1], {{frames:String}}, '') AS head
             FROM logs
-            WHERE {LOGS_IN_RANGE}{service} AND bitAnd(marks, 64) != 0{of_spans}
+            WHERE {LOGS_IN_RANGE}{service} AND {_HAS_EXCEPTION}{of_spans}
         )
     )
-    WHERE (type != '' OR sent_stack != '')
+    WHERE (type != '' OR sent_text != '' OR sent_stack != '')
         AND cityHash64(service, {_PLACE}, {_SHORT_TYPE("type")}) NOT IN ({_OF_SPANS % service})
         AND cityHash64(service, {_PLACE}, full_text) NOT IN ({_OF_SPANS % service})"""

@@ -57,10 +57,10 @@ FROM (
                 replaceRegexpOne(parts[1], {frames:String}, '') AS head
             FROM logs
             WHERE tenant = {tenant:String} AND ts >= fromUnixTimestamp64Nano({from:Int64}, 'UTC') AND ts < fromUnixTimestamp64Nano({to:Int64}, 'UTC')
-    AND toStartOfFiveMinutes(ts) BETWEEN toStartOfFiveMinutes(fromUnixTimestamp64Nano({from:Int64}, 'UTC')) AND toStartOfFiveMinutes(fromUnixTimestamp64Nano({to:Int64}, 'UTC')) AND service = {service:String} AND bitAnd(marks, 64) != 0
+    AND toStartOfFiveMinutes(ts) BETWEEN toStartOfFiveMinutes(fromUnixTimestamp64Nano({from:Int64}, 'UTC')) AND toStartOfFiveMinutes(fromUnixTimestamp64Nano({to:Int64}, 'UTC')) AND service = {service:String} AND (bitAnd(marks, 64) != 0 OR has(attributes.keys, 'exception.message'))
         )
     )
-    WHERE (type != '' OR sent_stack != '')
+    WHERE (type != '' OR sent_text != '' OR sent_stack != '')
         AND cityHash64(service, if(empty(trace_id), toString(toUnixTimestamp(ts)), hex(trace_id)), extract(type, '[^.$+]*$')) NOT IN (
         SELECT cityHash64(service, place, arrayJoin(arrayFilter(text -> text != '', [
             extract(event.attributes['exception.type'], '[^.$+]*$'), event.attributes['exception.message']])))

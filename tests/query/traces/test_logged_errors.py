@@ -65,6 +65,8 @@ def plain_groups(service, shared_tenant):
     records = {name: [record(body, at=START)] for name, (body, *_) in STACKS.items()}
     records["prose"] = [record("the order has left\n  at the warehouse (Berlin)", at=START), record("Error", at=START)]
     records["typed"] = [exception("Timeout", body="no answer\nfrom the bank")]
+    records["untyped"] = [record("failed", at=START, attributes={"exception.message": "card 17 declined"})]
+    records["blank"] = [exception("")]
     store_logs(service.store, logs_request(records), tenant=shared_tenant)
     return {group["service"]: group for group in groups_of(service, shared_tenant)}
 
@@ -82,6 +84,11 @@ def test_record_without_trace_or_message_is_described_by_its_body(plain_groups):
     assert "prose" not in plain_groups
 
 
+def test_message_alone_is_an_exception(plain_groups):
+    assert (plain_groups["untyped"]["type"], plain_groups["untyped"]["message"]) == ("", "card ? declined")
+    assert "blank" not in plain_groups
+
+
 def test_exception_on_span_and_in_logs_counts_once_and_keeps_its_id(service, tenant):
     failed, other = failed_span(0, "shop.CartError", "empty", KEY_ERROR), span("GET /other", start=START)
     service.feed([request({"web": [failed, other]})], tenant=tenant)
@@ -89,6 +96,7 @@ def test_exception_on_span_and_in_logs_counts_once_and_keeps_its_id(service, ten
     repeated = [
         exception("CartError", "17", span=failed, at=START + 9 * SECOND),
         exception("Error", "empty", span=failed),
+        exception("", "empty", span=failed),
         exception("CartError", at=START + SECOND // 2),
     ]
     own = [
