@@ -26,6 +26,7 @@ from spanhouse_query.logs.selection import LOGS_IN_RANGE
 from spanhouse_query.service_map.edge_operations import edge_operations_sql
 from spanhouse_query.service_map.edge_series import ONE_EDGE
 from spanhouse_query.service_map.edges import ALL_MEASURES, WHOLE_RANGE
+from spanhouse_query.service_map.late_spans import LATE_SPANS_SQL
 from spanhouse_query.service_map.nodes import requests_sql, span_count_sql
 from spanhouse_query.service_map.peer_services import ADDRESSES_SQL, NAMESPACES_SQL
 from spanhouse_query.service_map.rollup import PROGRESS_SQL, EdgeQuery, versions_sql
@@ -101,6 +102,7 @@ STATEMENTS = {
     "services_ownership": OWNERSHIP_SQL,
     "services_of_environment": Environment("staging", ["web"], ["cart"]).narrow(RED_SOURCE).sql,
     "operations": totals_sql(operations_of("web"), RED),
+    "service_map_late_spans": LATE_SPANS_SQL,
     "service_map_progress": PROGRESS_SQL,
     "service_map_edges": WHOLE_RANGE.sql(HOURS, HOUR_CONDITION),
     "heatmap": heatmap_sql(HeatmapParameters.model_validate({"service": "web"}, context={"now": 10**18}), RED),

@@ -259,7 +259,8 @@ class CollectorMetrics(DeclaredMetrics):
         "spanhouse_edge_rollup_lag_seconds",
         "seconds",
         "Time since the start of the last successful rollup, or of the collector. Spans that were stored later are "
-        "matched when the map is queried. 0 while another collector computes the rollups.",
+        "matched when the map is queried, unless their minute is rolled up already: those are missing until the next "
+        "rollup. 0 while another collector computes the rollups.",
     )
     edge_waiting = gauge(
         "spanhouse_edge_minutes_waiting",

@@ -10,7 +10,7 @@ from spanhouse_calls.spans import DATABASE
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import Problem, not_found
 from spanhouse_query.service_map.edges import MapEdges, read_edges
-from spanhouse_query.service_map.node_names import display_names, show_databases
+from spanhouse_query.service_map.node_names import current_name, find_stored_names, show_databases
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.store_access.reader import NodeNames
 from spanhouse_query.store_access.time_range import TimeRange
@@ -35,9 +35,9 @@ async def read_calls(
     """
     query = _ALL_DATABASES
     if name is not None:
-        servers = sorted(stored for stored, shown in display_names(node_names.databases).items() if shown == name)
+        name = current_name(name, node_names)
         where = f"{query.where} AND server IN {{servers:Array(String)}}"
-        query = replace(query, where=where, parameters=(("servers", (name, *servers)),))
+        query = replace(query, where=where, parameters=(("servers", find_stored_names(name, node_names)),))
     if step is not None:
         query = replace(query, start="unit_start", step=step)
     edges = await read_edges(context, window, query)

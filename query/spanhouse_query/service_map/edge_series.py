@@ -24,7 +24,14 @@ from spanhouse_query.service_map.answer import (
 )
 from spanhouse_query.service_map.cached_reads import read_node_names
 from spanhouse_query.service_map.edges import ALL_MEASURES, align_window, read_edges
-from spanhouse_query.service_map.node_names import check_name, display_names, resolve_nodes, show_databases
+from spanhouse_query.service_map.late_spans import count_late_spans
+from spanhouse_query.service_map.node_names import (
+    check_name,
+    current_name,
+    find_stored_names,
+    resolve_nodes,
+    show_databases,
+)
 from spanhouse_query.service_map.peer_services import IS_UNANSWERED, assign_peers
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.store_access.reader import Meta, NodeNames
@@ -82,20 +89,19 @@ async def edge(context: RequestContext, parameters: EdgeParameters) -> EdgeAnswe
     min_step = finest_tier(minutes.start, retention, now).unit
     window, step = align_to_step(minutes, parameters.step, min_step=min_step, require_multiple=True)
     node_names = await read_node_names(context)
-    display = display_names(node_names.databases)
-    databases = [stored_name for stored_name, name in display.items() if name == parameters.server]
+    server = current_name(parameters.server, node_names)
     query = EdgeQuery(
         ALL_MEASURES,
         start="unit_start",
         step=step,
         where=ONE_EDGE,
-        parameters=(("client", parameters.client), ("servers", (parameters.server, *sorted(databases)))),
+        parameters=(("client", parameters.client), ("servers", find_stored_names(server, node_names))),
     )
-    map_edges = await read_edges(context, window, query)
+    map_edges = await count_late_spans(context, await read_edges(context, window, query))
     table = map_edges.table[map_edges.table.has_name("client", {parameters.client, ""})]
     table = await assign_peers(context.reader, table, window, node_names.services, map_edges.addresses)
     table = resolve_nodes(table, node_names)
-    table = table[table.has_name("server", {parameters.server})]
+    table = table[table.has_name("server", {server})]
     map_edges = replace(map_edges, table=table)
 
     calls = table[table.has_client]

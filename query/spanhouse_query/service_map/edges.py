@@ -49,6 +49,7 @@ class MapEdges:
     waiting: number of recent calls that are left out because the spans of the called service may still arrive.
     addresses: the services that answered at the addresses of the calls in `live`.
     settled: the spans before `live` or `left_out`, if the time range has one of these.
+    late: number of spans whose calls are missing until the next rollup; only set by `count_late_spans`.
     """
 
     table: EdgeTable
@@ -60,6 +61,7 @@ class MapEdges:
     waiting: int = 0
     addresses: frozenset[ServiceAddress] = frozenset()
     settled: SettledSpans | None = None
+    late: int = 0
 
     @property
     def covered_range(self) -> TimeRange:
@@ -68,9 +70,9 @@ class MapEdges:
 
     @property
     def completeness(self) -> float:
-        """Share of the spans with a parent whose parent span is stored, from 0 to 1. It is 1 without such spans."""
+        """Share of the spans with a parent whose parent span is stored, or 1. Late spans count as without one."""
         with_parent, with_known_parent = (float(self.table.counts[name].sum()) for name in ("named", "found"))
-        return with_known_parent / with_parent if with_parent else 1.0
+        return with_known_parent / (with_parent + self.late) if with_parent or self.late else 1.0
 
     @property
     def sampling(self) -> Sampling | None:

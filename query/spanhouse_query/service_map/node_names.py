@@ -14,6 +14,7 @@ from spanhouse_calls.spans import DATABASE, EXTERNAL, SERVICE, USER
 from spanhouse_storage.columns import Names
 
 from spanhouse_query.http_api.problems import not_found
+from spanhouse_query.service_map.database_conventions import earlier_name
 from spanhouse_query.service_map.peer_services import is_unanswered
 from spanhouse_query.store_access.reader import NodeNames, Reader
 
@@ -53,19 +54,48 @@ def show_databases(edges: EdgeTable, node_names: NodeNames) -> EdgeTable:
 
 
 def display_names(stored_names: Iterable[str]) -> dict[str, str]:
-    """Return the display names of databases. They include the address only if several have the same name."""
+    """Return the display names of databases. They include the address only if several have the same name.
+
+    A database that clients of both conventions call has its earlier name, because that has fewer details.
+    """
+    places = {full_name: _split_address(full_name) for full_name in sorted(stored_names)}
+    ids: dict[str, set[str]] = defaultdict(set)
+    for name, address in places.values():
+        ids[name].add(_database_id(name, address))
     by_name: dict[str, dict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
-    for full_name in sorted(stored_names):
-        name, _, address = full_name.rpartition("@")
-        if name:
-            by_name[name][_database_id(name, address)].append(full_name)
+    for full_name, (name, address) in places.items():
+        database, earlier = _database_id(name, address), earlier_name(name)
+        # A client that reports no address may call any of them.
+        has_both = earlier in ids and (not database or not ids[earlier].isdisjoint({database, ""}))
+        by_name[earlier if has_both else name][database].append(full_name)
     display: dict[str, str] = {}
     for name, databases in by_name.items():
         is_ambiguous = sum(map(bool, databases)) > 1
         for database, full_names in databases.items():
-            address = _short_address(full_names[0].rpartition("@")[2])
+            address = _short_address(places[full_names[0]][1])
             display |= dict.fromkeys(full_names, f"{name}@{address}" if database and is_ambiguous else name)
     return display
+
+
+def find_stored_names(name: str, node_names: NodeNames) -> tuple[str, ...]:
+    """Return all stored names that can belong to a display name, also if live minutes add the other convention."""
+    plain_names = {name, _split_address(name)[0]}
+    plain_names |= set(map(earlier_name, plain_names))
+    databases = (stored for stored in node_names.databases if earlier_name(_split_address(stored)[0]) in plain_names)
+    return (name, *sorted(databases))
+
+
+def current_name(name: str, node_names: NodeNames) -> str:
+    """Return the display name of a database that is now joined with its earlier name, and any other name as it is."""
+    display = display_names(node_names.databases)
+    joined = {shown for stored, shown in display.items() if name in (stored, _split_address(stored)[0])}
+    is_joined = len(joined) == 1 and name not in display.values() and name not in node_names.services
+    return joined.pop() if is_joined else name
+
+
+def _split_address(stored_name: str) -> tuple[str, str]:
+    name, _, address = stored_name.rpartition("@")
+    return (name, address) if name else (stored_name, "")
 
 
 def _database_id(name: str, address: str) -> str:

@@ -16,6 +16,7 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, RangeParameters, align_to_step
 from spanhouse_query.service_map.edges import MapEdges, align_window
+from spanhouse_query.service_map.late_spans import count_late_spans
 from spanhouse_query.services.rates import Rate, compute_rate
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.tiers import finest_tier
@@ -58,6 +59,7 @@ def build_totals(edges: EdgeTable, covered: TimeRange, now: int) -> list[dict[st
 
 async def build_meta(context: RequestContext, edges: MapEdges, **others: Any) -> Meta:
     """Return the metadata of a response that is computed from edges. others: more fields of Meta."""
+    edges = await count_late_spans(context, edges)
     return await context.reader.meta(**edges.meta | others, sampling=edges.sampling)
 
 

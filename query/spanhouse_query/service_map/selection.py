@@ -21,6 +21,7 @@ from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.service_map.answer import Place
 from spanhouse_query.service_map.cached_reads import read_node_names
 from spanhouse_query.service_map.edges import MapEdges, matching, read_edges, read_live_addresses
+from spanhouse_query.service_map.late_spans import count_late_spans
 from spanhouse_query.service_map.live_spans import minutes_of
 from spanhouse_query.service_map.node_names import closest_names, resolve_nodes, show_databases
 from spanhouse_query.service_map.nodes import ObservedNode
@@ -186,6 +187,7 @@ async def read_map_edges(
         groups = ResourceGroups(rows, with_checks=with_checks)
     reading = _match_edges(context, selection, groups, parameters) if selection else read_edges(context, window)
     edges, node_names = await run_both(reading, read_node_names(context))
+    edges = await count_late_spans(context, edges)
     table, recent = edges.table, edges.addresses
     if not with_checks:
         table = table[~table.has_name("client", [AGENT_SERVICE])]

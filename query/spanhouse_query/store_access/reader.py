@@ -27,7 +27,7 @@ _NEWEST = "toUnixTimestamp64Milli(max(last_seen)) AS newest"
 _FROM_RESOURCES = "FROM resources WHERE tenant = {tenant:String}"
 _NEWEST_SQL = f"SELECT {_NEWEST} FROM %s WHERE tenant = {{tenant:String}}"
 _SERVICES = "SELECT groupUniqArray(service::String) FROM red_1d WHERE tenant = {tenant:String}"
-_DATABASES = "SELECT groupUniqArray(name) FROM database_names WHERE tenant = {tenant:String} AND name LIKE '%@%'"
+_DATABASES = "SELECT groupUniqArray(name) FROM database_names WHERE tenant = {tenant:String}"
 _NODE_NAMES_SQL = f"SELECT {_NEWEST}, ({_SERVICES}) AS services, ({_DATABASES}) AS databases {_FROM_RESOURCES}"
 # Maps are returned as pairs, because a key may occur twice.
 _JSON_SETTINGS = {

@@ -19,6 +19,17 @@ from spanhouse_query.service_map.node_names import display_names
             ["mongodb:shop@eu-1", "mongodb:shop@eu-2", "mongodb:shop@us-1"],
             ["mongodb:shop@eu-1", "mongodb:shop@eu-1", "mongodb:shop@us-1"],
         ),
+        (["db2:a@host", "ibm.db2:a@host", "ibm.db2:b@host"], ["db2:a", "db2:a", "ibm.db2:b"]),
+        (["spanner", "gcp.spanner"], ["spanner", "spanner"]),
+        (["oracle:a", "oracle.db:a@host"], ["oracle:a", "oracle:a"]),
+        (["oracle:a@host", "oracle.db:a"], ["oracle:a", "oracle:a"]),
+        (["oracle:a@eu", "oracle.db:a@us"], ["oracle:a", "oracle.db:a"]),
+        (["oracle:a@eu", "oracle.db:a@us", "oracle:a@us"], ["oracle:a@eu", "oracle:a@us", "oracle:a@us"]),
+        (["mssql:a@host", "microsoft.sql_server:express|a@host"], ["mssql:a", "mssql:a"]),
+        (["redis:0@cache", "redis:1@cache"], ["redis:0", "redis:1"]),
+        (["redis:0@cache", "redis:1@cache", "redis@cache.svc", "redis:1@jobs"], ["redis", "redis", "redis", "redis:1"]),
+        (["postgresql:a|x@db", "postgresql:a|y@db"], ["postgresql:a|x", "postgresql:a|y"]),
+        (["postgresql:a|x@db", "postgresql:a@db"], ["postgresql:a", "postgresql:a"]),
     ],
 )
 def test_display_names_have_an_address_only_if_ambiguous(stored, expected):

@@ -5,12 +5,13 @@ import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
-from tests.query.edge_rollup import roll_up
+from tests.query.edge_rollup import create_rollup, roll_up, run_step
 from tests.query.service import fresh_tenant
 from tests.query.service_map.reference_map import check_map, whole_range
 from tests.query.service_map.rollup_inputs import MAP, choose_late_spans, feed, move_close_to_now
 from tests.support.call_graphs import call_graph
 from tests.support.effort import examples
+from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
 
 @pytest.mark.slow
@@ -34,6 +35,31 @@ def test_rolled_up_map_equals_the_reference_before_and_after_late_spans(service,
         check_map(early, before)
     check_map(spans, after)
     assert after["meta"]["live"]["from"] > after["meta"]["effective"]["from"]
+
+
+@pytest.mark.parametrize("use_views", [False, True], ids=["blocks", "views"])
+def test_map_is_incomplete_until_late_spans_are_rolled_up(service, tenant, use_views):
+    start, rollup = time.time_ns() - 1200 * SECOND, create_rollup(service)
+
+    def store_call(at):
+        client = span(kind=CLIENT, start=at)
+        spans = {"web": [client], "cart": [span(kind=SERVER, parent=client, start=at)]}
+        service.feed([request(spans)], tenant=tenant, use_views=use_views)
+
+    def read(path=MAP, seconds=600):
+        return service.get(path, {"from": start, "to": start + seconds * SECOND}, tenant=tenant)
+
+    store_call(start)
+    run_step(service, rollup)
+    store_call(start + 300 * SECOND)
+    late = [read(path) for path in (MAP, "/api/v1/edges/web/cart", "/api/v1/queues")]
+    other_minutes = read(seconds=60)
+    run_step(service, rollup)
+    rolled_up = read()
+
+    assert [answer["meta"]["completeness"] for answer in late] == pytest.approx([1 / 3, 1 / 3, 0])
+    assert (late[0]["edges"][0]["calls"], rolled_up["edges"][0]["calls"]) == (1, 2)
+    assert other_minutes["meta"]["completeness"] == rolled_up["meta"]["completeness"] == 1
 
 
 def test_sum_of_versions_can_exceed_64_bits(service, tenant):

@@ -5,5 +5,5 @@ SELECT roundDown(unit_start, {nodes:Array(UInt32)}) AS start, client, client_typ
     sum(arraySum(mapValues(e.server_ns.buckets))) AS server_ns_count,
     sum(arraySum((bucket, weight) -> weight * least(greatest(if(bucket = -32768, 0, exp2(bucket / 32) * 1.0108300012533735), toFloat64(e.server_ns.min)), toFloat64(e.server_ns.max)), mapKeys(e.server_ns.buckets), mapValues(e.server_ns.buckets))) AS server_ns_sum
 FROM service_edges_1m AS e
-WHERE true AND client != '' AND ((client = {matcher_0:String}) AND (NOT match(server, {matcher_1:String}) OR server LIKE '%@%' OR connection = 'external') OR (match(client, {matcher_2:String})))
+WHERE true AND client != '' AND ((client = {matcher_0:String}) AND (NOT match(server, {matcher_1:String}) OR server_type = 'database' OR connection = 'external') OR (match(client, {matcher_2:String})))
 GROUP BY start, client, client_type, server, server_type, connection

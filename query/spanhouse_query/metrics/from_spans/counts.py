@@ -40,9 +40,9 @@ Integers = NDArray[np.int64]
 _AT_NODES = "roundDown({start}, {{nodes:Array(UInt32)}})"
 # Rules and dashboards count SERVER spans as requests, so those within another request get another kind.
 _KIND = "if(kind = 'server' AND NOT entry, 'internal', kind::String)"
-# Stored names of databases end with an address, which matchers do not know, and a host may become a service. These rows
-# are filtered after reading.
-_HAS_ADDRESS = f"server LIKE '%@%' OR {IS_UNANSWERED}"
+# Databases are stored under other names than matchers know, and a host may become a service. These rows are filtered
+# after reading.
+_MAY_BE_RENAMED = f"server_type = 'database' OR {IS_UNANSWERED}"
 _SPAN_COLUMNS = {
     "service": "service",
     "span_name": "operation",
@@ -155,7 +155,7 @@ def build_condition(columns: Mapping[str, str], alternatives: Alternatives) -> t
         name = f"matcher_{len(parameters)}"
         parameters[name] = pattern_of(matcher)
         condition = OPERATORS[matcher.operator].format(value=columns[matcher.name], bound=f"{{{name}:String}}")
-        return f"({condition} OR {_HAS_ADDRESS})" if matcher.name == "server" else f"({condition})"
+        return f"({condition} OR {_MAY_BE_RENAMED})" if matcher.name == "server" else f"({condition})"
 
     conditions = [
         " AND ".join([compare(matcher) for matcher in matchers if matcher.name in columns]) or "true"

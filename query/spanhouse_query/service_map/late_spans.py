@@ -1,0 +1,35 @@
+"""Spans that were stored after the rollup of their minute. The service map lacks their calls until the next one."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from spanhouse_runtime.units import SECOND_NS
+
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.service_map.edges import MapEdges
+
+_ROLLED_UP = "fromUnixTimestamp64Nano({rolled_up:Int64}, 'UTC')"
+# A span has a row in `call_halves` for each of its roles.
+LATE_SPANS_SQL = f"""
+SELECT toUnixTimestamp(minute) AS start, sum(spans) AS spans
+FROM
+(
+    SELECT minute, call_spans AS spans FROM arrivals WHERE tenant = {{tenant:String}} AND stored >= {_ROLLED_UP}
+    UNION ALL
+    SELECT minute, 1 FROM call_halves
+    WHERE tenant = {{tenant:String}} AND arrived >= {_ROLLED_UP}
+        AND (side = 'caller' OR side = 'callee' AND kind NOT IN ('client', 'producer'))
+)
+GROUP BY start
+"""
+
+
+async def count_late_spans(context: RequestContext, edges: MapEdges) -> MapEdges:
+    """Return the edges with their number of late spans."""
+    uncovered = edges.live or edges.left_out
+    first, end = edges.window.start, uncovered.start if uncovered else edges.window.end
+    if edges.rolled_up is None or first == end:
+        return edges
+    rows = await context.reader.rows_until_write(["arrivals", "call_halves"], LATE_SPANS_SQL, rolled_up=edges.rolled_up)
+    return replace(edges, late=sum(row["spans"] for row in rows if first <= row["start"] * SECOND_NS < end))
