@@ -95,7 +95,8 @@ class Meta(BaseModel, coerce_numbers_to_str=True):
     effective: RangeAnswer | None = Field(None, description="The time range that was read, if it was widened.")
     completeness: float | None = Field(
         None,
-        description="Share of the SERVER and CONSUMER spans with a parent whose parent is stored; 1 if there are none.",
+        description="Share of the SERVER and CONSUMER spans with a parent whose parent is stored; 1 if there are none. "
+        "Spans that wait for a new rollup of their minute lower it, because their calls are missing.",
     )
     tier: TierName | None = Field(
         None,

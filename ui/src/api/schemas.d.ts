@@ -1987,7 +1987,7 @@ export type Meta = {
     truncated: boolean;
     /** The time range that was read, if it was widened. */
     effective: RangeAnswer | null;
-    /** Share of the SERVER and CONSUMER spans with a parent whose parent is stored; 1 if there are none. */
+    /** Share of the SERVER and CONSUMER spans with a parent whose parent is stored; 1 if there are none. Spans that wait for a new rollup of their minute lower it, because their calls are missing. */
     completeness: number | null;
     /** The finest rollup that was read: minute, five_minutes, hour or day; raw if spans or matched calls were read instead. */
     tier: ("raw" | "minute" | "five_minutes" | "hour" | "day") | null;
