@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.service_map.cached_reads import load_unless_cached
 from spanhouse_query.service_map.edges import MapEdges
 
 _ROLLED_UP = "fromUnixTimestamp64Nano({rolled_up:Int64}, 'UTC')"
@@ -31,5 +33,9 @@ async def count_late_spans(context: RequestContext, edges: MapEdges) -> MapEdges
     first, end = edges.window.start, uncovered.start if uncovered else edges.window.end
     if edges.rolled_up is None or first == end:
         return edges
-    rows = await context.reader.rows_until_write(["arrivals", "call_halves"], LATE_SPANS_SQL, rolled_up=edges.rolled_up)
+    # The rows of live minutes can be outdated, but are not used.
+    writes = edges.settled or context.reader.store.write_count("arrivals", "call_halves")
+    read = partial(context.reader.rows, LATE_SPANS_SQL, rolled_up=edges.rolled_up)
+    key = "late spans", edges.settled is None
+    rows = await load_unless_cached(context, key, None if writes is None else (edges.rolled_up, writes), read)
     return replace(edges, late=sum(row["spans"] for row in rows if first <= row["start"] * SECOND_NS < end))

@@ -46,11 +46,12 @@ def test_map_is_incomplete_until_late_spans_are_rolled_up(service, tenant, use_v
         spans = {"web": [client], "cart": [span(kind=SERVER, parent=client, start=at)]}
         service.feed([request(spans)], tenant=tenant, use_views=use_views)
 
-    def read(path=MAP, seconds=600):
+    def read(path=MAP, seconds=1500):
         return service.get(path, {"from": start, "to": start + seconds * SECOND}, tenant=tenant)
 
     store_call(start)
     run_step(service, rollup)
+    assert read()["meta"]["completeness"] == 1
     store_call(start + 300 * SECOND)
     late = [read(path) for path in (MAP, "/api/v1/edges/web/cart", "/api/v1/queues")]
     other_minutes = read(seconds=60)
