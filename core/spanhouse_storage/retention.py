@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 
 from spanhouse_storage.config import Retention
 from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import TTLS, Ttl
+from spanhouse_storage.ttl_rules import TtlRules
+
+logger = logging.getLogger(__name__)
 
 TABLE_TTL = "extract(engine_full, ' TTL (.*?)( SETTINGS|$)')"
-"""SQL for the time at which the rows of a table in `system.tables` expire; empty for never."""
+"""SQL for the TTL clause of a table in `system.tables`, for `TtlRules.parse`."""
 _TABLES = f"""
 SELECT name, {TABLE_TTL} AS ttl
 FROM system.tables WHERE database IN (currentDatabase(), {{shard_database:String}}) AND engine != 'Distributed'
@@ -19,8 +24,8 @@ FROM system.tables WHERE database IN (currentDatabase(), {{shard_database:String
 
 
 def apply_retention(store: Store, retention: Retention) -> list[str]:
-    """Set how long ClickHouse stores the rows of each table, and return the names of changed tables."""
-    ttls = {table: _ttl_sql(ttl, retention) for table, ttl in TTLS.items()}
+    """Set how long ClickHouse stores the rows of each table, and return the changed tables. Other TTL rules stay."""
+    ttls = {table: TtlRules(_ttl_sql(ttl, retention)) for table, ttl in TTLS.items()}
     if not (store.layout.is_cluster and _outdated_tables(store, ttls)):
         return _set_ttls(store, ttls)
     # If collectors change a replicated table at the same time, the queue of changes can stall.
@@ -30,28 +35,40 @@ def apply_retention(store: Store, retention: Retention) -> list[str]:
 
 
 def copy_retention(source: Store, target: Store) -> None:
-    ttls = _read_ttls(source)
-    _set_ttls(target, {table: ttls[table] for table in TTLS})
+    """Give a target the retention of a source, and the other TTL rules that need no storage policy."""
+    ttls = {table: rules for table, rules in _read_ttls(source).items() if table in TTLS}
+    for table, rules in ttls.items():
+        if moves := rules.moves:
+            logger.warning("the TTL rules of %s that move data are not copied: %s", table, ", ".join(moves))
+            ttls[table] = replace(rules, others=tuple(rule for rule in rules.others if rule not in moves))
+    _set_ttls(target, ttls)
 
 
-def _read_ttls(store: Store) -> dict[str, str]:
-    return {row["name"]: row["ttl"] for row in store.rows(_TABLES, {"shard_database": store.layout.shard_database})}
+def _read_ttls(store: Store) -> dict[str, TtlRules]:
+    rows = store.rows(_TABLES, {"shard_database": store.layout.shard_database})
+    return {row["name"]: TtlRules.parse(row["ttl"]) for row in rows}
 
 
-def _outdated_tables(store: Store, ttls: Mapping[str, str]) -> list[str]:
+def _outdated_tables(store: Store, ttls: Mapping[str, TtlRules]) -> dict[str, str]:
+    """Return the new TTL clauses of the tables that need one. A table that has other rules keeps its own."""
     current = _read_ttls(store)
-    return [table for table, ttl in ttls.items() if _without_spaces(current[table]) != _without_spaces(ttl)]
+    clauses = {table: replace(ttl, others=current[table].others or ttl.others).clause for table, ttl in ttls.items()}
+    return {
+        table: sql for table, sql in clauses.items() if _without_spaces(current[table].clause) != _without_spaces(sql)
+    }
 
 
-def _set_ttls(store: Store, ttls: Mapping[str, str], before_change: Callable[[], None] = lambda: None) -> list[str]:
-    tables = _outdated_tables(store, ttls)
+def _set_ttls(
+    store: Store, ttls: Mapping[str, TtlRules], before_change: Callable[[], None] = lambda: None
+) -> list[str]:
+    clauses = _outdated_tables(store, ttls)
     # Waiting until the new limit is applied to all parts would block every other change of a cluster's tables.
     # With a separate MATERIALIZE TTL, a replica that was down could apply the old limit instead.
     settings = " SETTINGS alter_sync = 0" if store.layout.is_cluster else ""
-    for table in tables:
-        change = f"MODIFY TTL {ttls[table]}" if ttls[table] else "REMOVE TTL"
+    for table, clause in clauses.items():
+        change = f"MODIFY TTL {clause}" if clause else "REMOVE TTL"
         change_schema(store, f"ALTER TABLE {store.layout.local_table(table)} {change}{settings}", before_change)
-    return tables
+    return list(clauses)
 
 
 def _ttl_sql(ttl: Ttl, retention: Retention) -> str:

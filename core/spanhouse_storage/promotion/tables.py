@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.retention import TABLE_TTL
 from spanhouse_storage.sql import literal
+from spanhouse_storage.ttl_rules import TtlRules
 
 Key = Sequence[str]
 """SQL literals for the values of a sorting key."""
@@ -71,4 +72,7 @@ def key_literal(hexadecimal: str, type_name: str) -> str:
 
 async def read_tables(pool: QueryPool) -> dict[str, Table]:
     rows = (await pool.rows(_TABLES, {"shard_database": pool.layout.shard_database})).rows
-    return {row["name"]: Table(**row | {"key": _SEPARATOR.split(row["key"])}) for row in rows}
+    return {
+        row["name"]: Table(**row | {"key": _SEPARATOR.split(row["key"]), "ttl": TtlRules.parse(row["ttl"]).expiry})
+        for row in rows
+    }

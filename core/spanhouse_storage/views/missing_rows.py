@@ -19,6 +19,7 @@ from spanhouse_storage.errors import StoreError
 from spanhouse_storage.retention import TABLE_TTL
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.store import Store
+from spanhouse_storage.ttl_rules import TtlRules
 
 RED_TIERS = {"red_1h": "hour", "red_1d": "day"}
 CALL_VIEWS = ("callers_mv", "callees_mv", "call_links_mv")
@@ -156,7 +157,7 @@ class MissingRows:
 
     def _is_retained(self, table: str) -> str:
         """Return the condition for rows that have not expired. Others may be missing because they were deleted."""
-        ttl = self._table(table)["ttl"]
+        ttl = TtlRules.parse(self._table(table)["ttl"]).expiry
         return f"{ttl} > now() + {HOUR_S}" if ttl else "true"
 
     def _table(self, name: str) -> dict[str, str]:

@@ -1,0 +1,56 @@
+"""The TTL clause of a table, which has the rule of the retention and may have further rules of an operator."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+
+_QUOTED = re.compile(r"'(?:\\.|[^'\\])*'|`(?:\\.|[^`\\])*`")
+_INNERMOST_BRACKETS = re.compile(r"[(\[][^()\[\]]*[)\]]")
+_ACTION = re.compile(r" (?:TO DISK|TO VOLUME|RECOMPRESS|WHERE|GROUP BY) ")
+_ASSIGNMENT = re.compile(r"\s*[\w.]+ = ")
+
+
+@dataclass(frozen=True, slots=True)
+class TtlRules:
+    """expiry: SQL for the time at which all rows are deleted; empty for never. others: such as moves to a volume."""
+
+    expiry: str = ""
+    others: tuple[str, ...] = ()
+
+    @classmethod
+    def parse(cls, clause: str) -> TtlRules:
+        """Split a clause as ClickHouse formats it, without the word TTL."""
+        expiry, start, previous = "", 0, ""
+        others: list[str] = []
+        for outline in _mask(clause).split(","):
+            text, start = clause[start : start + len(outline)].strip(), start + len(outline) + 1
+            # The keys and the assignments of GROUP BY are separated by commas too.
+            if " GROUP BY " in previous and (" SET " not in previous or _ASSIGNMENT.match(outline)):
+                others[-1] += f", {text}"
+                previous += outline
+                continue
+            previous = outline
+            if _ACTION.search(outline):
+                others.append(text)
+            else:
+                expiry = text
+        return cls(expiry, tuple(others))
+
+    @property
+    def clause(self) -> str:
+        return ", ".join(rule for rule in (self.expiry, *self.others) if rule)
+
+    @property
+    def moves(self) -> tuple[str, ...]:
+        """The rules that need a disk or volume of the table's storage policy."""
+        return tuple(rule for rule in self.others if re.search(" TO (DISK|VOLUME) ", _mask(rule)))
+
+
+def _mask(sql: str) -> str:
+    """Return text of the same length, with underscores for everything in quotes or brackets."""
+    for pattern in (_QUOTED, _INNERMOST_BRACKETS):
+        count = 1
+        while count:
+            sql, count = pattern.subn(lambda match: "_" * len(match[0]), sql)
+    return sql
