@@ -6,7 +6,7 @@ import asyncio
 import os
 import re
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from pathlib import Path
 
@@ -21,8 +21,9 @@ from spanhouse_storage.damage.repair import set_aside
 from spanhouse_storage.data_dir import DataDirectory
 from spanhouse_storage.store import Store, open_store
 from spanhouse_storage.tables import TTLS, Period
+from spanhouse_storage.ttl_rules import TtlRules
 
-_TTL_CLAUSE = re.compile(rb"^TTL .*\n", re.MULTILINE)
+_TTL_CLAUSE = re.compile(rb"^TTL (.*)\n", re.MULTILINE)
 _POSTPONEMENT = "toIntervalYear(30)"  # the times of ClickHouse end in 2106
 _WITH_ROWS = "SELECT DISTINCT table FROM system.parts WHERE database = currentDatabase() AND active AND rows > 0"
 
@@ -60,11 +61,11 @@ def restoring(
     link = data.engine / METADATA_LINK
     link.parent.mkdir(exist_ok=True)
     link.symlink_to(f"../{archive.manifest.metadata}")
-    _remove_ttls(link)
+    other_rules = _remove_ttls(link)
     report("Opening the database.")
     with closing(open_store(config, for_repair=True)) as store:
         asyncio.run(_check_parts(store, report, skips_damaged=skips_damaged))
-        _postpone_expiry(store, _expiring_tables(store))
+        _postpone_expiry(store, dict.fromkeys(_expiring_tables(store), ()) | other_rules)
         yield store
     for name in DIRECTORIES:
         _sync_tree(data.path / name)
@@ -100,20 +101,29 @@ def _expiring_tables(store: Store) -> list[str]:
     return [row["table"] for row in store.rows(_WITH_ROWS) if row["table"] in TTLS]
 
 
-def _remove_ttls(metadata: Path) -> None:
-    """Edit the definitions of the tables, because the engine begins to delete expired rows as soon as it opens."""
+def _remove_ttls(metadata: Path) -> dict[str, tuple[str, ...]]:
+    """Edit the definitions of the tables, because the engine begins to delete expired rows as soon as it opens.
+
+    Return the rules of an operator, by table.
+    """
+    other_rules = {}
     for path in metadata.glob("*.sql"):
-        if path.stem in TTLS:
+        if path.stem in TTLS and (clause := _TTL_CLAUSE.search(path.read_bytes())):
+            if others := TtlRules.parse(clause[1].decode()).others:
+                other_rules[path.stem] = others
             path.write_bytes(_TTL_CLAUSE.sub(b"", path.read_bytes()))
+    return other_rules
 
 
-def _postpone_expiry(store: Store, tables: Sequence[str]) -> None:
+def _postpone_expiry(store: Store, tables: Mapping[str, tuple[str, ...]]) -> None:
     """Replace the expiry that each part has recorded. ClickHouse would act on it before it applies a longer one."""
     store.command("SYSTEM STOP TTL MERGES")
-    for table in tables:
+    for table, other_rules in tables.items():
         time = TTLS[table].time
         expiry = f"greatest({time}, {time} + {_POSTPONEMENT})"  # the sum overflows for rows that never expire
-        store.command(f"ALTER TABLE {table} MODIFY TTL {expiry} SETTINGS mutations_sync = 1")
+        store.command(
+            f"ALTER TABLE {table} MODIFY TTL {TtlRules(expiry, other_rules).clause} SETTINGS mutations_sync = 1"
+        )
 
 
 def _sync_tree(directory: Path) -> None:
