@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 
 from anyio import to_thread
 from spanhouse_storage import QueryLimits, Retention, Store
-from spanhouse_storage.size_limit.cutoffs import load_cutoff, record_cutoff
+from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff, record_cutoff
 from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES, delete_before, find_cutoff
 from spanhouse_storage.size_limit.part_settings import limit_parts
 from spanhouse_storage.tables import TABLES
@@ -63,6 +63,7 @@ class SizeLimit(BackgroundJob):
         store = self._store
         if store.history_since or not store.telemetry_gate.is_open:  # `promote` compares what it copies
             return
+        await correct_cutoff(store)
         writes = store.write_count(*TABLES)
         partitions, allowance = await self._measure()
         if self._prepared_engine != store.inserter or self._job.is_failing:

@@ -11,7 +11,7 @@ import threading
 from collections import Counter
 from collections.abc import Iterable
 
-_READS = re.compile(r"[\s(]*(?:SELECT|WITH|SHOW|SET|KILL|EXISTS|DESCRIBE|CHECK)\b")
+_READS = re.compile(r"[\s(]*(?:SELECT|WITH|SHOW|SET|KILL|EXISTS|DESCRIBE|CHECK|SYSTEM (?:STOP|START) TTL MERGES)\b")
 _INSERT = re.compile(r"\s*INSERT INTO `?(\w+)`?[\s(]")
 _PREFIX_LENGTH = 256
 

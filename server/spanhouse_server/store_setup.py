@@ -9,6 +9,7 @@ import time
 from concurrent.futures import Future, wait
 from contextlib import AsyncExitStack
 
+from spanhouse_runtime.clock_steps import ClockWatch, warn_of_setback
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import (
     QueryTimeout,
@@ -22,7 +23,8 @@ from spanhouse_storage import (
     open_store,
 )
 from spanhouse_storage.errors import code_of
-from spanhouse_storage.size_limit.cutoffs import load_cutoff
+from spanhouse_storage.expiry import Expiry
+from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff
 from spanhouse_storage.size_limit.part_settings import reset_parts
 
 from spanhouse_server.component_config import retention, store_config
@@ -33,6 +35,7 @@ logger = logging.getLogger("spanhouse")
 
 _RETRY_SECONDS = 1.0
 _CUTOFF_SECONDS = 5.0
+_CLOCK_SECONDS = 5.0
 _RETENTION_WAIT_SECONDS = 20.0
 _RETENTION_RETRY_SECONDS = 10.0
 
@@ -70,7 +73,26 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
         return
     for migration in migrations:
         logger.info("applied migration %d (%s)", migration.version, migration.name)
-    _log_changes(apply_retention(store, retention(settings)))
+    if not (store.expiry_hold and store.expiry_hold.is_active()):  # otherwise `follow_clock` does it later
+        _log_changes(apply_retention(store, retention(settings)))
+
+
+def follow_clock(store: Store, settings: Settings, stack: AsyncExitStack) -> None:
+    """Warn when the clock is set back, and let the embedded engine delete expired rows while it can be trusted."""
+    watch = ClockWatch()
+
+    def set_retention() -> None:
+        _log_changes(apply_retention(store, retention(settings)))
+
+    async def check() -> None:
+        if setback := watch.read_setback():
+            warn_of_setback("this process", setback)
+
+    jobs = [Job("check the clock", check)]
+    if hold := store.expiry_hold:
+        jobs.append(Job("delete expired data", Expiry(store, set_retention if hold.was_active else None).step))
+    for job in jobs:
+        stack.callback(asyncio.create_task(job.repeat(_CLOCK_SECONDS), name=job.task).cancel)
 
 
 async def follow_size_limit(store: Store, settings: Settings, stack: AsyncExitStack, *, collects: bool) -> None:
@@ -82,6 +104,8 @@ async def follow_size_limit(store: Store, settings: Settings, stack: AsyncExitSt
 
     task = "read what max_data_size has deleted"
     await Job(task, lambda: load_cutoff(store)).attempt()
+    if collects:
+        await Job("correct the time of the deletion by max_data_size", lambda: correct_cutoff(store)).attempt()
     if settings.max_data_size:
         stack.callback(asyncio.create_task(Job(task, follow).repeat(seconds=_CUTOFF_SECONDS), name=task).cancel)
     elif collects:
