@@ -24,6 +24,7 @@ from spanhouse_storage.damage.register import DamageRegister
 from spanhouse_storage.embedded import EmbeddedEngine
 from spanhouse_storage.engine import LOAD_SETTINGS, METRICS, TRACES, Engine, Settings, Signal
 from spanhouse_storage.errors import StoreUnavailable, insert_error, query_error
+from spanhouse_storage.expiry_hold import ExpiryHold
 from spanhouse_storage.frame import encode_frame
 from spanhouse_storage.gate import POLL_SECONDS, Gate
 from spanhouse_storage.pool import QueryPool
@@ -46,6 +47,7 @@ class Store:
     shards: those that receive data; a single server is one. is_embedded: whether no other process can use the store.
     inserter: unique id of this object. Materialized views can read it from the setting `log_comment` of inserts.
     spare_space: for writes that must work on a full disk; None on a server.
+    expiry_hold: whether the clock allows deleting data by its age; None on a server.
     history_since: while `spanhouse promote` copies the history, the unix seconds from which it is complete; else 0.
     size_cutoff: the unix seconds before which `max_data_size` has deleted spans and logs, or 0.
     deletions: grows when `spanhouse delete` has removed data. What was read before must not be used again.
@@ -60,7 +62,8 @@ class Store:
         self._recorder_lock = threading.Lock()
         self._is_closed = False
         self.inserter = uuid.uuid4().hex
-        self._control = engine.client()
+        self.expiry_hold = ExpiryHold(config.engine.path) if isinstance(config.engine, EmbeddedConfig) else None
+        self._control = self.expiry_hold.open_engine(engine.client) if self.expiry_hold else engine.client()
         self.is_embedded = isinstance(config.engine, EmbeddedConfig)
         self.spare_space = SpareSpace(config.engine.path) if isinstance(config.engine, EmbeddedConfig) else None
         self.damage = DamageRegister(config.engine.path if isinstance(config.engine, EmbeddedConfig) else None)
@@ -114,7 +117,7 @@ class Store:
     def swap_engines(self, other: Store) -> None:
         """Continue on the engine of another store, which gets this one. Neither may be running a statement."""
         private = ("_engine", "_inspection", "_control", "_loaders")
-        for name in (*private, "inserter", "is_embedded", "spare_space", "damage", "shards"):
+        for name in (*private, "inserter", "is_embedded", "spare_space", "damage", "expiry_hold", "shards"):
             vars(self)[name], vars(other)[name] = vars(other)[name], vars(self)[name]
         for store in (self, other):
             for pool in store._pools:

@@ -219,6 +219,7 @@ class Server:
         else:
             await asyncio.to_thread(check_schema, store)
         await store_setup.follow_size_limit(store, self._settings, self._stack, collects=self._role.collects)
+        store_setup.follow_clock(store, self._settings, self._stack)
         self._stack.callback(asyncio.create_task(damage_monitor.run(), name="damage-monitor").cancel)
         if store.is_embedded:
             with suppress(OSError):  # a full disk
