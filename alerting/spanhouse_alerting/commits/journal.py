@@ -8,6 +8,7 @@ from functools import reduce
 from operator import xor
 
 import anyio
+from spanhouse_runtime.clock_steps import ClockWatch
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, Store, StoreUnavailable
 from spanhouse_storage.leases import Epoch, Lease, new_claim_id
@@ -57,7 +58,9 @@ class Journal:
         self._tables = Tables(pool, self._decoder)
         self._is_only_process = is_only_process
         self._clock = clock
-        self._store, self._deletions = store, store.deletions
+        self._watch = ClockWatch(clock)
+        self._store = store
+        self._deletions: int | None = store.deletions  # None while a reload is due for another reason
         self._lock = anyio.Lock()
         self._current = CurrentRecords()
         self.states = self._current.states
@@ -99,6 +102,8 @@ class Journal:
         """
         async with self._lock:
             await self._follow()
+            if self._watch.read_setback():  # records may have expired too early
+                self._deletions = None
             if (deletions := self._store.deletions) != self._deletions:  # stored records may have lost text
                 epochs = await self._lease.read(0)
                 await self._reload(epochs.pop(0) if epochs and epochs[0].is_settled else Epoch(0), epochs)
@@ -162,6 +167,8 @@ class Journal:
 
     async def clean_up(self) -> None:
         """Delete invalid changes and old epochs, and move versions that have ended to the history. Call it hourly."""
+        if self._store.expiry_hold and self._store.expiry_hold.is_active():
+            return
         await delete_invalid_changes(self._maintenance_pool)
         await confirm_and_retire(self._maintenance_pool, self._clock())
         await self._lease.delete_old_epochs(self._maintenance_pool)  # last, because unconfirmed changes need them

@@ -43,7 +43,7 @@ class PeriodicRequests:
 
         async def forward(target: str, url: str) -> None:
             sent_at, sent_alerts = self._sent.get(url, (0, []))
-            if alerts and (alerts != sent_alerts or now - sent_at >= _RESEND_INTERVAL):
+            if alerts and (alerts != sent_alerts or abs(now - sent_at) >= _RESEND_INTERVAL):
                 attempt = await post_alerts(url, alerts, now, page_url)
                 self._record(target, attempt)
                 if attempt.is_delivered:
@@ -53,7 +53,7 @@ class PeriodicRequests:
 
     async def send_heartbeat(self, config: TenantConfig, now: int) -> None:
         heartbeat = config.settings.heartbeat
-        if heartbeat is None or (self._heartbeat_at is not None and now - self._heartbeat_at < heartbeat.every):
+        if heartbeat is None or (self._heartbeat_at is not None and 0 <= now - self._heartbeat_at < heartbeat.every):
             return
         self._heartbeat_at = now
         try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from spanhouse_runtime.clock_steps import ClockWatch
 from spanhouse_runtime.periodic import Job
 
 from spanhouse_alerting.alert import Alert
@@ -35,6 +36,7 @@ class Term:
         self._runtime = runtime
         self._last_arrivals: dict[str, int] = {}
         self._handled_writes: int | None = None
+        self._watch = ClockWatch(runtime.options.clock)
         self._chores: list[asyncio.Task[None]] = []
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self.workers: dict[str, TenantWorker] = {}
@@ -88,7 +90,7 @@ class Term:
     async def _discover_tenants(self) -> None:
         since = self._runtime.options.clock() - _ACTIVE_TIME
         writes = self._runtime.store.write_count("resources", "log_resources")
-        if writes is None or writes != self._handled_writes:
+        if self._watch.read_setback() or writes is None or writes != self._handled_writes:
             result = await self._runtime.store.queries.rows(_ACTIVE_TENANTS, {"since": since})
             self._last_arrivals, self._handled_writes = {row["tenant"]: row["newest"] for row in result.rows}, writes
         self._last_arrivals = {tenant: at for tenant, at in self._last_arrivals.items() if at >= since}

@@ -20,6 +20,7 @@ from spanhouse_alerting.commits.journal import LeaseLost
 from spanhouse_alerting.configuration import TenantConfig
 from spanhouse_alerting.evaluation.evaluator import RuleEvaluator
 from spanhouse_alerting.external_alerts import merge_external_alerts
+from spanhouse_alerting.future_times import FutureTimes
 from spanhouse_alerting.incidents.correlation import correlate, next_correlation
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.leader.examiner import Examiner
@@ -51,6 +52,7 @@ class TenantWorker:
         self._clock = runtime.options.clock
         self._queries = runtime.rule_queries(tenant)
         self._new_exceptions = NewExceptionCounter(self._queries)
+        self._future_times = FutureTimes(tenant, self._clock)
         self._awake = asyncio.Event()
         self._has_advanced = False  # whether a round has succeeded since the last chance for a heartbeat
         self._examiner = Examiner(runtime, tenant, self.wake)
@@ -99,6 +101,8 @@ class TenantWorker:
 
     async def _advance(self) -> None:
         """Evaluate the rules that are due, and commit the alerts together with their incidents and notifications."""
+        async with self.outbox.lock:
+            await self._commit(self._future_times.correct(self._state))
         config, groups = self._config, self._runtime.rule_groups(self._tenant)
         due_at = self.evaluator.next_due(groups, self._state, self._clock())
         if (catch_up := self._runtime.options.catch_up) and due_at is not None and due_at <= self._clock():
