@@ -65,7 +65,7 @@ class Outage:
 
     def record_problem(self, summary: str) -> None:
         now = self._options.clock()
-        if self._since is None:
+        if self._since is None or self._since > now:
             self._since = now
         if self._alert is None and now - self._since >= _OUTAGE_DELAY:
             alert = create_alert(self._name, summary, "critical", self._since)
@@ -81,7 +81,7 @@ class Outage:
         """Start the attempts that are due. The caller renews the lease, so it must not wait for recipients."""
         now = self._options.clock()
         for tenant, notice in self._unsent.items():
-            if tenant not in self.tasks and all(now - last.at >= _RETRY_INTERVAL for last in notice.attempts[-1:]):
+            if tenant not in self.tasks and all(abs(now - last.at) >= _RETRY_INTERVAL for last in notice.attempts[-1:]):
                 self.tasks[tenant] = asyncio.create_task(self._send(tenant, notice), name="notice")
 
     def _announce(self, alert: Alert) -> None:

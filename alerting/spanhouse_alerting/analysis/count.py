@@ -159,6 +159,8 @@ class Count(ConfiguredAnalysis):
         totals = state[CountTotals].get(self.id)
         if totals is None or totals.group_by != self.group_by or totals.expires_at <= now:
             totals = CountTotals(analysis=self.id, group_by=self.group_by, until=latest - MINUTE_MS)
+        if totals.until > latest + _MAX_DELAY:  # the clock was set back
+            totals = replace(totals, until=latest - MINUTE_MS)
         until = max(totals.until, min(latest, totals.until + _MINUTES_PER_RUN * MINUTE_MS))
         groups = {group.key: group for group in totals.groups if group.increased_at > until - DAY_MS}
         increases: dict[tuple[int, int], float] = {}

@@ -10,6 +10,7 @@ from typing import ClassVar
 
 import anyio
 from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 
 from spanhouse_alerting.analysis.base import DELAY, STEP, Analysis, Result, latest_step
@@ -76,7 +77,7 @@ async def run_analyses(
     slos, baselines, capacities, counts: deprecated; add them to `analyses`.
     """
     analyses = [*analyses, *counts, *slos, *baselines, *capacities, *installed_analyses()]
-    due_times = {analysis.id: (_due_at(analysis, state), analysis) for analysis in analyses}
+    due_times = {analysis.id: (_due_at(analysis, state, now), analysis) for analysis in analyses}
     due = sorted((pair for pair in due_times.values() if pair[0] <= now), key=lambda pair: pair[0])
     records: list[Record] = []
     for progress in state[Progress].values():
@@ -88,9 +89,13 @@ async def run_analyses(
     return records + [record for changes in await asyncio.gather(*runs) for record in changes]
 
 
-def _due_at(analysis: Analysis, state: TenantState) -> int:
+def _due_at(analysis: Analysis, state: TenantState, now: int) -> int:
     progress = state[Progress].get(analysis.id)
-    return progress.next_at if progress and progress.removed_at is None and progress.digest == analysis.digest else 0
+    if progress is None or progress.removed_at is not None or progress.digest != analysis.digest:
+        return 0
+    longest_pause = MINUTE_MS if isinstance(analysis, Count) else STEP
+    was_clock_ahead = progress.next_at > now + longest_pause + CLOCK_TOLERANCE_MS
+    return 0 if was_clock_ahead else progress.next_at
 
 
 async def _run(

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from anyio import to_thread
 from spanhouse_query.metrics.series import Selector, Steps
 from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
@@ -81,6 +82,11 @@ class RuleEvaluator:
             return []
         start = self._monotonic()
         previous = {key: status for key in groups if (status := self._status(key, state))}
+        if ahead := [status for status in previous.values() if _is_ahead(status, now)]:
+            setback = max(status.evaluated_at for status in ahead) - now
+            warn_of_setback("the evaluation of rules", setback, tenant=self._queries.tenant)
+            previous = {key: status for key, status in previous.items() if not _is_ahead(status, now)}
+            self._paused_until.clear()
         committed, alerts = dict(state[GroupStatus]), dict(state[Alert])
         deleted = [replace(status, deleted_at=now) for status in _deleted_statuses(groups, state)]
 
@@ -198,7 +204,14 @@ class RuleEvaluator:
 
 def _next_instant(group: RuleGroup, status: GroupStatus | None, now: int) -> int:
     """Return the first instant that was not evaluated. A new group begins with the last one before now."""
-    return (status.evaluated_at // group.interval + 1 if status else now // group.interval) * group.interval
+    if status is None or _is_ahead(status, now):
+        return now // group.interval * group.interval
+    return (status.evaluated_at // group.interval + 1) * group.interval
+
+
+def _is_ahead(status: GroupStatus, now: int) -> bool:
+    """Return whether a group was last evaluated before the clock was set back. It then begins like a new one."""
+    return status.evaluated_at > now + CLOCK_TOLERANCE_MS
 
 
 def _deleted_statuses(groups: Mapping[str, RuleGroup], state: TenantState) -> list[GroupStatus]:
@@ -214,6 +227,7 @@ def _is_update(status: GroupStatus, committed: GroupStatus | None) -> bool:
         committed is None
         or committed.deleted_at is not None
         or status.digest != committed.digest
+        or status.evaluated_at < committed.evaluated_at
         or status.evaluated_at // CHECKPOINT_INTERVAL != committed.evaluated_at // CHECKPOINT_INTERVAL
         or [rule.health for rule in status.rules] != [rule.health for rule in committed.rules]
     )

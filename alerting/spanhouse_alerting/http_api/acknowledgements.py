@@ -13,6 +13,7 @@ from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.http_api.answers import AcknowledgementAnswer
 from spanhouse_alerting.http_api.incidents import find_open_incident
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.standby.shared_changes import next_version
 
 _DEFAULT_ACKNOWLEDGEMENT = 86_400_000
 
@@ -59,6 +60,7 @@ async def _acknowledge(
     now = alerting.clock()
     until = now + _DEFAULT_ACKNOWLEDGEMENT if body.until is None else max(now, body.until // MILLISECOND_NS)
     by = context.identity.name or body.by
-    acknowledgement = Acknowledgement(target=target, by=by, comment=body.comment, at=now, until=until)
+    at = next_version(alerting.state(context.reader.tenant)[Acknowledgement].get(target), now)
+    acknowledgement = Acknowledgement(target=target, by=by, comment=body.comment, at=at, until=until)
     await alerting.write(context.reader.tenant, [acknowledgement])
     return AcknowledgementAnswer.model_validate(acknowledgement)

@@ -47,5 +47,10 @@ class SharedChanges:
         return updates
 
 
+def next_version(previous: Acknowledgement | Silence | None, now: int) -> int:
+    """Return the time for a change, which must win even if the clock was ahead at the previous one."""
+    return _version(previous) + 1 if previous and _version(previous) > now else now
+
+
 def _version(record: Acknowledgement | Silence) -> int:
     return record.updated_at if isinstance(record, Silence) else record.at

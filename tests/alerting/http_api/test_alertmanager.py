@@ -25,6 +25,19 @@ def create_silence(api, *arguments, **keys):
     return api.post(SILENCES, silence(api, *arguments, **keys))["silenceID"]
 
 
+def test_later_change_of_a_silence_has_a_later_version_after_the_clock_is_set_back(api):
+    api.advance(HOUR)
+    silence_id = create_silence(api)
+    created = api.get(SILENCE + silence_id)["updatedAt"]
+    api.advance(-HOUR)
+
+    api.request("DELETE", SILENCE + silence_id)
+
+    expired = api.get(SILENCE + silence_id)
+    assert expired["status"]["state"] == "expired"
+    assert expired["updatedAt"] > created  # other members compare it
+
+
 def test_posted_alert_is_listed_at_once_with_defaults(api):
     labels = {"alertname": "Down", "severity": "critical", "team": "db"}
     posted = {"labels": labels | {"empty": ""}, "annotations": None, "startsAt": "0001-01-01T00:00:00.000Z", "new": 1}

@@ -18,6 +18,7 @@ from spanhouse_alerting.routing.matchers import Matcher, Operator, matches, pars
 from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.standby.shared_changes import next_version
 
 MAX_SILENCES = 10_000
 """The most silences of a tenant that have not expired."""
@@ -178,11 +179,12 @@ def _change(previous: Silence, silence: Silence, now: int) -> list[Silence]:
     has_begun = previous.status(now) == "active"
     if silence.matchers != previous.matchers or (has_begun and silence.starts_at > now):
         return [silence, _expire(previous, now)]
-    return [replace(silence, id=previous.id, starts_at=previous.starts_at if has_begun else silence.starts_at)]
+    starts_at = previous.starts_at if has_begun else silence.starts_at
+    return [replace(silence, id=previous.id, starts_at=starts_at, updated_at=next_version(previous, now))]
 
 
 def _expire(silence: Silence, now: int) -> Silence:
-    return replace(silence, starts_at=min(silence.starts_at, now), ends_at=now, updated_at=now)
+    return replace(silence, starts_at=min(silence.starts_at, now), ends_at=now, updated_at=next_version(silence, now))
 
 
 def _silence_order(silence: Silence, now: int) -> tuple[int, int]:
