@@ -239,6 +239,28 @@ async def test_upgrade_corrects_hours_in_which_start_times_changed(empty_store, 
     assert_windows(empty_store, points)
 
 
+@pytest.mark.slow
+async def test_hours_that_were_rolled_up_with_a_clock_ahead_get_later_points(store, insert, caplog):
+    points = [Point("gauge", 1000, 1.0), Point("gauge", 2000, 5.0)]
+    insert(store, points[:1])
+    await create_rollup(store).step()
+    ahead = "+ INTERVAL 9 HOUR"
+    store.command(f"INSERT INTO metric_arrivals SELECT * REPLACE (arrived {ahead} AS arrived) FROM metric_arrivals")
+    store.command(
+        f"INSERT INTO metric_rolled SELECT tenant, seconds, until, seen {ahead}, now() {ahead} FROM metric_rolled"
+    )
+    for table in ("metric_numbers_5m", "metric_numbers_1h", "metric_numbers_1d"):
+        store.command(f"INSERT INTO {table} SELECT * REPLACE (version {ahead} AS version) FROM {table}")
+
+    insert(store, points[1:])
+    await create_rollup(store).step()
+
+    assert_windows(store, points)
+    assert "the clock was set back: the rollup of metrics" in caplog.text
+    store.command(MAKE_ARRIVALS_OLDER)
+    assert await create_rollup(store).step() == 0
+
+
 async def test_current_hour_is_not_rolled_up(store, insert):
     now = int(time.time() - START) * 1000
     insert(store, [Point("gauge", now, 1.0), Point("gauge", now - 2 * HOUR * 1000, 1.0)])

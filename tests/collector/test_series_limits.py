@@ -89,6 +89,14 @@ async def test_dropped_points_do_not_count_as_stored(store, insert):
     assert refused_points.subtract_from(1) == 1
 
 
+async def test_limit_from_a_clock_that_was_ahead_ends(store, insert):
+    store.command("INSERT INTO metric_limits SELECT 't', 'a', true, now() + INTERVAL 3 DAY")
+    await SeriesLimits(store, MAX_SERIES).step()
+    insert(series=2)
+
+    assert count_points(store, STORED_POINTS)["a"] == 2
+
+
 async def test_metric_accepts_new_series_after_others_have_ended(store, insert):
     limits = SeriesLimits(store, MAX_SERIES)
     insert(series=MAX_SERIES)

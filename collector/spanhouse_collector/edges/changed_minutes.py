@@ -29,14 +29,17 @@ from spanhouse_storage import QueryLimits, Store
 from spanhouse_collector.background_job import DatabaseTask
 from spanhouse_collector.edges.units import Unit
 
+_END_OF_TIME = 2**32 * 1000
 WATERMARK = "fromUnixTimestamp64Milli({watermark:Int64}, 'UTC')"
+_UNTIL = "fromUnixTimestamp64Milli({until:Int64}, 'UTC')"
 _ARRIVALS = f"""
 SELECT tenant, toUnixTimestamp(minute) AS start, sum(spans) AS spans
 FROM
 (
-    SELECT tenant, minute, call_spans AS spans FROM arrivals WHERE stored >= {WATERMARK} AND call_spans > 0
+    SELECT tenant, minute, call_spans AS spans FROM arrivals
+    WHERE stored BETWEEN {WATERMARK} AND {_UNTIL} AND call_spans > 0
     UNION ALL
-    SELECT tenant, minute, 1 AS spans FROM call_halves WHERE arrived >= {WATERMARK}
+    SELECT tenant, minute, 1 AS spans FROM call_halves WHERE arrived BETWEEN {WATERMARK} AND {_UNTIL}
 )
 GROUP BY tenant, start
 """
@@ -111,9 +114,13 @@ class ChangedMinutes(DatabaseTask):
         super().__init__(store, limits)
         self._lookback = lookback
 
-    async def count_new_spans(self, watermark: int) -> dict[Unit, int]:
-        """Return the minutes with new spans that can be part of a call, and the number of these spans."""
-        return {(row["tenant"], row["start"]): row["spans"] for row in await self._rows(_ARRIVALS, watermark=watermark)}
+    async def count_new_spans(self, watermark: int, until: int | None = None) -> dict[Unit, int]:
+        """Return the minutes with new spans that can be part of a call, and the number of these spans.
+
+        until: if given, spans with a later time of arrival are left out.
+        """
+        rows = await self._rows(_ARRIVALS, watermark=watermark, until=until or _END_OF_TIME)
+        return {(row["tenant"], row["start"]): row["spans"] for row in rows}
 
     async def find_others(
         self, watermark: int, minutes: Collection[Unit], pending: Collection[Unit], starts: Collection[Unit] = ()

@@ -18,7 +18,8 @@ from anyio import CapacityLimiter
 from spanhouse_calls import Matching
 from spanhouse_calls.addresses import ADDRESS_COLUMNS, ServiceAddress, encode_addresses
 from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTE_COLUMNS, MINUTES, encode_minutes
-from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_S, unix_milliseconds
+from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
+from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_MS, MINUTE_S, unix_milliseconds
 from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_collector.background_job import BackgroundJob
@@ -113,6 +114,7 @@ class EdgeRollup(BackgroundJob):
 
     def forget_progress(self) -> None:
         self._watermark: int | None = None
+        self._watermark_read_at = time.monotonic()
         self._held_watermark: int | None = None
         self._pending: dict[Unit, int] = {}  # with the watermark from which on their spans arrived
         self._incomplete = IncompleteMinutes(int(self._config.recheck * 1000), self._config.lookback * MINUTE_S * 1000)
@@ -150,11 +152,14 @@ class EdgeRollup(BackgroundJob):
             return []
         async with self._inserting:
             writes = self._store.write_count(*_ARRIVAL_TABLES)
+            elapsed = round((time.monotonic() - self._watermark_read_at) * 1000)
             now: int = (await self._rows(_NOW))[0]["now"]
+            read_at = time.monotonic()
         history_since, lookback = self._store.history_since, self._config.lookback * MINUTE_S
         if bool(history_since) != (self._held_watermark is not None):
             self.forget_progress()
         watermark = await self._resume(now) if self._watermark is None else self._watermark
+        watermark = self._follow_setback(watermark, now, elapsed)
         if history_since and self._held_watermark is None:
             if history_since > watermark // 1000 - 2 * lookback:
                 return []
@@ -164,7 +169,8 @@ class EdgeRollup(BackgroundJob):
             now = max(now, watermark + 1)
             watermark = await self._late.rewind(watermark, now)
         settled_until = self._settled_at(now)
-        new_spans = await self._finder.count_new_spans(watermark)
+        # Spans that arrived while the clock was ahead count only in the first step. Otherwise they would stay new.
+        new_spans = await self._finder.count_new_spans(watermark, self._watermark and now + MINUTE_MS)
         if self._postpone(new_spans, settled_until):
             return []
         distant, starts = await self._distant.find(watermark, new_spans, self._pending)
@@ -183,6 +189,7 @@ class EdgeRollup(BackgroundJob):
             published += await self._roll_up(window, now)
         if is_shared:
             self._late.confirm()
+        self._watermark_read_at = read_at
         await self._save_progress(now, settled_until)
         if not history_since:
             await self._sweep(now)
@@ -199,6 +206,22 @@ class EdgeRollup(BackgroundJob):
         with trace_if_slow("roll up edges", attributes, is_failing=self._job.is_failing):
             await self.step()
         self._metrics.edge_step_seconds.observe(time.monotonic() - start)
+
+    def _follow_setback(self, watermark: int, now: int, elapsed: int) -> int:
+        """Return the watermark, or one before all spans that have arrived since the clock was set back.
+
+        elapsed: milliseconds since the last step or the start, by the monotonic clock.
+        """
+        setback = watermark - now + (0 if self._watermark is None else elapsed)
+        # On a shared store, the clocks of servers differ, and `LateArrivals` finds the spans.
+        if setback <= (1000 if self._store.is_embedded else CLOCK_TOLERANCE_MS):
+            return watermark
+        warn_of_setback("the rollup of the service map", setback)
+        watermark = now - elapsed - MINUTE_MS
+        pending, read_at = dict.fromkeys(self._pending, watermark), self._watermark_read_at
+        self.forget_progress()
+        self._pending, self._watermark_read_at, self._last_sweep = pending, read_at, 0
+        return watermark
 
     def _settled_at(self, now: int) -> int:
         return _start_of_minute(now // 1000 - int(self._config.settle))

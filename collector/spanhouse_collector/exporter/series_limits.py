@@ -22,10 +22,12 @@ _LIMITS = QueryLimits(seconds=60, threads=1)
 _MAY_BE_FULL = """
 SELECT (SELECT count() FROM metric_series) >= {max_series:UInt64} OR (SELECT count() FROM metric_limits) > 0 AS result
 """
-# A metric is full if it had the maximum number of series within a day. Only changes are written.
+# A metric is full if it had the maximum number of series within a day. Only changes are written. They replace the
+# previous rows even if the clock was set back.
 _UPDATE_LIMITS = """
-INSERT INTO metric_limits (tenant, metric, is_full)
-SELECT tenant, metric, max(over) AS is_full
+INSERT INTO metric_limits (tenant, metric, is_full, at)
+SELECT tenant, metric, max(over) AS is_full,
+    greatest(now64(3, 'UTC'), (SELECT max(at) FROM metric_limits) + INTERVAL 1 MILLISECOND)
 FROM
 (
     SELECT tenant, metric, true AS over, false AS was

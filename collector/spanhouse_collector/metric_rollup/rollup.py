@@ -18,6 +18,7 @@ from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.metric_rollup import counter_minutes, numbers
 from spanhouse_collector.metric_rollup.fragments import DAYS, FIVE_MINUTES, HOURS, Tier
+from spanhouse_collector.metric_rollup.future_versions import FutureVersions
 from spanhouse_collector.metric_rollup.histograms import (
     HISTOGRAM_KINDS,
     HistogramKind,
@@ -89,6 +90,7 @@ class MetricRollup(BackgroundJob):
         super().__init__("roll up metrics", _INTERVAL, store, limits, failures=failures, lag=lag)
         self._retention = config.retention
         self._insert_limiter = insert_limiter
+        self._future_versions = FutureVersions(store, limits)
         self._done_at = 0  # when the last step found no work, in unix milliseconds
         self._handled_writes: int | None = None
 
@@ -107,8 +109,10 @@ class MetricRollup(BackgroundJob):
 
     def _is_hour_done(self) -> bool:
         """Return whether a step found no work since the last hour settled. On a shared store, each step looks again."""
-        hours = {(at // 1000 - _SETTLE_SECONDS) // HOURS.seconds for at in (self._done_at, unix_milliseconds())}
-        return self._store.is_embedded and len(hours) == 1
+        now = unix_milliseconds()
+        hours = {(at // 1000 - _SETTLE_SECONDS) // HOURS.seconds for at in (self._done_at, now)}
+        was_clock_ahead = self._done_at > now + _INSERT_MARGIN_MS // 2
+        return self._store.is_embedded and len(hours) == 1 and not was_clock_ahead
 
     async def step(self) -> int:
         """Summarize the metrics of all hours and days that are due, and return the number of these periods.
@@ -119,6 +123,7 @@ class MetricRollup(BackgroundJob):
             return 0
         async with self._insert_limiter:
             now = await self._now()
+        await self._future_versions.remove(now)
         settled_until = now // 1000 - _SETTLE_SECONDS
         hours = await self._rows(_DUE_HOURS, settled=settled_until, earliest=self._earliest_hour(now))
         errors = await self._roll_up_all(hours, self._roll_up_hour, now - _INSERT_MARGIN_MS)

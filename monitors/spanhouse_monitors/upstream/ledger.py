@@ -24,7 +24,7 @@ _END = "toInt64(toUnixTimestamp(minute)) * 1000"
 _ACCEPTED = "(SELECT max(batch) FROM rollups_accepted WHERE tenant = {tenant:String})"
 _HEAD = f"""
 SELECT greatest(max(batch), {_ACCEPTED}) AS last_batch, argMax(sender, batch) AS last_sender,
-    max(checked) AS last_checked, minIf({_END}, source = '{SNAPSHOTS}') AS first_minute
+    argMax(checked, batch) AS last_checked, minIf({_END}, source = '{SNAPSHOTS}') AS first_minute
 {_OWN}
 """
 _SINCE = "minute >= toDateTime(intDiv({since:Int64}, 1000), 'UTC')"

@@ -9,6 +9,7 @@ from itertools import islice
 
 from anyio import to_thread
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_runtime.clock_steps import warn_of_setback
 from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import QueryLimits, Store
 
@@ -81,7 +82,7 @@ class Upstream:
         epoch = self._epoch() if self._epoch else None
         if epoch is None:
             self._term = None
-        elif self._term is None or self._term[0] != epoch:
+        elif self._term is None or self._term[0] != epoch or self._term[1] > end_of_minute(now):
             # The former primary may have sent each minute that has ended.
             self._term = epoch, end_of_minute(now)
 
@@ -89,8 +90,11 @@ class Upstream:
         head = await self._ledger.read_head()
         head.sender = self._options.sender or head.sender
         head.checked = max(head.checked, self._checked) or now - _INSERT_MARGIN
+        if head.checked > now:
+            warn_of_setback("the sender of histograms", head.checked + _INSERT_MARGIN - now)
+            head.checked, self._checked = now - _RECENT - _INSERT_MARGIN, 0
         # The first minute that may be sent anew. Others are only corrected, because another member may have sent them.
-        first = (self._term[1] if self._term else until + 1) if self._epoch else head.first_minute or until
+        first = (self._term[1] if self._term else until + 1) if self._epoch else min(head.first_minute or until, until)
         is_thorough = not self._checked or now - _INSERT_MARGIN - self._checked >= _RECENT
         since = max(until - (_MAX_LATENESS if is_thorough else _RECENT), end_of_minute(reader.points_start))
         if first <= until and not await self._ledger.read_revisions(SNAPSHOTS, [until]):

@@ -74,7 +74,7 @@ class Archiver:
         limit = _DELETION_DELAY_SECONDS if before_deletion else _BACKLOG_SECONDS
         writes, now = self._count_writes(), int(time.time())
         since = max(now - self._config.retention.spans, self._store.size_cutoff)
-        await self._keep_incident_examples(max(since, self._incidents_since))
+        await self._keep_incident_examples(max(since, self._incidents_since if self._incidents_since < now else 0))
         self._incidents_since = now - _COMMIT_SECONDS
         await self._progress.find_hours(since)
         backlog_seconds = 0.0

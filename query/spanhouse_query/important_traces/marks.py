@@ -16,11 +16,13 @@ SELECT lower(hex(trace_id)) AS id, reason, toUnixTimestamp64Nano(ts) AS time, su
 FROM important_traces FINAL
 WHERE %s AND NOT is_removed
 """
+# A change must win even if the clock was ahead at the previous one.
 _INSERT_SQL = """
 INSERT INTO important_traces (tenant, trace_id, reason, ts, subject, duration, spans, user, changed, is_removed)
 SELECT
     {tenant:String}, unhex(m.1), m.2, fromUnixTimestamp64Nano(m.3, 'UTC'), m.4, m.5, m.6, m.7,
-    {changed:UInt64}, {is_removed:Bool}
+    greatest({changed:UInt64}, (SELECT max(changed) + 1 FROM important_traces WHERE tenant = {tenant:String})),
+    {is_removed:Bool}
 FROM (SELECT arrayJoin({marks:Array(Tuple(String, String, Int64, UInt64, UInt64, UInt64, String))}) AS m)
 """
 

@@ -40,6 +40,18 @@ async def test_sends_values_without_what_identifies_nodes(region, top, to_top, c
     assert "not sent: 'system.cpu.time'" in caplog.text
 
 
+@pytest.mark.parametrize("restarts", [False, True])
+async def test_sending_continues_after_the_clock_is_set_back(region, top, to_top, caplog, restarts):
+    upstream = region.start(to_top.url)
+    await upstream.step(after(3 * 24 * 60))
+    region.insert(cpu("a1", START, 2.0))
+
+    await (region.start(to_top.url) if restarts else upstream).step(after(0))
+
+    assert top.totals() == {"a eu": (1, 2)}
+    assert "the clock was set back" in caplog.text
+
+
 async def test_zone_stays_in_its_region_when_late_nodes_make_it_large_enough(region, top, to_top):
     upstream = region.start(to_top.url, min_nodes=2)
     region.insert(

@@ -140,6 +140,19 @@ def test_pin_extends_the_retention_and_lists_the_trace(service, tenant):
     assert listed(service, tenant, "pinned") == set()
 
 
+def test_pin_from_a_clock_that_was_ahead_can_be_removed(service, tenant):
+    root = span(start=START)
+    service.feed([request({"web": [root]})], tenant=tenant)
+    pin(service, tenant, root)
+    service.store.command(
+        f"INSERT INTO important_traces SELECT * REPLACE (changed + {DAY} AS changed) FROM important_traces "
+        "WHERE tenant = {tenant:String}",
+        {"tenant": tenant},
+    )
+
+    assert pin(service, tenant, root, "DELETE").json()["reasons"] == []
+
+
 def test_each_operation_keeps_few_traces_in_an_hour(service, tenant, keep):
     def send(minute, milliseconds):
         start = START + minute * MINUTE
