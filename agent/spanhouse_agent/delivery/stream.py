@@ -25,6 +25,7 @@ from spanhouse_agent.delivery.encoding import split_points
 from spanhouse_agent.delivery.endpoint import CollectorEndpoint
 
 _MAX_AGE = 14 * 86_400.0
+_EXPIRY_DELAY = 86_400.0
 _MAX_QUEUED_BATCHES = 30
 _CLAIM_SECONDS = 3600.0  # no other process uses the spool, so a claim need not expire while it is in use
 _RETRY_SECONDS = 10.0  # if the disk cannot store a request
@@ -75,6 +76,7 @@ class Stream:
             counts=counts,
             items=signal.items,
             is_durable=True,
+            expiry_delay=_EXPIRY_DELAY,
         )
         self._counts = counts
         self._sender = Sender(failover, self._spool, counts=counts, retry_timeout=_RETRY_SECONDS, split=signal.split)

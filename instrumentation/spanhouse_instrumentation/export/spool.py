@@ -28,6 +28,7 @@ class Spool:
     endpoints can share. max_age: seconds until a file is deleted. claim_duration: seconds for which a process reserves
     a file that it sends. clock: returns seconds since 1970. items: what the requests contain, for log messages.
     is_durable: whether to wait until a file is on the disk, so that it survives a power failure.
+    expiry_delay: seconds for which this process keeps a file that it finds too old, because the clock may be ahead.
     """
 
     def __init__(
@@ -42,6 +43,7 @@ class Spool:
         clock: Callable[[], float] = time.time,
         items: str = "spans",
         is_durable: bool = False,
+        expiry_delay: float = 0.0,
     ) -> None:
         self._directory = directory
         self._destination_key = destination_key
@@ -52,6 +54,8 @@ class Spool:
         self._clock = clock
         self._items = items
         self._is_durable = is_durable
+        self._expiry_delay = expiry_delay
+        self._expired_since: dict[float, float] = {}  # monotonic times, by the creation time of a file
         self._size = 0
         self._last_scan = 0.0
 
@@ -108,7 +112,7 @@ class Spool:
         return None
 
     def _is_claimed(self, file: SpoolFile) -> bool:
-        return self._clock() < file.claimed_at + self._claim_duration
+        return abs(self._clock() - file.claimed_at) < self._claim_duration  # the clock may have been set back
 
     def _make_room(self, size: int) -> bool:
         """Return whether `size` more bytes fit into the directory, after deleting the oldest files if necessary."""
@@ -133,14 +137,17 @@ class Spool:
     def _scan(self) -> list[SpoolFile]:
         """Delete expired files, measure the size of the directory, and return the remaining files."""
         now = self._clock()
-        files = []
+        files, expired_since, uptime = [], {}, time.monotonic()
         for file in list_files(self._directory, abandoned_before=now - self._claim_duration):
-            if now - file.created_at <= self._max_age or self._is_claimed(file):
+            if is_expired := now - file.created_at > self._max_age:
+                since = expired_since[file.created_at] = self._expired_since.get(file.created_at, uptime)
+                is_expired = uptime - since >= self._expiry_delay
+            if not is_expired or self._is_claimed(file):
                 files.append(file)
             elif file.remove():
                 self._counts.add("spool_age", file.spans)
         self._size = sum(file.size for file in files)
-        self._last_scan = now
+        self._last_scan, self._expired_since = now, expired_since
         return files
 
     def _log(self, error: OSError) -> None:

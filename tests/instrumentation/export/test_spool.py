@@ -1,5 +1,6 @@
 import os
 import resource
+import time
 
 import pytest
 from hypothesis import given
@@ -14,10 +15,10 @@ KEY = "0123456789ab"
 class Process:
     """A process that uses the directory, with its own clock."""
 
-    def __init__(self, directory, *, size=1 << 20, key=KEY):
+    def __init__(self, directory, *, size=1 << 20, key=KEY, expiry_delay=0):
         self.now = 1_800_000_000.0
         self.counts = ExportCounts()
-        limits = {"max_size": size, "max_age": 3600, "claim_duration": 60}
+        limits = {"max_size": size, "max_age": 3600, "claim_duration": 60, "expiry_delay": expiry_delay}
         self.spool = Spool(directory, key, **limits, counts=self.counts, clock=lambda: self.now)
 
     def store(self, *bodies):
@@ -156,3 +157,18 @@ def test_directory_of_another_user_is_not_used(tmp_path):
     os.chown(tmp_path / "theirs", 12345, -1)
 
     assert Process(tmp_path / "theirs").store(b"1") == [False]
+
+
+def test_files_outlast_a_clock_that_is_ahead_for_a_while(tmp_path, monkeypatch):
+    process = Process(tmp_path, expiry_delay=500)
+    process.store(b"1", b"2")
+    process.now += 90_000
+    process.spool.claim(process.spool.list_unclaimed()[0])  # by a process that is then killed
+    process.now -= 90_000
+    assert len(process.spool.list_unclaimed()) == 2
+
+    process.now += 900_000
+    assert len(process.spool.list_unclaimed()) == 2
+    later = time.monotonic() + 500
+    monkeypatch.setattr(time, "monotonic", lambda: later)
+    assert process.spool.list_unclaimed() == []
