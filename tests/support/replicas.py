@@ -35,6 +35,7 @@ class Replica:
     def __init__(self, store: Store, pool: QueryPool) -> None:
         self.queries = store.queries
         self.deletions = store.deletions
+        self.expiry_hold = store.expiry_hold
         self.missing: dict[str, str] = {}
         self.on_write: dict[str, Callable[[Statement], Awaitable[None]]] = {}
         self.statements: list[str] = []
