@@ -79,20 +79,21 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
 
 def follow_clock(store: Store, settings: Settings, stack: AsyncExitStack) -> None:
     """Warn when the clock is set back, and let the embedded engine delete expired rows while it can be trusted."""
-    watch = ClockWatch()
+    watch, hold = ClockWatch(), store.expiry_hold
 
     def set_retention() -> None:
         _log_changes(apply_retention(store, retention(settings)))
 
+    expiry = Expiry(store, set_retention if hold.was_active else None) if hold else None
+
     async def check() -> None:
         if setback := watch.read_setback():
             warn_of_setback("this process", setback)
+        if expiry:
+            await expiry.step()
 
-    jobs = [Job("check the clock", check)]
-    if hold := store.expiry_hold:
-        jobs.append(Job("delete expired data", Expiry(store, set_retention if hold.was_active else None).step))
-    for job in jobs:
-        stack.callback(asyncio.create_task(job.repeat(_CLOCK_SECONDS), name=job.task).cancel)
+    job = Job("delete expired data", check)
+    stack.callback(asyncio.create_task(job.repeat(_CLOCK_SECONDS), name="clock").cancel)
 
 
 async def follow_size_limit(store: Store, settings: Settings, stack: AsyncExitStack, *, collects: bool) -> None:

@@ -59,7 +59,7 @@ def test_rules_of_an_operator_survive_all_changes_of_the_ttl(embedded_stores, tm
         asyncio.run(reset_parts(store))
         assert read_ttl(store, "logs") == f"{logs_expiry(9)}, {MOVE}, {RECOMPRESS}"
         assert asyncio.run(read_tables(store.queries))["logs"].ttl == logs_expiry(9)
-        path = asyncio.run(back_up_all(store, old, tmp_path, print, pause=nullcontext, reserve=0))
+        path, _ = asyncio.run(back_up_all(store, old, tmp_path, print, pause=nullcontext, reserve=0))
 
     new.path.mkdir()
     config = StoreConfig(engine=EmbeddedConfig(path=new.engine))
