@@ -27,6 +27,9 @@ def copy_schema(engine: Path, *, retention: bool = False) -> None:
     """Create the engine's directory with empty tables, which have the default retention if asked for."""
     template = _templates() / ("retention" if retention else "tables")
     shutil.copytree(template, engine, symlinks=True, dirs_exist_ok=True)
+    # An old template would look like a long downtime, after which no data expires.
+    (engine / "clock").unlink()
+    next(engine.glob("store/*/*")).touch()
 
 
 @functools.cache

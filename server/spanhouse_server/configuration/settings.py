@@ -168,10 +168,10 @@ class Settings:
         types.TEXT,
         "default",
         "User on the ClickHouse server. Needs all privileges on the database, TABLE ENGINE, and SELECT on "
-        "system.processes, system.parts and system.metrics. On a cluster, it must exist on every server, and also "
-        "needs all privileges on the database with the suffix `_shard`, REMOTE, and SELECT on system.clusters, "
-        "system.macros and system.replicas. To add servers, it also needs SYSTEM LISTEN, SYSTEM DROP REPLICA and "
-        "SELECT on system.zookeeper.",
+        "system.processes, system.parts, system.detached_parts and system.metrics. On a cluster, it must exist on "
+        "every server, and also needs all privileges on the database with the suffix `_shard`, REMOTE, and SELECT on "
+        "system.clusters, system.macros and system.replicas. To add servers, it also needs SYSTEM LISTEN, SYSTEM DROP "
+        "REPLICA and SELECT on system.zookeeper.",
     )
     store_password: str = STORE.option(
         types.SECRET,

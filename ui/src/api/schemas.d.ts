@@ -260,6 +260,8 @@ export type BacklogSeries = {
 export type BackupFile = {
     path: string;
     size: number;
+    /** The damaged parts of the store. With any, `path` has `.incomplete` before its suffix. */
+    lacks: DamagedPart[];
 };
 
 export type BackupLocation = {
@@ -687,6 +689,27 @@ export type CriticalSegment = {
     duration_ns: number;
 };
 
+export type DamagedData = {
+    /** Nanoseconds since 1970; null if it can be any time. */
+    from: string | null;
+    to: string | null;
+    message: string;
+    tables: string[];
+};
+
+export type DamagedPart = {
+    /** Nanoseconds since 1970; null if it can be any time. */
+    from: string | null;
+    to: string | null;
+    message: string;
+    table: string;
+    part: string;
+    /** `replaced` means that other parts have its rows, so nothing is lost. */
+    state: "unreadable" | "set_aside" | "missing" | "replaced";
+    /** Null if unknown. */
+    rows: number | null;
+};
+
 export type Dashboard = {
     /** Version of this format. */
     version: 1;
@@ -798,9 +821,11 @@ export type DeletionAnswer = {
     /** Operations that lose their rollups. */
     operations: number;
     quarantine_entries: number;
+    /** Parts that are set aside. They cannot be searched, so all are deleted. */
+    damaged_parts: number;
     /** The services of the spans and log records. */
     services: string[];
-    /** What the deletion does not reach. */
+    /** What the deletion does not reach, and which damaged parts it removes. */
     notes: string[];
 };
 
@@ -1997,6 +2022,8 @@ export type Meta = {
     error: number | null;
     /** Set if the range begins before the retention of spans or logs: earlier ones are deleted. Nanoseconds since 1970. */
     kept_from: string | null;
+    /** Set if the result may lack data, because files are damaged. */
+    damage: DamagedData | null;
     /** Set if spans were sampled. Counts, rates, ratios and percentiles are then weighted to estimate the traffic before sampling; the n of latencies remains the number of stored values. On service maps, this counts calls, not requests. */
     sampling: Sampling | null;
     /** The end of the range that is not rolled up yet. Its calls were matched for this request. */
@@ -3441,8 +3468,10 @@ export type StoreStatus = {
     newest_span: string | null;
     /** The servers of a cluster; null without one, and for clients that get no totals. */
     replicas: ReplicaStatus[] | null;
-    /** Names a shard that is down. The totals are null then. */
+    /** Names a shard that is down, or a part that cannot be read. The totals are null then. */
     problem: string | null;
+    /** Null without any, and for clients that get no totals. */
+    damaged_parts: DamagedPart[] | null;
     /** While `spanhouse promote` copies the history: the time from which it is complete, nanoseconds since 1970. Otherwise null. */
     history_since: string | null;
 };
@@ -3931,6 +3960,18 @@ export type Variable = {
     include_all: boolean;
     /** Let users select several values. */
     multi: boolean;
+};
+
+export type Verification = {
+    /** Null for other actions than `check`, and on a cluster. */
+    checked_parts: number | null;
+    damaged_parts: DamagedPart[];
+    /** What a repair would do to users and tokens. */
+    consequences: string[];
+};
+
+export type VerificationRequest = {
+    action: "check" | "repair" | "discard";
 };
 
 export type Versions = {
