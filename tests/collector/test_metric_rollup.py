@@ -261,6 +261,27 @@ async def test_hours_that_were_rolled_up_with_a_clock_ahead_get_later_points(sto
     assert await create_rollup(store).step() == 0
 
 
+@pytest.mark.parametrize("days", [100, 365])
+async def test_clock_that_is_behind_removes_no_summaries_whose_points_have_expired(store, monkeypatch, caplog, days):
+    now, tables = int(time.time()), ("metric_numbers_1h", "metric_numbers_1d")
+    old = f"toDateTime({START - 200 * DAY}, 'UTC')"
+    for table in tables:
+        store.command(f"INSERT INTO {table} (tenant, until, version) SELECT 't', {old}, now()")
+    store.command(f"INSERT INTO metric_rolled (tenant, seconds, until, seen) SELECT 't', {HOUR}, {old}, now()")
+    store.command(f"INSERT INTO metric_arrivals SELECT 't', toDateTime({now}, 'UTC'), now()")
+
+    async def read_wrong_clock(rollup):
+        return (now - days * DAY) * 1000
+
+    monkeypatch.setattr(MetricRollup, "_now", read_wrong_clock)
+    rollup = create_rollup(store, RollupConfig(retention=Retention(hours=60 * DAY)))
+    for _ in range(2):
+        await rollup.step()
+
+    assert [store.rows(f"SELECT count() AS count FROM {table}") for table in tables] == [[{"count": 1}]] * 2
+    assert caplog.text.count("the clock was set back") == 1
+
+
 async def test_current_hour_is_not_rolled_up(store, insert):
     now = int(time.time() - START) * 1000
     insert(store, [Point("gauge", now, 1.0), Point("gauge", now - 2 * HOUR * 1000, 1.0)])

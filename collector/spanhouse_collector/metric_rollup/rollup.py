@@ -123,7 +123,7 @@ class MetricRollup(BackgroundJob):
             return 0
         async with self._insert_limiter:
             now = await self._now()
-        await self._future_versions.remove(now)
+        await self._future_versions.remove(now, {HOURS: self._earliest_hour, DAYS: self._earliest_day})
         settled_until = now // 1000 - _SETTLE_SECONDS
         hours = await self._rows(_DUE_HOURS, settled=settled_until, earliest=self._earliest_hour(now))
         errors = await self._roll_up_all(hours, self._roll_up_hour, now - _INSERT_MARGIN_MS)
