@@ -26,6 +26,7 @@ logger = logging.getLogger("spanhouse")
 MAX_STEP_SECONDS = DAY_S
 """The longest time between two readings of the clock that is trusted."""
 HOLD_SECONDS = DAY_S
+_MIN_SECONDS_AFTER_START = 60
 _STATE = struct.Struct("<3q")
 # Ordinary merges delete expired rows too. No statement can stop them before they begin, but these settings can.
 _NO_MERGES = "max_number_of_merges_with_ttl_in_pool = 0, max_parts_to_merge_at_once = 1"
@@ -41,16 +42,20 @@ class ExpiryHold:
         self._clock = clock
         self._read_at, self._jump, self._seconds_left = self._load()
         self._is_announced = self.was_active = False
+        self._is_first_reading = True
 
     def is_active(self) -> bool:
         """Read the clock, and return whether nothing may be deleted by its age. Log when that begins and ends."""
         now = int(self._clock())
         step, self._read_at = now - self._read_at, now
         if 0 <= step <= MAX_STEP_SECONDS:
-            self._seconds_left -= step
+            # A hold never ends during a downtime, because a server must set a longer retention first.
+            minimum = min(self._seconds_left, _MIN_SECONDS_AFTER_START) if self._is_first_reading else 0
+            self._seconds_left = max(minimum, self._seconds_left - step)
         else:  # Further jumps neither shorten the hold nor begin it again.
             self._jump += step
             self._seconds_left = (self._seconds_left or HOLD_SECONDS) if self._jump > MAX_STEP_SECONDS else 0
+        self._is_first_reading = False
         if self._seconds_left <= 0:
             self._jump = self._seconds_left = 0
         if self._is_announced != bool(self._seconds_left):

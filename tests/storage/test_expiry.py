@@ -50,7 +50,14 @@ def test_hold_lasts_a_day_whatever_restarts_and_further_jumps_there_are(tmp_path
     assert start_at(tmp_path, 90 * DAY)
     assert "no data expires for 4.0 hours" in caplog.messages[-1]
     assert start_at(tmp_path, 90 * DAY + 4 * HOUR - 1)
-    assert not start_at(tmp_path, 90 * DAY + 4 * HOUR)
+    process = Process(tmp_path, 0)
+    assert [process.is_held_at(90 * DAY + 4 * HOUR + seconds) for seconds in (0, 60)] == [True, False]
+
+
+def test_hold_does_not_end_during_a_downtime_but_a_minute_after_the_start(tmp_path):
+    assert [start_at(tmp_path, seconds) for seconds in (0, 9 * DAY, 9 * DAY + 14 * HOUR)] == [False, True, True]
+    process = Process(tmp_path, 0)
+    assert [process.is_held_at(10 * DAY + 2 * HOUR + seconds) for seconds in (0, 59, 60)] == [True, True, False]
 
 
 def test_hold_ends_when_the_clock_is_corrected_but_not_after_a_small_step_back(tmp_path):
