@@ -102,7 +102,7 @@ class TenantWorker:
     async def _advance(self) -> None:
         """Evaluate the rules that are due, and commit the alerts together with their incidents and notifications."""
         async with self.outbox.lock:
-            await self._commit(self._future_times.correct(self._state))
+            await self._commit(await self._compute((), self._future_times.correct))
         config, groups = self._config, self._runtime.rule_groups(self._tenant)
         due_at = self.evaluator.next_due(groups, self._state, self._clock())
         if (catch_up := self._runtime.options.catch_up) and due_at is not None and due_at <= self._clock():
