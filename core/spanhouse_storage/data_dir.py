@@ -60,9 +60,14 @@ class DataDirectory:
         with suppress(OSError):
             self.restored.unlink()
 
+    def require_access(self) -> None:
+        for directory in (self.engine, self.log, self.quarantine):
+            if os.access(directory, os.F_OK):
+                _require_access(directory, self.path)
+
     def require_database(self) -> None:
         """Raise StoreError if the embedded engine had a database here, and would now create an empty one."""
-        if self.engine_marker.exists() and not find_databases(self.engine):
+        if self.engine_marker.exists() and not (self.promotion.is_dir() or find_databases(self.engine)):
             raise StoreError(
                 f"the database in {self.engine} is missing; mount or copy it, restore a backup into a new directory, "
                 f"or delete {self.engine_marker} to start without its data"
@@ -87,3 +92,21 @@ class DataDirectory:
             os.ftruncate(self._lock_file, 0)
             os.close(self._lock_file)
             self._lock_file = None
+
+
+def _require_access(directory: Path, data_dir: Path) -> None:
+    """Raise StoreError for a file that this user cannot use, which the engine would take for a damaged one."""
+    if not directory.is_dir():
+        raise StoreError(f"{directory} is not a directory; move it away, or choose another --data-dir")
+    paths = [(str(directory), os.R_OK | os.W_OK | os.X_OK)]
+    while paths:
+        path, mode = paths.pop()
+        # The files of another running server can disappear at any time.
+        if not os.access(path, mode) and os.access(path, os.F_OK):
+            raise StoreError(
+                f"user {os.geteuid()} cannot {'write to' if os.access(path, os.R_OK) else 'read'} {path}; "
+                f"{data_dir} must be writable and belong to this user with all its files (chown -R)"
+            )
+        if mode & os.X_OK:
+            with suppress(FileNotFoundError), os.scandir(path) as entries:
+                paths += [(entry.path, mode if entry.is_dir(follow_symlinks=False) else os.R_OK) for entry in entries]

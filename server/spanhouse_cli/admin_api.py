@@ -109,6 +109,8 @@ def lock_or_find_server(settings: Settings, stack: ExitStack, *, may_create: boo
         else:
             break
     stack.callback(directory.unlock)
+    directory.require_access()
+    directory.require_database()
     # Next to the WAL of a collector, a new database would be one that no server reads.
     if not (directory.engine.is_dir() or directory.promotion.is_dir()) and (directory.log.is_dir() or not may_create):
         raise _no_data(directory.path)

@@ -11,7 +11,7 @@ from spanhouse_runtime.declared_metric import DeclaredMetrics, gauge
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import Store
 from spanhouse_storage.config import MIB
-from spanhouse_storage.damage.checks import LIMITS, check_parts, read_parts
+from spanhouse_storage.damage.checks import LIMITS, check_parts, forget_removed_parts, read_parts
 from spanhouse_storage.damage.parts import ACCESS_TABLES, Damage, format_time_range, join_time_ranges
 from spanhouse_storage.damage.repair import record_access_parts
 from spanhouse_storage.damage.server_parts import read_server_damage
@@ -70,6 +70,7 @@ class DamageMonitor:
         if time.monotonic() >= self._next_poll:
             self._next_poll = time.monotonic() + _POLL_SECONDS
             await (self._read_errors() if store.is_embedded else read_server_damage(store, self._pool))
+            await forget_removed_parts(store, self._pool)
         if (writes := store.write_count(*ACCESS_TABLES)) != self._access_writes:
             await record_access_parts(store, self._pool)
             self._access_writes = writes

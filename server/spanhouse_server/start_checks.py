@@ -5,11 +5,10 @@ from __future__ import annotations
 import logging
 import os
 import tempfile
-from contextlib import suppress
 from pathlib import Path
 
 from spanhouse_runtime.resources import own_resources
-from spanhouse_storage import DataDirectory
+from spanhouse_storage import DataDirectory, StoreError
 
 from spanhouse_server.configuration.settings import NO_HOME, Settings
 from spanhouse_server.configuration.sizing import memory_warnings
@@ -27,29 +26,12 @@ def check_start(settings: Settings, *, uses_data_dir: bool) -> None:
     if settings.data_dir.is_relative_to(NO_HOME):
         raise ConfigurationError("this user has no home directory for the data; choose a directory with --data-dir")
     data = DataDirectory(settings.data_dir)
-    directories = [path for path in (data.engine, data.log, data.quarantine) if os.access(path, os.F_OK)]
-    for directory in directories:
-        _require_access(directory, data.path)
+    try:
+        data.require_access()
+    except StoreError as error:
+        raise ServerError(str(error)) from error
     if os.geteuid() == 0 and data.path.is_dir():
-        _check_owner(data.path, [path for path in directories if path != data.quarantine])
-
-
-def _require_access(directory: Path, data_dir: Path) -> None:
-    """Raise ServerError for a file that this user cannot use, which the engine would take for a damaged one."""
-    if not directory.is_dir():
-        raise ServerError(f"{directory} is not a directory; move it away, or choose another --data-dir")
-    paths = [(str(directory), os.R_OK | os.W_OK | os.X_OK)]
-    while paths:
-        path, mode = paths.pop()
-        # The files of another running server can disappear at any time.
-        if not os.access(path, mode) and os.access(path, os.F_OK):
-            raise ServerError(
-                f"user {os.geteuid()} cannot {'write to' if os.access(path, os.R_OK) else 'read'} {path}; "
-                f"{data_dir} must be writable and belong to this user with all its files (chown -R)"
-            )
-        if mode & os.X_OK:
-            with suppress(FileNotFoundError), os.scandir(path) as entries:
-                paths += [(entry.path, mode if entry.is_dir(follow_symlinks=False) else os.R_OK) for entry in entries]
+        _check_owner(data.path, [path for path in (data.engine, data.log) if path.exists()])
 
 
 def _check_owner(data_dir: Path, directories: list[Path]) -> None:

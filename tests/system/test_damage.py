@@ -1,6 +1,7 @@
 """Damaged files as an operator meets them: the reports, `spanhouse verify`, deletions, backups and access."""
 
 import json
+import secrets
 import shutil
 import signal
 from importlib.resources import files
@@ -8,9 +9,11 @@ from zipfile import ZipFile
 
 import pytest
 import yaml
+from spanhouse_storage import DataDirectory
+from spanhouse_storage.promotion.files import PromotionFiles
 
 from tests.access.installation import PASSWORD
-from tests.support.command import run_command, running_server
+from tests.support.command import run_command, running_command, running_server
 from tests.support.damage import active_parts, damage, largest_file
 from tests.support.effort import examples
 from tests.support.polling import eventually
@@ -149,6 +152,17 @@ def test_restore_leaves_out_a_part_that_was_damaged_in_the_backup(data, tmp_path
     assert "--skip-damaged" in command(tmp_path / "new", "restore", backup, exit_code=1)
     assert f"the part {file.parent.name}" in command(tmp_path / "new", "restore", backup, "--skip-damaged")
     assert "Damaged parts: 1." in command(tmp_path / "new", "verify", exit_code=1)
+
+
+@pytest.mark.slow
+def test_promotion_waits_until_the_loss_is_accepted(data, clickhouse, tmp_path):
+    damage(largest_file(first_span_part(data)), "zeroed")
+    arguments = "promote", f"--data-dir={data}", *clickhouse.flags(f"test_{secrets.token_hex(6)}", tmp_path)
+
+    with running_command(log := tmp_path / "log", *arguments):
+        eventually(lambda: "cannot be read; the move waits for `spanhouse verify --discard`" in log.read_text())
+
+    assert not PromotionFiles(DataDirectory(data)).read_progress().has_switched
 
 
 def sign_in(server, **credentials):

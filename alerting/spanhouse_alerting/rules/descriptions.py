@@ -58,6 +58,7 @@ DESCRIPTIONS: Mapping[str, Description] = {
     "SpanhouseMetricRollupLags": Description("Rollup of metrics is late", "Lag", "s"),
     "SpanhouseTooManyParts": Description("Table has too many parts", "Parts in a partition", ""),
     "SpanhouseDataDamaged": Description("Stored data is damaged", "Rows", ""),
+    "SpanhousePartsReplaced": Description("Damaged parts were replaced", "Rows", ""),
     "SpanhouseReplicaDown": Description("Replica is down", "A ClickHouse server does not respond"),
     "SpanhouseShardDown": Description("Shard is down", "No replica of a shard responds"),
     "SpanhouseKeeperLost": Description("Keeper is lost", "All replicas of a shard are read-only"),

@@ -177,9 +177,9 @@ groups:
       description: >-
         Merges are slower than inserts. ClickHouse delays inserts at 1,000 parts in a partition, and rejects them at
         3,000. Add CPU or use a faster disk.
-  # All processes of a ClickHouse server report the same parts, so this rule leaves out `instance`.
+  # All processes of a ClickHouse server report the same parts, so these rules leave out `instance`.
   - alert: SpanhouseDataDamaged
-    expr: max by (table, state, time_range) (spanhouse_damaged_rows)
+    expr: max by (table, state, time_range) (spanhouse_damaged_rows{state!="replaced"})
     labels:
       severity: critical
     annotations:
@@ -187,6 +187,13 @@ groups:
       description: >-
         They have {{ if $value }}{{ $value }}{{ else }}an unknown number of{{ end }} rows{{ with $labels.time_range }}
         from {{ . }}{{ end }}, and the state {{ $labels.state }}. Check the disk, and run `spanhouse verify`.
+  - alert: SpanhousePartsReplaced
+    expr: max by (table, state, time_range) (spanhouse_damaged_rows{state="replaced"})
+    labels:
+      severity: warning
+    annotations:
+      summary: The table {{ $labels.table }} has damaged parts, but lost no rows
+      description: Other parts have their rows. Check the disk, and remove them with `spanhouse verify --discard`.
 
 # Each collector reports all servers of a cluster, so these rules leave out `instance`.
 - name: spanhouse-cluster

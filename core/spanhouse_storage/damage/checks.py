@@ -43,6 +43,13 @@ async def check_parts(
         await asyncio.to_thread(store.damage.change, removed=unreadable, added=failed)
 
 
+async def forget_removed_parts(store: Store, pool: QueryPool) -> None:
+    """Stop reporting the unreadable parts that have expired, or that another process has set aside."""
+    unreadable = [damage for damage in store.damage.entries if damage.state == "unreadable"]
+    if removed := [damage for damage in unreadable if not await _find_successors(pool, [damage.part])]:
+        await asyncio.to_thread(store.damage.change, removed=removed)
+
+
 async def _check(pool: QueryPool, part: Part) -> bool | None:
     """Return whether a part is intact, or None if it is not active any more."""
     sql = f"CHECK TABLE {identifier(part.table)} PART {literal(part.name)}"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -56,12 +57,8 @@ class Inspection:
                 if len(_without_covered(names)) < len(names):  # the engine loads replaced parts in the background
                     command(f"SYSTEM WAIT LOADING PARTS {identifier(table)}")
             detached = {(row["table"], row["name"]) for row in select(detached_parts_sql())}
-            # A backup does not have the parts that are set aside.
-            entries = [each for each in entries if (each.part.table, each.directory) in detached] + [
-                Damage(each.part, "missing") if each.directory else each
-                for each in entries
-                if (each.part.table, each.directory) not in detached and each.is_loss
-            ]
+            active = {Part(**row) for row in select(ACTIVE_PARTS)} if entries else set()
+            entries = [updated for damage in entries if (updated := _update(damage, detached, active))]
             entries += self._set_aside(detached - {(each.part.table, each.directory) for each in entries})
             entries += self._missing({(each.part.table, each.part.name) for each in entries})
         register.replace(entries)
@@ -118,6 +115,16 @@ class Inspection:
             return int((find_table_directories(self._engine)[table] / directory / "count.txt").read_bytes())
         except (KeyError, OSError, ValueError):
             return 0
+
+
+def _update(damage: Damage, detached: Collection[tuple[str, str]], active: Collection[Part]) -> Damage | None:
+    """Return an earlier entry as it is now. A completed copy can bring a part back, and a backup has none set aside."""
+    if damage.state == "unreadable":
+        return damage
+    is_loss = damage.is_loss and damage.part not in active
+    if (damage.part.table, damage.directory) in detached:
+        return damage if is_loss else replace(damage, state="replaced")
+    return Damage(damage.part, "missing") if is_loss else None
 
 
 def _without_covered(names: Collection[PartName]) -> list[PartName]:

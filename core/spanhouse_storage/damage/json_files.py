@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import logging
-from functools import cache
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from pydantic import TypeAdapter
 from spanhouse_runtime.durable_files import write_durably
@@ -19,23 +18,17 @@ def read_json(path: Path, content_type: type[T]) -> T | None:
     """Return the content of a file, or None if it is missing or damaged."""
     try:
         text = path.read_bytes()
-        content: T = _adapter(content_type).validate_json(text)
+        return TypeAdapter(content_type).validate_json(text)
     except FileNotFoundError:
         return None
     except (OSError, ValueError):
         logger.warning("%s is damaged or cannot be read, continuing without it", path)
         return None
-    return content
 
 
 def write_json(path: Path, content_type: type[T], content: T) -> None:
     """Replace a file. An error is only logged, because the disk may be full."""
     try:
-        write_durably(path, [_adapter(content_type).dump_json(content)])
+        write_durably(path, [TypeAdapter(content_type).dump_json(content)])
     except OSError as error:
         logger.warning("cannot write %s, continuing without it: %s", path, error.strerror)
-
-
-@cache
-def _adapter(content_type: Any) -> TypeAdapter[Any]:
-    return TypeAdapter(content_type)

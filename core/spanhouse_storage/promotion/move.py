@@ -8,7 +8,7 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable
-from contextlib import AbstractAsyncContextManager, suppress
+from contextlib import AbstractAsyncContextManager, closing, suppress
 from dataclasses import replace
 from typing import Any
 
@@ -17,6 +17,7 @@ from anyio import to_thread
 from spanhouse_runtime.durable_files import sync_directory
 
 from spanhouse_storage.config import MIB, EmbeddedConfig, QueryLimits, ServerConfig, StoreConfig
+from spanhouse_storage.damage import checks
 from spanhouse_storage.data_dir import DataDirectory
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import check_schema, migrate
@@ -58,6 +59,7 @@ class Move:
         self._pool = store.open_pool(1, _LIMITS)
         self._other: tuple[Store, QueryPool] | None = None  # the engine that `store` does not use
         self._delay = _FIRST_DELAY
+        self._is_checked = False
         if self._progress.has_switched and not self._progress.has_ended:
             self._publish(self._files.read_plan())
 
@@ -84,6 +86,7 @@ class Move:
 
     async def _switch(self, config: ServerConfig, pause: Pause) -> None:
         self._save(error=self._progress.error)  # tells the command that a process has begun
+        await self._require_intact()
         target, pool = await to_thread.run_sync(self._prepare_target, config)
         shards = len(await to_thread.run_sync(target.shards.current))
         async with pause(), self._store.hold_writes():
@@ -97,6 +100,16 @@ class Move:
                 self._store.swap_engines(target)
             self._publish(plan)
         logger.info("switched to the store at %s, copying the history", config.url, extra={"rows": total_rows})
+
+    async def _require_intact(self) -> None:
+        """After the switch, nothing would report a loss, and no repair could reach an unreadable part."""
+        if not self._is_checked:
+            with closing(self._store.open_pool(1, checks.LIMITS)) as pool:
+                await checks.check_parts(self._store, pool, await checks.read_parts(pool))
+            self._is_checked = True
+        for damage in self._store.damage.entries:
+            if damage.is_loss:
+                raise StoreError(f"{damage}; the move waits for `spanhouse verify --discard`")
 
     def _prepare_target(self, config: ServerConfig) -> tuple[Store, QueryPool]:
         self._close_other()

@@ -50,6 +50,8 @@ def migrate(configuration: Configuration, *others: Configuration, check: bool, r
             if settings.embedded:
                 directory.lock()
                 stack.callback(directory.unlock)
+                directory.require_access()
+                directory.require_database()
             config = store_config(follow_promotion(settings))
             if isinstance(config.engine, ServerConfig) and settings.store_replicated and not check:
                 join_servers(config.engine, urls, click.echo, replace_lost=replace_lost)

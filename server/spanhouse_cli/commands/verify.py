@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
-from functools import partial
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import click
 from spanhouse_server.configuration.loading import Configuration
 
-from spanhouse_cli.api import JSON_FLAG, Api
+from spanhouse_cli.api import JSON_FLAG
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import GroupedCommand, with_configuration
 from spanhouse_cli.output import echo_line, format_json
@@ -35,8 +35,7 @@ def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool,
     deletes files or takes access away.
     """
     say = report if as_json else echo_line
-    with connect_for_task(configuration) as api:
-        run = partial(_run, configuration, api)
+    with _connect(configuration) as run:
         answer = run("check")
         _describe(answer, say)
         if answer["damaged_parts"] and (repair or discard):
@@ -49,12 +48,17 @@ def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool,
         raise CommandError(f"the store has damaged parts; check the disk, and restore a backup or {remedy}")
 
 
-def _run(configuration: Configuration, api: Api | None, action: str) -> Any:
-    if api:
-        return api.follow("/api/v1/verification", {"action": action})
-    from spanhouse_server.maintenance.offline import verify_offline
+@contextmanager
+def _connect(configuration: Configuration) -> Iterator[Callable[[str], Any]]:
+    """Provide a function that carries out an action, and returns the damage afterwards."""
+    with connect_for_task(configuration) as api:
+        if api:
+            yield lambda action: api.follow("/api/v1/verification", {"action": action})
+            return
+        from spanhouse_server.maintenance.offline import verifying
 
-    return verify_offline(configuration.settings, action, report)
+        with verifying(configuration.settings, report) as run:
+            yield run
 
 
 def _describe(answer: Any, say: Callable[[str], None]) -> None:

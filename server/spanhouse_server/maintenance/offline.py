@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
@@ -30,15 +30,22 @@ _TABLE = "SELECT 1 FROM system.tables WHERE database = currentDatabase() AND nam
 
 def back_up(settings: Settings, request: BackupRequest, report: Report) -> BackupFile:
     """Write a backup of a ClickHouse server, or of a locked data directory. Raises StoreError or OSError."""
-    with _open(settings, "backup", request.path) as store:
+    with _open(settings) as store:
+        _record(store, "backup", request.path)
         return asyncio.run(write_backup(request, store, DataDirectory(settings.data_dir), None, 0, report))
 
 
-def verify_offline(settings: Settings, action: str, report: Report) -> dict[str, Any]:
-    """Check or repair a ClickHouse server or a locked data directory. Return what the API would. Raises StoreError."""
-    with _open(settings, "verify", action) as store:
-        request = VerificationRequest.model_validate({"action": action})
-        return asyncio.run(verify(request, store, report)).model_dump(by_alias=True)
+@contextmanager
+def verifying(settings: Settings, report: Report) -> Iterator[Callable[[str], Any]]:
+    """Open a ClickHouse server or a locked data directory, and provide a function that answers as the API would."""
+    with _open(settings, for_repair=True) as store:
+
+        def run(action: str) -> Any:
+            _record(store, "verify", action)
+            request = VerificationRequest.model_validate({"action": action})
+            return asyncio.run(verify(request, store, report)).model_dump(by_alias=True)
+
+        yield run
 
 
 def restore(settings: Settings, path: Path, report: Report, *, skips_damaged: bool = False) -> int:
@@ -67,11 +74,10 @@ def restore(settings: Settings, path: Path, report: Report, *, skips_damaged: bo
 
 
 @contextmanager
-def _open(settings: Settings, action: str, target: str) -> Iterator[Store]:
-    with closing(open_store(store_config(follow_promotion(settings)), for_repair=action == "verify")) as store:
+def _open(settings: Settings, *, for_repair: bool = False) -> Iterator[Store]:
+    with closing(open_store(store_config(follow_promotion(settings)), for_repair=for_repair)) as store:
         if not store.rows(_TABLE, {"name": "schema_migrations"}):
             raise StoreError("the database has no tables of Spanhouse; check --data-dir or --store-database")
-        _record(store, action, target)
         yield store
 
 

@@ -11,6 +11,7 @@ from spanhouse_storage.damage.parts import Damage, Part
 from spanhouse_storage.damage.table_files import repair_definitions
 from spanhouse_storage.errors import AccessDamaged
 
+from tests.support.command import invoke_command
 from tests.support.damage import WAYS, active_parts, damage, largest_file, table_directory
 
 pytestmark = pytest.mark.not_on_cluster
@@ -65,6 +66,18 @@ def test_lost_part_is_reported_with_its_rows_and_times_at_each_start(engine, cap
         with open_engine(engine) as store:
             assert summarize(store) == [("logs", state, 30, (MIDNIGHT - 100, MIDNIGHT - 71))]
         assert f"the part {part.name} of the table logs, with 30 rows from" in caplog.text
+
+
+def test_report_ends_when_an_incomplete_copy_is_completed(original, engine):
+    part = active_parts(engine, "access_tokens")[0]
+    shutil.rmtree(part)
+    with pytest.raises(AccessDamaged):
+        open_engine(engine)
+
+    shutil.copytree(original / part.relative_to(engine), part)
+
+    with open_engine(engine) as store:
+        assert summarize(store) == []
 
 
 def test_after_a_crash_the_files_of_the_part_tell_its_rows_and_its_day(engine):
@@ -224,6 +237,9 @@ def test_directory_that_had_a_database_needs_it(engine):
     engine.mkdir()  # as an empty mount point
     with pytest.raises(StoreError, match=r"the database in .* is missing"):
         data.require_database()
+    for command in (("migrate",), ("tokens", "add", "new", "--role=viewer")):
+        assert "is missing" in invoke_command(*command, f"--data-dir={data.path}").stderr
+    assert not list(engine.iterdir())
 
 
 @pytest.mark.parametrize(

@@ -3,23 +3,25 @@
 from __future__ import annotations
 
 from spanhouse_query.http_api.problems import conflict
-from spanhouse_storage import QueryPool, Store
+from spanhouse_storage import Store
 from spanhouse_storage.damage.parts import Damage
 from spanhouse_storage.damage.server_parts import read_server_damage
+from spanhouse_storage.deletion.mutations import Mutations
+from spanhouse_storage.deletion.selection import NOTHING, Selection
 from spanhouse_storage.tables import DELETIONS, Deletion
 
 
-async def find_damaged_parts(store: Store, pool: QueryPool, *, may_remove: bool) -> tuple[list[Damage], list[str]]:
+async def find_damaged_parts(store: Store, mutations: Mutations, *, may_remove: bool) -> tuple[list[Damage], list[str]]:
     """Return the parts that a deletion removes, and a note for each part. Raises Problem while one is unreadable.
 
     may_remove: whether the client may delete the data of all tenants.
     """
     if not store.is_embedded:
-        await read_server_damage(store, pool)
-    removable, notes = [], []
+        await read_server_damage(store, mutations.pool)
+    removable, notes, unchanged = [], [], _unchanged_tables(mutations.selection)
     for damage in store.damage.entries:
         name = f"part {damage.part.name} of the table {damage.part.table}"
-        if damage.part.table in DELETIONS[Deletion.NOTHING] or not damage.has_files:
+        if damage.part.table in unchanged or not damage.has_files:
             continue
         if damage.state == "unreadable":
             raise conflict(f"the {name} cannot be read; run `spanhouse verify --repair`, and repeat the deletion")
@@ -30,3 +32,12 @@ async def find_damaged_parts(store: Store, pool: QueryPool, *, may_remove: bool)
         else:
             notes.append(f"The {name} is set aside and may have such data; `spanhouse verify --discard` removes it.")
     return removable, notes
+
+
+def _unchanged_tables(selection: Selection) -> set[str]:
+    kinds = [Deletion.NOTHING]
+    if not selection.is_everything:
+        kinds.append(Deletion.COUNTS)
+        if not selection.service:
+            kinds += [Deletion.SERIES, Deletion.NAMES] if selection.names == NOTHING else [Deletion.SERIES]
+    return {table for kind in kinds for table in DELETIONS[kind]}

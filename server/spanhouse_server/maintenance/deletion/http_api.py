@@ -72,7 +72,9 @@ class DeletionAnswer(Answer):
     metric_series: int
     operations: int = Field(description="Operations that lose their rollups.")
     quarantine_entries: int
-    damaged_parts: int = Field(0, description="Parts that are set aside. They cannot be searched, so all are deleted.")
+    damaged_parts: int = Field(
+        default=0, description="Parts that are set aside. They cannot be searched, so all are deleted."
+    )
     services: list[str] = Field(description="The services of the spans and log records.")
     notes: list[str] = Field(description="What the deletion does not reach, and which damaged parts it removes.")
 
@@ -116,7 +118,9 @@ async def _run(
         async with maintenance.exporting() as collector:
             with closing(store.open_pool(2, LIMITS)) as pool:
                 mutations = Mutations(pool, selection)
-                removable, damage_notes = await find_damaged_parts(store, pool, may_remove=quarantine.has_all_tenants)
+                removable, damage_notes = await find_damaged_parts(
+                    store, mutations, may_remove=quarantine.has_all_tenants
+                )
                 await store_waiting_data(maintenance, collector, report)
                 await search_quarantine(delete=False)
                 answer = await _count(mutations, quarantine)
