@@ -6,7 +6,8 @@
     <memory_worker_purge_total_memory_threshold_ratio>0.6</memory_worker_purge_total_memory_threshold_ratio>
     <background_pool_size>1</background_pool_size>
     <merge_tree>
-        <!-- By default, a damaged part of 1 GiB stops the start. Spanhouse reports the parts that are set aside. -->
+        <!-- By default, 100 damaged parts or 1 GiB stop the start. Spanhouse reports the parts that are set aside. -->
+        <max_suspicious_broken_parts>1000000</max_suspicious_broken_parts>
         <max_suspicious_broken_parts_bytes>18446744073709551615</max_suspicious_broken_parts_bytes>
         <!-- These halve the memory for a merge of spans. -->
         <merge_max_block_size>1024</merge_max_block_size>

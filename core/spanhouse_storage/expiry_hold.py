@@ -16,6 +16,7 @@ from pathlib import Path
 
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
+from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
 from spanhouse_runtime.durable_files import write_durably
 from spanhouse_runtime.units import DAY_S, HOUR_S
 
@@ -55,6 +56,8 @@ class ExpiryHold:
         else:  # Further jumps neither shorten the hold nor begin it again.
             self._jump += step
             self._seconds_left = (self._seconds_left or HOLD_SECONDS) if self._jump > MAX_STEP_SECONDS else 0
+        if self._is_first_reading and step * 1000 < -CLOCK_TOLERANCE_MS:
+            warn_of_setback("the last run of Spanhouse", -step * 1000)
         self._is_first_reading = False
         if self._seconds_left <= 0:
             self._jump = self._seconds_left = 0

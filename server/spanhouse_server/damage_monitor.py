@@ -78,8 +78,8 @@ class DamageMonitor:
             parts = sorted(await read_parts(self._pool), key=lambda part: part.bytes)[:_START_PARTS]
             totals = accumulate(part.bytes for part in parts)
             small_parts = [part for part, total in zip(parts, totals, strict=True) if total <= _START_BYTES]
+            self._has_checked_small_parts = True  # a failure is logged, and would repeat
             await check_parts(store, self._pool, small_parts)
-            self._has_checked_small_parts = True
         await self._check_suspects()
         self._publish()
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import json
+import logging
+import re
 import time
 from collections.abc import Callable, Iterable
 
@@ -16,8 +18,11 @@ from spanhouse_storage.rows import select_rows
 from spanhouse_storage.sql import identifier, literal
 from spanhouse_storage.store import Store
 
+logger = logging.getLogger(__name__)
+
 LIMITS = QueryLimits(seconds=86_400, threads=1)
 _REPORT_SECONDS = 2.0
+_FOREIGN_FILE = re.compile(r"Unexpected file (.+?) in data part")
 
 
 async def read_parts(pool: QueryPool) -> list[Part]:
@@ -59,7 +64,14 @@ async def _check(pool: QueryPool, part: Part) -> bool | None:
         if is_unknown_part(error):
             return None
         raise
-    return all(json.loads(line)["is_passed"] for line in result.decode(errors="replace").splitlines())
+    rows = map(json.loads, result.decode(errors="replace").splitlines())
+    if (reason := next((row["message"] for row in rows if not row["is_passed"]), None)) is None:
+        return True
+    name = f"the part {part.name} of the table {part.table}"
+    if foreign := _FOREIGN_FILE.search(reason):
+        raise StoreError(f"cannot check {name}, whose directory has the foreign file {foreign[1]}; move that away")
+    logger.info("the check of %s has failed: %s", name, reason)
+    return False
 
 
 async def _find_successors(pool: QueryPool, parts: list[Part]) -> list[Part]:

@@ -19,7 +19,12 @@ from spanhouse_storage.damage.inventory import (
 from spanhouse_storage.damage.links import restore_links
 from spanhouse_storage.damage.parts import ACTIVE_PARTS, Damage, Part, detached_parts_sql, name_of_detached
 from spanhouse_storage.damage.register import DamageRegister
-from spanhouse_storage.damage.table_files import find_table_directories, repair_definitions, repair_other_files
+from spanhouse_storage.damage.table_files import (
+    find_table_directories,
+    remove_needless_files,
+    repair_definitions,
+    repair_other_files,
+)
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.part_names import PartName, is_covered, parse_part_names
 from spanhouse_storage.sql import identifier
@@ -41,6 +46,7 @@ class Inspection:
         self._names: dict[str, list[PartName]] = {}
         if self._starts_engine:
             try:
+                remove_needless_files(engine)
                 restore_links(engine)
                 self._inventory = read_inventory(engine)
                 repair_definitions(engine, self._inventory.definitions)
@@ -121,10 +127,12 @@ def _update(damage: Damage, detached: Collection[tuple[str, str]], active: Colle
     """Return an earlier entry as it is now. A completed copy can bring a part back, and a backup has none set aside."""
     if damage.state == "unreadable":
         return damage
-    is_loss = damage.is_loss and damage.part not in active
-    if (damage.part.table, damage.directory) in detached:
+    part = damage.part  # without an inventory, only its name and its rows are known
+    is_back = any(part in (other, Part(other.table, other.name, other.rows)) for other in active)
+    is_loss = damage.is_loss and not is_back
+    if (part.table, damage.directory) in detached:
         return damage if is_loss else replace(damage, state="replaced")
-    return Damage(damage.part, "missing") if is_loss else None
+    return Damage(part, "missing") if is_loss else None
 
 
 def _without_covered(names: Collection[PartName]) -> list[PartName]:

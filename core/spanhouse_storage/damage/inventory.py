@@ -6,6 +6,7 @@ deletes users and tokens before they expire, so their parts have a second list, 
 
 from __future__ import annotations
 
+import logging
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -15,6 +16,8 @@ from spanhouse_storage.damage.json_files import read_json, write_json
 from spanhouse_storage.damage.parts import ACCESS_TABLES, Part
 from spanhouse_storage.damage.table_files import find_table_directories, read_definitions
 from spanhouse_storage.part_names import PartName, is_covered, parse_part_names
+
+logger = logging.getLogger(__name__)
 
 INVENTORY_FILE, _ACCESS_FILE = "inventory.json", "access_parts.json"
 
@@ -49,9 +52,22 @@ def write_access_parts(engine: Path, parts: Iterable[Part]) -> None:
 def read_inventory(engine: Path) -> Inventory:
     """Return what a stopped engine must have, as far as that is known. Raises OSError."""
     if inventory := read_json(engine / INVENTORY_FILE, Inventory):
-        # With further parts, an earlier version of Spanhouse has run since, which keeps no inventory.
-        tables = list_part_names(engine).items()
-        if all(set(names) <= set(inventory.names.get(table, ())) for table, names in tables):
+        if not (new_part := _find_new_part(engine, inventory)):
             return inventory
+        # An earlier version of Spanhouse may have run since, which keeps no inventory.
+        logger.warning("%s is newer than the last inventory, so missing parts stay unnoticed at this start", new_part)
     parts = read_json(engine / _ACCESS_FILE, list[Part]) or []
     return Inventory([part for part in parts if not 0 < part.expiry < time.time()])
+
+
+def _find_new_part(engine: Path, inventory: Inventory) -> Path | None:
+    """Return a part with rows that the inventory does not know. Copies can leave old parts and empty directories."""
+    directories = find_table_directories(engine)
+    for table, names in list_part_names(engine).items():
+        known = inventory.names.get(table, [])
+        for name in map(str, set(names) - set(known)):
+            if not is_covered(name, known) and any(
+                file.stat().st_size for file in (directories[table] / name).glob("*")
+            ):
+                return directories[table] / name
+    return None

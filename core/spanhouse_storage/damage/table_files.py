@@ -6,6 +6,7 @@ Only the files of a stopped engine may be repaired. All functions raise OSError.
 from __future__ import annotations
 
 import logging
+import os
 import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
@@ -18,8 +19,24 @@ from spanhouse_storage.errors import StoreError
 logger = logging.getLogger(__name__)
 
 _REMEDY = "restore a backup, or copy the file of this name from one"
+_OF_FILE_MANAGERS = re.compile(r"\._.*|\.DS_Store|Thumbs\.db|desktop\.ini")
+_DEDUPLICATION_LOG = re.compile(r"deduplication_log_\d+\.txt")
 _UUID = re.compile(r"ATTACH TABLE _ UUID '([\w-]+)'")
 _MUTATION = re.compile(rb"format version: \d+\ncreate time: [^\n\0]+\ncommands: [^\n\0]+\n(?:[^\n\0]+\n|tid: \(.*\))*")
+
+
+def remove_needless_files(engine: Path) -> None:
+    """Remove what file managers leave, because the engine stops or takes parts for damaged if it meets such files."""
+    count = 0
+    for parent, _, names in os.walk(engine):
+        for name in names:
+            # The engine does not sync the version of a part, and only fails if the file is there and empty.
+            is_empty_version = name == "metadata_version.txt" and not Path(parent, name).stat().st_size
+            if is_empty_version or _OF_FILE_MANAGERS.fullmatch(name):
+                Path(parent, name).unlink()
+                count += 1
+    if count:
+        logger.warning("removed %d empty or foreign files, such as .DS_Store, from %s", count, engine)
 
 
 def read_definitions(engine: Path) -> dict[str, str]:
@@ -53,7 +70,10 @@ def find_table_directories(engine: Path) -> dict[str, Path]:
 
 
 def repair_other_files(engine: Path) -> None:
-    """Replace or remove damaged numbers and records of mutations."""
+    """Replace or remove damaged numbers and records of mutations. Raises StoreError for an unknown file."""
+    for path in engine.glob("store/*/*/deduplication_logs/*"):
+        if not _DEDUPLICATION_LOG.fullmatch(path.name):
+            raise StoreError(f"{path} does not belong to the engine, which cannot start with it; move it away")
     for path in (*engine.glob("store/*/*/format_version.txt"), *engine.glob("shadow/increment.txt")):
         if not path.read_bytes().strip().isdigit():
             write_durably(path, [b"1"])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import math
 import time
 from collections.abc import Callable, Iterator
@@ -38,6 +39,7 @@ def back_up(settings: Settings, request: BackupRequest, report: Report) -> Backu
 @contextmanager
 def verifying(settings: Settings, report: Report) -> Iterator[Callable[[str], Any]]:
     """Open a ClickHouse server or a locked data directory, and provide a function that answers as the API would."""
+    logging.getLogger("spanhouse_storage.damage.register").setLevel(logging.ERROR)  # the answers have the damage
     with _open(settings, for_repair=True) as store:
 
         def run(action: str) -> Any:

@@ -1,10 +1,13 @@
 """The start of the embedded engine on a damaged or copied directory."""
 
+import asyncio
 import shutil
 import time
+from collections import Counter
 from contextlib import closing
 
 import pytest
+from spanhouse_server.maintenance.verification import VerificationRequest, verify
 from spanhouse_storage import DataDirectory, EmbeddedConfig, StoreConfig, StoreError, migrate, open_store
 from spanhouse_storage.damage.links import restore_links
 from spanhouse_storage.damage.parts import Damage, Part
@@ -165,6 +168,52 @@ def test_failed_start_names_the_table_in_one_line(engine, capfd):
     ):
         open_engine(engine)
     assert capfd.readouterr().err == ""
+
+
+def test_files_of_file_managers_and_empty_versions_are_no_damage(engine):
+    part = active_parts(engine, "logs")[0]
+    for directory in (part, part.parent / "deduplication_logs", engine / "metadata/default"):
+        for name in (".DS_Store", "._logs.sql"):
+            (directory / name).write_bytes(b"\0\5\x16\7")
+    damage(part / "metadata_version.txt", "emptied")
+
+    with open_engine(engine) as store:
+        asyncio.run(verify(VerificationRequest(), store, print))
+        assert (store.rows(COUNT), summarize(store)) == ([{"count": 35}], [])
+
+        (part / "data.bin.bak").write_text("copy")
+        with pytest.raises(StoreError, match=r"has the foreign file data\.bin\.bak"):
+            asyncio.run(verify(VerificationRequest(), store, print))
+        assert summarize(store) == []
+
+    (part.parent / "deduplication_logs/notes").touch()
+    with pytest.raises(StoreError, match="deduplication_logs/notes does not belong"):
+        open_engine(engine)
+
+
+def test_many_empty_parts_neither_stop_the_start_nor_hide_a_missing_one(engine):
+    part = active_parts(engine, "logs")[0]
+    shutil.rmtree(part)
+    for number in range(500, 620):
+        (empty := part.with_name(f"{part.name[:8]}_{number}_{number}_0")).mkdir()
+        (empty / "checksums.txt").touch()
+
+    with open_engine(engine) as store:
+        assert Counter(each.state for each in store.damage.entries) == {"set_aside": 120, "missing": 1}
+
+
+def test_part_that_is_moved_back_is_not_reported(engine):
+    crash(engine)
+    part = active_parts(engine, "logs")[0]
+    content = largest_file(part).read_bytes()
+    damage(file := largest_file(part), "cut")
+    with open_engine(engine) as store:
+        (entry,) = store.damage.entries
+    (part.parent / "detached" / entry.directory).rename(part)
+    file.write_bytes(content)
+
+    with open_engine(engine) as store:
+        assert (store.rows(COUNT), summarize(store)) == ([{"count": 35}], [])
 
 
 def test_part_of_any_size_is_set_aside(engine):
