@@ -12,8 +12,8 @@ from spanhouse_access.tokens import Kind, Tokens
 from spanhouse_access.users import Users
 
 CONSEQUENCES = {
-    "access_tokens": "revokes all API tokens, sessions and invitations",
-    "access_users": "disables all users and removes their passwords",
+    "access_tokens": "revokes all API tokens, sessions and invitations, and deletes their damaged parts",
+    "access_users": "disables all users, removes their passwords, and deletes their damaged parts",
 }
 
 

@@ -55,8 +55,9 @@ class QueryCancelled(StoreError):
 class PartUnreadable(StoreError):
     """A statement has met a damaged file. parts: the names that ClickHouse has mentioned."""
 
-    def __init__(self, parts: list[str]) -> None:
-        super().__init__(f"the part {parts[0]} of the store is damaged; run `spanhouse verify --repair`")
+    def __init__(self, parts: list[str], table: str) -> None:
+        owner = f"the table {table}" if table else "the store"
+        super().__init__(f"the part {parts[0]} of {owner} is damaged; run `spanhouse verify --repair`")
         self.parts = parts
 
 
@@ -105,6 +106,7 @@ _SERVER_MEMORY = "(total)"
 DAMAGE_CODES = frozenset({32, 33, 39, 40, 74, 107, 117, 226, 228, 246, 271, 287, 432})
 _QUOTED_CODE = re.compile(r"\bCode: (\d+)")
 _MENTIONED_PART = re.compile(rf"(?:\bpart '?|/)({part_names.PATTERN})\b")
+_MENTIONED_TABLE = re.compile(r" in table \w+\.(\w+)")
 _UNKNOWN_PART = 232
 _UNTRUSTED_CERTIFICATE = "CERTIFICATE_VERIFY_FAILED"  # from OpenSSL
 
@@ -121,7 +123,9 @@ def mentioned_parts(message: str) -> list[str]:
 
 def _damage_error(error: ClickHouseError) -> PartUnreadable | None:
     is_damage = not DAMAGE_CODES.isdisjoint(map(int, _QUOTED_CODE.findall(str(error))))
-    return PartUnreadable(parts) if is_damage and (parts := mentioned_parts(str(error))) else None
+    if not (is_damage and (parts := mentioned_parts(str(error)))):
+        return None
+    return PartUnreadable(parts, table[1] if (table := _MENTIONED_TABLE.search(str(error))) else "")
 
 
 def query_error(error: ClickHouseError) -> StoreError:

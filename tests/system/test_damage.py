@@ -83,11 +83,17 @@ def test_unreadable_part_is_reported_and_repaired_while_the_server_runs(director
         assert (status, json.loads(body)["type"]) == (503, "store-damaged")
         assert "verify --repair" in command(data, "delete", "--where", PERSON, "--yes", exit_code=1)
 
-        assert "Parts set aside now: 1." in command(data, "verify", "--repair")
+        assert "Parts set aside or missing: 1." in command(data, "verify", "--repair")
 
+        status, body = server.get(f"/api/v1/traces/{directory.trace_id}")
+        assert (status, b"damaged or missing" in body) == (404, True)
         assert search(server, directory, 0)["meta"]["damage"]["tables"] == [found["table"]]
         assert len((intact := search(server, directory, 1))["traces"]) == CALLS
         assert intact["meta"]["damage"] is None
+        with client_of(server) as client:
+            assert (
+                "damaged" in client.get(f"/api/v1/traces/{intact['traces'][0]['trace_id']}").headers["Spanhouse-Damage"]
+            )
         for path in ("/prometheus/api/v1/query", "/loki/api/v1/query"):
             query = "up" if "prom" in path else 'sum(count_over_time({service_name="stock"}[5d]))'
             assert "damaged or missing" in server.get_json(path, query=query)["warnings"][0]
@@ -97,7 +103,7 @@ def test_unreadable_part_is_reported_and_repaired_while_the_server_runs(director
         alert = eventually(lambda: find_alert(server))
         assert alert["labels"]["table"] == found["table"]
         assert (
-            f"They have {2 * CALLS} rows from {alert['labels']['time_range']}," in alert["annotations"]["description"]
+            f"They have {2 * CALLS} rows from {alert['labels']['time_range']}." in alert["annotations"]["description"]
         )
         assert alert["labels"]["time_range"] in found["message"]
 
@@ -111,6 +117,7 @@ def test_unreadable_part_is_reported_and_repaired_while_the_server_runs(director
         command(data, "verify", "--discard", "--yes")
         assert damaged_parts(server) == []
         eventually(lambda: b"spanhouse_damaged_parts 0.0" in server.get("/metrics")[1])
+        eventually(lambda: find_alert(server) is None)
 
 
 def test_part_with_damaged_times_is_reported_before_a_query_skips_it(directory, data):

@@ -1,5 +1,7 @@
 """What the web UI shows while files of the store are damaged."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -30,5 +32,5 @@ def test_notice_leads_to_the_damaged_parts(session):
 
     notice.get_by_role("link").click()
 
-    row = page.get_by_role("table", name="Damaged parts").get_by_role("row").filter(has_text="set aside")
-    expect(row.get_by_role("cell").nth(3)).to_have_text("7")
+    item = page.get_by_role("list", name="Damaged parts").get_by_role("listitem")
+    expect(item).to_contain_text(re.compile(r"of the table spans(_v2)?, with 7 rows from .* is damaged and set aside"))

@@ -58,7 +58,7 @@ export function App() {
         )}
         {damageMessage.value && (
           <p class="notice problem" role="alert">
-            {damageMessage.value} <a href={link("/status")}>Show the damage</a>
+            {damageMessage.value} {name !== "status" && <a href={link("/status")}>Show the damage</a>}
           </p>
         )}
         {settings && <Tabs label="Settings" tabs={settings} />}

@@ -178,17 +178,22 @@ groups:
         Merges are slower than inserts. ClickHouse delays inserts at 1,000 parts in a partition, and rejects them at
         3,000. Add CPU or use a faster disk.
   # All processes of a ClickHouse server report the same parts, so these rules leave out `instance`.
+  # The series of a discarded part stays for five minutes, but the number of parts changes at once.
   - alert: SpanhouseDataDamaged
-    expr: max by (table, state, time_range) (spanhouse_damaged_rows{state!="replaced"})
+    expr: >-
+      max by (table, time_range)
+      (spanhouse_damaged_rows{state!="replaced"} and on (instance) spanhouse_damaged_parts > 0)
     labels:
       severity: critical
     annotations:
       summary: The table {{ $labels.table }} has damaged parts
       description: >-
         They have {{ if $value }}{{ $value }}{{ else }}an unknown number of{{ end }} rows{{ with $labels.time_range }}
-        from {{ . }}{{ end }}, and the state {{ $labels.state }}. Check the disk, and run `spanhouse verify`.
+        from {{ . }}{{ end }}. Check the disk, and run `spanhouse verify`.
   - alert: SpanhousePartsReplaced
-    expr: max by (table, state, time_range) (spanhouse_damaged_rows{state="replaced"})
+    expr: >-
+      max by (table, time_range)
+      (spanhouse_damaged_rows{state="replaced"} and on (instance) spanhouse_damaged_parts > 0)
     labels:
       severity: warning
     annotations:

@@ -39,7 +39,8 @@ class DamageRegister:
         """Log the new entries, and save all. This blocks."""
         previous, self.entries = self.entries, tuple(dict.fromkeys(entries))
         for damage in self.entries:
-            if damage not in previous:
+            is_removed_now = damage.state == "missing" and any(each.part == damage.part for each in previous)
+            if damage not in previous and not is_removed_now:
                 logger.warning("%s; run `spanhouse verify`", damage)
         if self._path and self.entries:
             write_json(self._path, tuple[Damage, ...], self.entries)

@@ -167,7 +167,7 @@ async def _locate_copies(
 async def locate_traces(reader: Reader, trace_ids: Sequence[str]) -> list[TraceExtent]:
     """Return the time range of each trace, in the order of the ids. Traces that are not stored are skipped."""
     extents, unexpired = await _read_index(reader, trace_ids)
-    extents |= await _locate_copies(reader, set(trace_ids) - unexpired, extents)
+    extents |= await _locate_copies(reader, set(trace_ids) - (set() if reader.find_damage() else unexpired), extents)
     return [extents[trace_id] for trace_id in trace_ids if trace_id in extents]
 
 
@@ -181,9 +181,16 @@ async def locate_trace(reader: Reader, trace_id: str, parameter: str = "trace_id
     """
     full_id = trace_id if len(trace_id) == _ID_DIGITS else await _complete_id(reader, trace_id, parameter)
     extents = await locate_traces(reader, [full_id]) if full_id else []
-    if not extents:
-        raise not_found(f"there is no trace {trace_id}{'' if len(trace_id) == _ID_DIGITS else '…'}")
+    damage = reader.find_damage()
+    if not extents or (damage and not await _has_spans(reader, extents[0])):
+        detail = f"there is no trace {trace_id}{'' if len(trace_id) == _ID_DIGITS else '…'}"
+        raise not_found(f"{detail}. {damage.message}" if damage else detail)
     return extents[0]
+
+
+async def _has_spans(reader: Reader, extent: TraceExtent) -> bool:
+    """Return whether the spans of a trace are stored. The index stays if their part is lost."""
+    return extent.has_copies or bool(await reader.rows(_SIZES_SQL % extent.where, extent.parameters))
 
 
 async def _complete_id(reader: Reader, prefix: str, parameter: str) -> str | None:

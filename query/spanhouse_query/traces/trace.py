@@ -33,6 +33,7 @@ JSON = "application/json"
 CORRECTED_HEADER = "Spanhouse-Corrected-Spans"
 TRUNCATED_HEADER = "Spanhouse-Truncated-Spans"
 CURSOR_HEADER = "Spanhouse-Cursor"
+DAMAGE_HEADER = "Spanhouse-Damage"
 PROTOBUF = ("application/x-protobuf", "application/protobuf")
 
 
@@ -63,6 +64,7 @@ async def trace(context: RequestContext, parameters: TraceParameters) -> Respons
         "Vary": "Accept",
         CORRECTED_HEADER: str(extent.corrected),
         TRUNCATED_HEADER: str(extent.truncated),
+        **({DAMAGE_HEADER: damage.message} if (damage := context.reader.find_damage()) else {}),
         **({CURSOR_HEADER: format_cursor(page.until)} if page and page.until and not parameters.span else {}),
     }
     if parameters.view == "columns":
@@ -194,4 +196,5 @@ RESPONSE_HEADERS = {
     CORRECTED_HEADER: CORRECTED_SPANS,
     TRUNCATED_HEADER: TRUNCATED_SPANS,
     CURSOR_HEADER: "Parameter `cursor` of the next page; missing on the last one.",
+    DAMAGE_HEADER: "Set while spans may be missing, because files of the store are damaged.",
 }

@@ -43,7 +43,7 @@ def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool,
     if as_json:
         click.echo(format_json(answer))
     if answer["damaged_parts"] and not (repair or discard):
-        needs_repair = answer["consequences"] or _count_unreadable(answer)
+        needs_repair = answer["consequences"] or any(part["state"] == "unreadable" for part in answer["damaged_parts"])
         remedy = "run `spanhouse verify --repair`" if needs_repair else "accept this with `spanhouse verify --discard`"
         raise CommandError(f"the store has damaged parts; check the disk, and restore a backup or {remedy}")
 
@@ -78,14 +78,10 @@ def _repair(answer: Any, run: Callable[[str], Any], say: Callable[[str], None], 
             raise CommandError("nothing was changed: there is no terminal for the confirmation, so add --yes")
         click.confirm("Continue? This cannot be undone.", abort=True, err=True)
     result = run("discard" if discard else "repair")
-    if discard:
-        say(f"Discarded parts: {len(answer['damaged_parts']):,}.")
-    else:
-        say(f"Parts set aside now: {_count_unreadable(answer):,}.")
+    remaining = len(result["damaged_parts"])
+    say(f"Discarded parts: {len(answer['damaged_parts']) - remaining:,}. Parts set aside or missing: {remaining:,}.")
     if answer["consequences"]:
-        say("Give access again with `spanhouse users` and `spanhouse tokens`.")
+        say("Access is withdrawn. Give it again with `spanhouse users` and `spanhouse tokens`.")
+    if remaining:
+        say("Spanhouse reports these parts, and marks backups as incomplete, until `spanhouse verify --discard`.")
     return result
-
-
-def _count_unreadable(answer: Any) -> int:
-    return sum(part["state"] == "unreadable" for part in answer["damaged_parts"])

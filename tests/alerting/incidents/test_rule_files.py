@@ -40,6 +40,7 @@ CLUSTER_ALERTS = {
     "SpanhouseReplicaReadOnly": {"cut": 1, "frozen": 2},
     "SpanhouseReplicaLags": {"late": 1},
 }
+DAMAGE_ALERTS = {"SpanhouseDataDamaged": "logs", "SpanhousePartsReplaced": "red_1m"}
 LIMITS = {
     "spanhouse_log_quota_bytes{": "1000x120",
     "spanhouse_log_disk_reserve_bytes{": "1000x120",
@@ -87,8 +88,31 @@ def test_rules_for_spanhouse_fire_only_for_the_faulty_instance(tmp_path):
 
     names = [rule.name for group in builtin_groups().values() for rule in group.rules]
     tested = ["SignInFailures", "AccessRefusals", *OWN_RULES]  # the first two by the next test
-    own_names = [name for name in names if name.startswith("Spanhouse") and name not in CLUSTER_ALERTS]
+    own_names = [
+        name for name in names if name.startswith("Spanhouse") and name not in {*CLUSTER_ALERTS, *DAMAGE_ALERTS}
+    ]
     assert own_names == [f"Spanhouse{name}" for name in tested]
+
+
+def test_rules_for_damage_fire_once_for_each_table_until_it_is_discarded(tmp_path):
+    states = {"unreadable": ("logs", "9x4"), "set_aside": ("logs", "_x5 9x5"), "replaced": ("red_1m", "0x10")}
+    series = [{"series": f'spanhouse_damaged_parts{{instance="{name}"}}', "values": "2x10 0x5"} for name in "ab"] + [
+        {"series": f'spanhouse_damaged_rows{{instance="{name}",table="{table}",state="{state}"}}', "values": values}
+        for name in "ab"
+        for state, (table, values) in states.items()
+    ]
+    firing = [
+        {"labels": f'{{alertname="{name}",table="{table}"}}', "value": 1} for name, table in DAMAGE_ALERTS.items()
+    ]
+    checks = [
+        {"expr": "count by (alertname, table) (ALERTS)", "eval_time": time, "exp_samples": samples}
+        for time, samples in (("6m", firing), ("12m", []))
+    ]
+    tests = [{"interval": "1m", "input_series": series, "promql_expr_test": checks}]
+    path = tmp_path / "tests.yaml"
+    path.write_text(yaml.safe_dump({"rule_files": [str(DIRECTORY / "spanhouse.yaml")], "tests": tests}))
+
+    promtool("test", "rules", path)
 
 
 def test_rules_for_a_cluster_fire_once_for_each_faulty_server_or_shard(tmp_path):
