@@ -29,10 +29,10 @@ spanhouse verify --repair --config spanhouse.yaml
 @click.option("--yes", is_flag=True, help="Do not ask for a confirmation.")
 @JSON_FLAG
 def verify(configuration: Configuration, repair: bool, discard: bool, yes: bool, as_json: bool) -> None:
-    """Compare all stored data with its checksums, also while Spanhouse runs.
+    """Find damaged files of the store, and set them aside.
 
-    Without --repair or --discard, exit code 1 means that parts are damaged. With them, the command asks before it
-    deletes files or takes access away.
+    The command compares all parts with their checksums, also while Spanhouse runs. Without --repair or --discard, exit
+    code 1 means that parts are damaged. With them, it asks before it deletes files or takes access away.
     """
     say = report if as_json else echo_line
     with _connect(configuration) as run:
