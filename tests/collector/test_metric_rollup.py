@@ -22,7 +22,7 @@ from spanhouse_storage.pool import QueryPool
 
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
-from tests.support.effort import FULL_EFFORT
+from tests.support.effort import IS_RELEASE
 from tests.support.metrics import CUMULATIVE, DELTA, counter, gauge, metrics_request, metrics_segment, number
 
 pytestmark = pytest.mark.anyio
@@ -176,7 +176,7 @@ def assert_windows(store, points):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(3 if FULL_EFFORT else 1))
+@pytest.mark.parametrize("seed", range(3 if IS_RELEASE else 1))
 async def test_rollup_equals_a_computation_from_points_in_any_order(store, insert, seed):
     points = random_points(random.Random(seed))
     shuffled_points = random.Random(seed).sample(points, len(points))

@@ -39,6 +39,7 @@ from tests.engines.traffic import (
 )
 from tests.query.metrics.rollup import age_arrivals
 from tests.support.command import RunningServer, running_server
+from tests.support.effort import IS_RELEASE
 from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import SECOND, segment
@@ -47,7 +48,12 @@ from tests.system.api import query_promql
 ORDERS = 4
 HOST_RULES = {"HostCpuHigh", "HostCpuExhausted", "HostMemoryHigh", "HostDiskSpaceLow"}
 # The newest engine has optional functions. Without the native module, it also forbids them.
-CASES = [pytest.param((release, way), id=f"{release}-{way}") for release in RELEASES for way in ("blocks", "views")]
+WAYS = ("views", "blocks")
+CASES = [
+    pytest.param((release, way), id=f"{release}-{way}")
+    for number, release in enumerate(RELEASES)
+    for way in (WAYS if IS_RELEASE else [WAYS[number % len(WAYS)]])
+]
 
 
 @dataclass

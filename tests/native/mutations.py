@@ -6,9 +6,9 @@ import time
 
 from spanhouse_runtime.varint import decode_varint, encode_varint
 
-from tests.support.effort import FULL_EFFORT, IS_FUZZING
+from tests.support.effort import IS_FUZZING, IS_RELEASE
 
-FUZZ_SECONDS = float(os.environ.get("FUZZ_SECONDS") or (15 if FULL_EFFORT else 1))
+FUZZ_SECONDS = float(os.environ.get("FUZZ_SECONDS") or (15 if IS_RELEASE else 1))
 _MIN_EXAMPLES = 500
 _NUMBERS = (0, 1, 2, 5, 6, 127, 128, 2**31 - 1, 2**31, 2**32, 2**32 + 2, 2**63 - 1, 2**63, 2**64 - 1)
 _TEXTS = (b"", b"\x00" * 8, b"\x00" * 16, b"i" * 8, b"i" * 16, b"\xff", b"\xc0\x80", b"\xed\xa0\x80", "é€😀".encode())

@@ -14,7 +14,7 @@ from spanhouse_storage.embedded import EmbeddedEngine
 
 from tests.native.metric_requests import complete_request
 from tests.native.metric_tables import assert_both_ways_store_the_same, create_tenants
-from tests.support.effort import FULL_EFFORT
+from tests.support.effort import IS_RELEASE
 from tests.support.metrics import counter, gauge, metrics_request, metrics_segment, number
 from tests.support.spans import MILLISECOND, SECOND
 
@@ -182,7 +182,7 @@ resources = merged(
 
 
 @pytest.mark.slow
-@settings(max_examples=30 if FULL_EFFORT else 6, deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=30 if IS_RELEASE else 6, deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.lists(resources, min_size=1, max_size=3))
 def test_generated_requests(embedded, tmp_path, resource_metrics):
     requests = [ExportMetricsServiceRequest(resource_metrics=[resource]) for resource in resource_metrics]

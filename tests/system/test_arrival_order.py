@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from tests.support.effort import FULL_EFFORT
+from tests.support.effort import IS_RELEASE
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, group_by_service, request, span
 from tests.system.api import wait_for_rollup, wait_for_spans
 
@@ -74,7 +74,7 @@ def query_all(server, tenant, end):
     }
 
 
-@pytest.mark.parametrize("seed", [1, 2] if FULL_EFFORT else [1])
+@pytest.mark.parametrize("seed", [1, 2] if IS_RELEASE else [1])
 def test_order_and_batching_do_not_change_results(server, seed):
     rnd = random.Random(seed)
     spans = [item for _ in range(TRACES) for item in create_trace(rnd)]

@@ -11,7 +11,7 @@ from playwright.sync_api import Locator, expect
 
 from tests.query.queues.messages import END, START
 from tests.support.command import RunningServer, running_server
-from tests.support.effort import FULL_EFFORT
+from tests.support.effort import IS_RELEASE
 from tests.support.polling import eventually
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.shop_incidents import DAY, shop_requests
@@ -129,7 +129,7 @@ MAX_CLICKS = {
 CASES = [
     pytest.param(job, device, id=f"{job.__name__}-{device}")
     for number, job in enumerate(MAX_CLICKS)
-    for device in (DEVICES if FULL_EFFORT else [DEVICES[number % len(DEVICES)]])
+    for device in (DEVICES if IS_RELEASE else [DEVICES[number % len(DEVICES)]])
 ]
 
 

@@ -1,6 +1,6 @@
 """Fuzz tests of a running collector: no input blocks or delays valid requests, and these are all stored.
 
-FUZZ_SECONDS is the time for each kind of input, 2 by default, and 4 with TEST_EFFORT=full.
+FUZZ_SECONDS is the time for each kind of input, 2 by default, and 4 with CI_RELEASE=1.
 """
 
 import itertools
@@ -18,10 +18,10 @@ from tests.collector import event_loop_monitor
 from tests.collector.conftest import RunningCollector
 from tests.collector.fuzz import bodies, metric_bodies
 from tests.collector.traces import request_body
-from tests.support.effort import FULL_EFFORT, IS_FUZZING
+from tests.support.effort import IS_FUZZING, IS_RELEASE
 from tests.support.polling import eventually
 
-SECONDS = float(os.environ.get("FUZZ_SECONDS") or (4 if FULL_EFFORT else 2))
+SECONDS = float(os.environ.get("FUZZ_SECONDS") or (4 if IS_RELEASE else 2))
 HTTP_CODES = {200, 400, 413, 415}
 GRPC_CODES = {
     grpc.StatusCode.OK,

@@ -15,7 +15,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import (
 from tests.query.metrics.ingest import feed
 from tests.query.metrics.promql_queries import API
 from tests.query.metrics.rollup import BEGIN, DAY, HOUR, roll_up, roll_up_again
-from tests.support.effort import FULL_EFFORT
+from tests.support.effort import IS_RELEASE
 from tests.support.metrics import CUMULATIVE, DELTA, counter, exponential_histogram, number
 from tests.support.spans import SECOND, key_values
 
@@ -135,7 +135,7 @@ def approximately(values):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2 if FULL_EFFORT else 1))
+@pytest.mark.parametrize("seed", range(2 if IS_RELEASE else 1))
 def test_tiers_give_same_result_as_points(service, tenant, seed):
     feed(service, tenant, {"web": list(random_metrics(random.Random(seed)))})
     expected = {expression: query_promql(service, tenant, expression)[0] for expression in EXPRESSIONS}

@@ -8,7 +8,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import ExponentialHistogram, Exp
 from tests.query.metrics.ingest import feed
 from tests.query.metrics.promql_queries import API
 from tests.query.metrics.rollup import BEGIN, HOUR, roll_up, roll_up_again
-from tests.support.effort import FULL_EFFORT
+from tests.support.effort import IS_RELEASE
 from tests.support.metrics import CUMULATIVE, DELTA, counter, gauge, number
 from tests.support.spans import SECOND
 
@@ -51,7 +51,7 @@ def uses_minutes(infos):
     return any("minute" in info for info in infos)
 
 
-@pytest.mark.parametrize("seed", range(3 if FULL_EFFORT else 1))
+@pytest.mark.parametrize("seed", range(3 if IS_RELEASE else 1))
 def test_rollups_give_same_rates_as_points(service, tenant, seed):
     rng = random.Random(seed)
     intervals = {"a": [15_000], "b": [59_990, 60_000, 60_010], "c": [1, 7_000, 60_000, 200_000, 2 * HOUR * 1000]}

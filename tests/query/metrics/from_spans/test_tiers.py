@@ -11,7 +11,7 @@ from tests.query.edge_rollup import roll_up
 from tests.query.metrics.from_spans.asking import API, MINUTE
 from tests.query.service import Service, fresh_tenant
 from tests.query.service_map.instances import Instance, Traffic
-from tests.support.effort import FULL_EFFORT
+from tests.support.effort import IS_RELEASE
 from tests.support.spans import SECOND
 
 HOUR, DAY = 60 * MINUTE, 24 * 60 * MINUTE
@@ -19,7 +19,7 @@ HOUR_AGO = time.time_ns() // HOUR * HOUR - HOUR
 """A whole hour."""
 RETENTION = Retention(spans=6 * 86_400, minutes=6 * 86_400)
 TOTAL, LATENCY = "traces_service_graph_request_total", "traces_spanmetrics_latency_count"
-MOMENTS = sorted(random.Random(1).sample(range(4 * 1440), 300 if FULL_EFFORT else 30))
+MOMENTS = sorted(random.Random(1).sample(range(4 * 1440), 300 if IS_RELEASE else 30))
 """Minutes before HOUR_AGO in which web calls cart once."""
 
 
