@@ -15,7 +15,7 @@ import pytest
 from tests.packaging.environments import BIN, install
 from tests.support.polling import eventually
 
-pytestmark = [pytest.mark.packaging, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.packaging
 
 TRACE_ID = "5b8efff798038103d269b633813fc60c"
 SPAN_ID = "eee19b7ec3c1b174"

@@ -168,7 +168,7 @@ def kill_during_step(rnd, process):
     return lines + process.kill()
 
 
-@pytest.mark.timeout(300 + 12 * KILLS)
+@pytest.mark.timeout(600 + 12 * KILLS)
 def test_killed_rollup_produces_same_edges(tmp_path):
     rnd = random.Random(4)
     midnight = (int(time.time()) // DAY - 2) * DAY

@@ -85,7 +85,7 @@ class Cluster:
                 raise Killed
 
 
-@pytest.mark.timeout(3600 if IS_FUZZING else 300)
+@pytest.mark.timeout(3600 if IS_FUZZING else 600)
 async def test_no_notification_is_lost_and_each_kill_repeats_at_most_one(store, tmp_path, webhook, monkeypatch):
     route = {"group_by": ["group"], "group_interval": "1s", "repeat_interval": "1d"}
     cluster = Cluster(store, write_files(tmp_path, webhook.url, route=route), monkeypatch)

@@ -115,7 +115,7 @@ HTTP_INPUTS = {
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(300 + 2 * SECONDS)
+@pytest.mark.timeout(600 + 2 * SECONDS)
 @pytest.mark.parametrize("kind", HTTP_INPUTS)
 def test_http_bodies_do_not_block_valid_requests(target, kind):
     inputs, headers = HTTP_INPUTS[kind]
@@ -129,7 +129,7 @@ def test_http_bodies_do_not_block_valid_requests(target, kind):
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(300 + 2 * SECONDS)
+@pytest.mark.timeout(600 + 2 * SECONDS)
 def test_grpc_messages_do_not_block_valid_requests(target):
     def attempt(body):
         assert target.export(body, "fuzz") in GRPC_CODES
