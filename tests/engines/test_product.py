@@ -78,7 +78,7 @@ def shop(request, tmp_path_factory):
     spans = orders(now - 3 * MINUTE, now - 4 * MINUTE, now - 5 * MINUTE, now - 2 * HOUR)
     metrics = shop_metrics(now - 150 * MINUTE, now + 10 * MINUTE, now - 3 * HOUR)
     with EngineServer(directory / "engine", release, feature_tier=2 if forbids_previews else 0) as engine:
-        options = [*engine.flags, *QUIET, f"--alerting-file={_write_host_rules(directory)}"]
+        options = [*engine.flags, *QUIET, "--query-timeout=2m", f"--alerting-file={_write_host_rules(directory)}"]
         with running_server("up", directory / "data", *options, cold=True, module=module) as server:
             send(server, spans, order_logs(spans), metrics, overloaded_host())
             with engine.open() as store:

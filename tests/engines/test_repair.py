@@ -131,9 +131,10 @@ def test_intact_database_is_compared_once_and_not_changed(tmp_path, store_earlie
         store_earlier(engine, orders(now - HOUR, now - 30 * HOUR), shop_metrics(now - HOUR, now, now - HOUR))
 
         with engine.open() as store:
-            before = [store.rows(f"SELECT * FROM {table} ORDER BY ALL") for table in tables]
+            selects = [f"SELECT * EXCEPT is_batch FROM {table} ORDER BY ALL" for table in tables]  # a migration adds it
+            before = list(map(store.rows, selects))
             migrate(store)
-            assert [store.rows(f"SELECT * FROM {table} ORDER BY ALL") for table in tables] == before
+            assert list(map(store.rows, selects)) == before
             assert caplog.messages == []
 
             queries, rows = [], store.rows
