@@ -48,12 +48,10 @@ def main() -> None:
         result = {**environment(), **_run(directory, options)}
     path: Path = options.save or result_path("outage")
     write_result(path, result)
-    report = format_report(result)
     if not options.save:
         (ROOT / "docs/images/outage.svg").write_text(draw_plot(result), "utf-8")
-        block = f"{report} `{path.relative_to(ROOT)}`\n\n![Over time](../images/outage.svg)"
-        replace_block(ROOT / "docs/operate/sizing.md", "outage", block)
-    print(report)
+        replace_block(ROOT / "docs/operate/sizing.md", "outage", format_conclusion(result, path))
+    print(format_report(result))
     sys.exit(bool(result["requests_refused"]) or not result["same_spans"])
 
 
@@ -141,8 +139,19 @@ def _read_server(url: str) -> Fingerprint:
         store.close()
 
 
+def format_conclusion(result: dict[str, Any], path: Path) -> str:
+    """Format the block of docs/operate/sizing.md, with a link to the result at `path`."""
+    processor = result["machine"].partition(",")[0]
+    return (
+        f"At {result['options']['rate']:,.0f} spans per second, an outage of {result['outage_seconds'] / 60:.0f} "
+        f"minutes leaves {result['log_mb'] / 1000:.0f} GB in the WAL. Storing this backlog takes "
+        f"{result['drain_seconds'] / 60:.0f} minutes on {processor} "
+        f"([complete result](../../{path.relative_to(ROOT).as_posix()})).\n\n"
+        "![Size of the WAL and delay of new data, during and after the outage](../images/outage.svg)"
+    )
+
+
 def format_report(result: dict[str, Any]) -> str:
-    """Format the block of docs/operate/sizing.md."""
     lag, rate = result["lag_while_draining"], result["options"]["rate"]
     template = " Meanwhile, new spans could be queried after {median:g} s in the median, and after {most:g} s at most."
     delay = template.format(**lag) if lag else ""
@@ -152,7 +161,7 @@ def format_report(result: dict[str, Any]) -> str:
         f"{result['drained_spans_per_second']:,} spans per second including new ones.{delay} Requests were "
         f"acknowledged after {result['p50_ms']:g} ms (p99 {result['p99_ms']:g} ms), "
         f"{result['requests_refused']} were rejected; {result['spans_missing']} of {result['spans']:,} spans are "
-        f"missing. Peak memory: {result['peak_memory_mb']:,} MB. {result['machine']}; {result['date'][:10]};"
+        f"missing. Peak memory: {result['peak_memory_mb']:,} MB. {result['machine']}; {result['date'][:10]}"
     )
 
 
