@@ -17,7 +17,7 @@ from spanhouse_alerting.evaluation.replay import replay
 from spanhouse_alerting.evaluation.status import RuleStatus
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.state import TenantState
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, migrate, open_store
 
 from benchmarks.alerting.rules import INTERVAL, JOBS, rule_groups

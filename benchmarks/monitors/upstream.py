@@ -17,7 +17,7 @@ from pathlib import Path
 from spanhouse_monitors.upstream.options import UpstreamOptions
 from spanhouse_monitors.upstream.points import PointSource
 from spanhouse_monitors.upstream.revisions import revise
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, migrate, open_store
 

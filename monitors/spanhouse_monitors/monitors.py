@@ -7,8 +7,8 @@ from pathlib import Path
 
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint, bind
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.store_access.query_cache import QueryCache
-from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import Store

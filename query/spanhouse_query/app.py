@@ -27,14 +27,18 @@ from spanhouse_query.compat import jaeger, loki, prometheus, tempo
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.dashboards import http_api as dashboards
 from spanhouse_query.dashboards import saved_views
-from spanhouse_query.dashboards.documents import Documents
 from spanhouse_query.dashboards.shipped.catalogue import shipped_dashboards
 from spanhouse_query.databases import endpoints as databases
+from spanhouse_query.documents import Documents
+from spanhouse_query.errors import details as error_details
+from spanhouse_query.errors import endpoints as errors
+from spanhouse_query.errors import states as error_states
 from spanhouse_query.explain import endpoints as explain
 from spanhouse_query.http_api import openapi
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import Endpoint, bind
 from spanhouse_query.http_api.middleware import DisconnectMiddleware, ResponseHeadersMiddleware
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.problems import handle_http_exception
 from spanhouse_query.important_traces import endpoints as important_traces
 from spanhouse_query.instrumentation import endpoints as instrumentation
@@ -43,12 +47,10 @@ from spanhouse_query.internal_telemetry.metrics import QueryMetrics
 from spanhouse_query.internal_telemetry.tracing import RequestHandler, instrument
 from spanhouse_query.logs import endpoints as logs
 from spanhouse_query.metrics.queries import endpoints as metric_queries
-from spanhouse_query.operations import Operations
 from spanhouse_query.queues import endpoints as queues
 from spanhouse_query.service_map import endpoints as service_map
 from spanhouse_query.services import endpoints as services
 from spanhouse_query.traces import endpoints as traces
-from spanhouse_query.traces import error_details, error_states
 from spanhouse_query.web import plain_page, stream
 from spanhouse_query.web.stream import CountInserts, StopsWithin, runs_on
 from spanhouse_query.web.web_page import web_page_routes, with_not_found_page
@@ -102,8 +104,8 @@ def add_query_endpoints(
 ) -> None:
     """Register the features of this package. `create_app` describes the arguments."""
     store, access = operations.store, operations.access
-    features = (services, service_map, databases, queues, traces, logs, explain, metric_queries, accounts, plain_page)
-    for feature in (*features, instrumentation):
+    features = (services, service_map, databases, queues, traces, errors, logs, explain, metric_queries)
+    for feature in (*features, accounts, plain_page, instrumentation):
         operations.add(feature.ENDPOINTS)
     pool = store.open_pool(2, store.queries.limits)  # saving must not wait for the queries of panels
     operations.add(bind(dashboards.ENDPOINTS, dashboards.Dashboards(Documents(pool, "dashboard"), shipped_dashboards)))

@@ -11,8 +11,8 @@ from spanhouse_access.control import AccessControl
 from spanhouse_query import QueryConfig, QueryMetrics
 from spanhouse_query.app import add_query_endpoints, http_app
 from spanhouse_query.http_api.endpoint import bind
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.internal_telemetry.endpoints import Process
-from spanhouse_query.operations import Operations
 from spanhouse_query.web.stream import runs_on
 from spanhouse_server.component_config import access_config, retention
 from spanhouse_server.configuration.settings import Settings

@@ -27,9 +27,9 @@ from spanhouse_query.app import add_query_endpoints, http_app
 from spanhouse_query.http_api.admission import may_read
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.http_api.middleware import ResponseHeadersMiddleware
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.internal_telemetry.endpoints import Process
 from spanhouse_query.mcp import endpoints as mcp_api
-from spanhouse_query.operations import Operations
 from spanhouse_query.web.path_prefix import PathPrefixMiddleware
 from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_storage import DataDirectory, Store, StoreError, check_schema

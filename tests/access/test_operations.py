@@ -9,9 +9,9 @@ from spanhouse_access.control import AccessControl
 from spanhouse_access.roles import Action
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint, bind
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import Problem
-from spanhouse_query.operations import Operations
 from spanhouse_query.store_access.compute_budget import MAX_OPERATIONS, ComputationTooLarge, charge
 
 from tests.access.installation import origin, roles

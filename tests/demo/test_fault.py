@@ -5,8 +5,8 @@ import time
 
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.instrumentation.endpoints import InstrumentationParameters, list_findings
-from spanhouse_query.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.rule_results import results_of
 from tests.alerting.incidents.system import NOW, SECOND, System, firing

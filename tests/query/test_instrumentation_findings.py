@@ -5,8 +5,8 @@ import uuid
 from functools import partial
 
 import pytest
-from spanhouse_query.explain import plan
 from spanhouse_query.instrumentation import sample
+from spanhouse_query.traces import sample_plan as plan
 
 from tests.support.spans import CLIENT, INTERNAL, MILLISECOND, SECOND, SERVER, key_values, request, span
 

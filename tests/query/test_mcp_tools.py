@@ -11,11 +11,11 @@ from spanhouse_access.control import AccessControl
 from spanhouse_query.app import add_query_endpoints, http_app
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.endpoint import bind
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.internal_telemetry.endpoints import Process
 from spanhouse_query.internal_telemetry.metrics import QueryMetrics
 from spanhouse_query.mcp.endpoints import ENDPOINTS
 from spanhouse_query.mcp.tools import metrics
-from spanhouse_query.operations import Operations
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.web.stream import runs_on
 from spanhouse_storage import QueryTimeout
@@ -101,7 +101,7 @@ def test_service_says_that_sampled_calls_are_estimates(call, service, tenant, st
 def test_expiry_is_noted_once(call, service, tenant, start, monkeypatch):
     service.feed([request({"web": [span(start=start, error=True)]})], tenant=tenant)
     clock = SimpleNamespace(time_ns=count(time.time_ns(), SECOND).__next__)
-    monkeypatch.setattr("spanhouse_query.operations.time", clock)
+    monkeypatch.setattr("spanhouse_query.http_api.operations.time", clock)
 
     assert call("explain", q="status = error", **{"from": "now-400d"}).count("has expired") == 1
 

@@ -13,16 +13,22 @@ from spanhouse_query.compat.tempo.search import spansets_sql
 from spanhouse_query.compat.tempo.span_comparison import comparison_sql
 from spanhouse_query.compat.tempo.span_metrics import metric_sql
 from spanhouse_query.databases.statement_query import statements_sql
+from spanhouse_query.errors.details import ERROR_SQL
+from spanhouse_query.errors.exceptions import exceptions_sql
+from spanhouse_query.errors.first_errors import FIRST_ERRORS_SQL, HOURS_SQL
+from spanhouse_query.errors.groups import ERRORS_SQL
+from spanhouse_query.errors.logged_exceptions import logged_exceptions_sql
+from spanhouse_query.errors.states import UNMUTED_SQL
 from spanhouse_query.filters import LOG, parse, parse_search
 from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.compile import StoredAttributes, compile_filter
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
+from spanhouse_query.filters.span_filter import IS_ENTRY_SPAN, SpanFilter
 from spanhouse_query.filters.traceql import parse as parse_traceql
 from spanhouse_query.filters.traceql.queries import Metric
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.logs.counts import counts_sql as log_counts_sql
-from spanhouse_query.logs.exceptions import logged_exceptions_sql
 from spanhouse_query.logs.records import records_sql
-from spanhouse_query.logs.selection import LOGS_IN_RANGE
 from spanhouse_query.service_map.edge_operations import edge_operations_sql
 from spanhouse_query.service_map.edge_series import ONE_EDGE
 from spanhouse_query.service_map.edges import ALL_MEASURES, WHOLE_RANGE
@@ -42,19 +48,13 @@ from spanhouse_query.services.releases import FIRST_SPANS_SQL, SENDERS_SQL
 from spanhouse_query.services.rollups import select_red_source
 from spanhouse_query.services.totals import all_services, operations_of, totals_sql
 from spanhouse_query.services.versions import versions_sql as service_versions_sql
-from spanhouse_query.store_access.span_filter import IS_ENTRY_SPAN, SpanFilter
 from spanhouse_query.store_access.tiers import HOUR_TIER, TIERS, TierRange, conditions_by_tier
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
 from spanhouse_query.traces.analysis.selection import sizes_sql, values_sql
 from spanhouse_query.traces.analysis.tree import TREE_SQL
 from spanhouse_query.traces.attribute_sample import values_sql as attribute_values_sql
 from spanhouse_query.traces.attributes import names_sql
-from spanhouse_query.traces.error_details import ERROR_SQL
-from spanhouse_query.traces.error_states import UNMUTED_SQL
-from spanhouse_query.traces.errors import ERRORS_SQL
-from spanhouse_query.traces.exceptions import exceptions_sql
 from spanhouse_query.traces.extent import EXTENTS_SQL, ID_PREFIX_SQL, TRACE_ID_IN, TraceExtent
-from spanhouse_query.traces.first_errors import FIRST_ERRORS_SQL, HOURS_SQL
 from spanhouse_query.traces.matches import matches_sql
 from spanhouse_query.traces.recent_traces import latest_sql
 from spanhouse_query.traces.span_ranges import IN_RANGE, NEXT_PAGE_SQL, RANGES_SQL

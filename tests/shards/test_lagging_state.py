@@ -4,7 +4,7 @@ from functools import partial
 
 import pytest
 from spanhouse_access.audit.records import Event
-from spanhouse_query.dashboards.documents import Documents
+from spanhouse_query.documents import Documents
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import StoreUnavailable
 from spanhouse_storage.cluster.current_reads import from_current_replica

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.from_spans.all_metrics import metrics_of
 from spanhouse_query.metrics.promql import BadExpression, QueryError, parse, run_query
@@ -11,7 +12,6 @@ from spanhouse_query.metrics.promql.values import Scalar, String, Value
 from spanhouse_query.metrics.series import Matrix, Steps
 from spanhouse_query.metrics.series.relabel import DuplicateLabels
 from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
-from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_storage import StoreError
 
 QUERY_ERRORS = (QueryError, DuplicateLabels, ComputationTooLarge, TooManyComputations, StoreError, TimeoutError)

@@ -11,12 +11,12 @@ from itertools import groupby
 
 import anyio
 from anyio import to_thread
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, WorkerCancelled, run_in_worker
 from spanhouse_query.metrics.series import Matrix, Selector, Steps
 from spanhouse_query.store_access import compute_budget
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_storage import QueryTimeout, StoreError, StoreUnavailable
 
 from spanhouse_alerting.alert import Labels

@@ -9,10 +9,10 @@ from pydantic import Field
 from spanhouse_query.http_api.answers import Limit, list_meta
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.clickhouse.catalogue import named_parts, read_catalogue
 from spanhouse_query.metrics.promql.parser import selectors_in
 from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Steps
-from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import fingerprint

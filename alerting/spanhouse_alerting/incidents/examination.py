@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 
 import anyio
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import QueryTimeout
 

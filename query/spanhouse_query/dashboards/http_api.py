@@ -12,9 +12,9 @@ from pydantic import BaseModel, Field, RootModel, ValidationError
 from spanhouse_access.roles import Action
 from starlette.responses import Response
 
-from spanhouse_query.dashboards.documents import Document, DocumentId, Documents
 from spanhouse_query.dashboards.grafana.convert import convert, is_grafana
 from spanhouse_query.dashboards.model import Dashboard, Model
+from spanhouse_query.documents import Document, DocumentId, Documents
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.middleware import MAX_BODY, SPLIT_DASHBOARD
 from spanhouse_query.http_api.parameters import LinkParameters, NoParameters, Parameters

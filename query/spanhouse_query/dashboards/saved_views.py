@@ -8,9 +8,9 @@ from functools import partial
 from pydantic import Field, field_validator
 from spanhouse_access.roles import Action
 
-from spanhouse_query.dashboards.documents import Documents
 from spanhouse_query.dashboards.http_api import Deleted, IdParameters
 from spanhouse_query.dashboards.model import Model, Name, Text
+from spanhouse_query.documents import Documents
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters, Parameters
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from spanhouse_query.databases.normalization import DOCUMENTS, MAX_LENGTH, normalize_sql
+from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES
-from spanhouse_query.store_access.span_filter import MAX_DURATION, SPAN_WEIGHT
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
 
 TEXT_KEYS = ("db.query.text", "db.statement", "db.query.summary")

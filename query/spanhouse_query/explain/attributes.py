@@ -11,11 +11,11 @@ from spanhouse_calls.groups import Integers
 
 from spanhouse_query.explain.finding import Finding, shown
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.explain.plan import Plan
+from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.store_access.span_filter import SpanFilter
 from spanhouse_query.traces.analysis.selection import AttributeDifference, compare_attributes
 from spanhouse_query.traces.extent import TRACE_ID_IN
+from spanhouse_query.traces.sample_plan import Plan
 
 # ClickHouse reads the attributes of a whole granule for each span, so a large store affords few spans.
 _SMALL_STORE = 300_000

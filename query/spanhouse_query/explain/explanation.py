@@ -17,7 +17,6 @@ from spanhouse_query.explain.finding import CONSEQUENCE, Finding
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.log_changes import find_log_changes
 from spanhouse_query.explain.log_sample import read_logged_spans
-from spanhouse_query.explain.plan import Plan
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.queues import find_lagging_queues
 from spanhouse_query.explain.ranking import Suspect, describe_causes, judge, rank
@@ -30,6 +29,7 @@ from spanhouse_query.service_map.edges import align_window
 from spanhouse_query.service_map.selection import read_map_edges
 from spanhouse_query.store_access.reader import format_range
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.traces.sample_plan import Plan
 
 # SDKs send spans every five seconds. Until its server span has arrived, a call looks as if nobody had answered it.
 _SPAN_DELAY = 10 * SECOND_NS

@@ -11,13 +11,13 @@ from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.explain.plan import Plan
+from spanhouse_query.filters.log_filter import LOG_MINUTES
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.logs.records import severity_name
-from spanhouse_query.logs.selection import LOG_MINUTES
 from spanhouse_query.logs.shapes import Shape, is_among_numbers, read_shapes
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.traces.sample_plan import Plan
 
 MAX_RECORDS = 5_000_000
 """Records of each range that ClickHouse reads to find those of the sample. Above this, it reads the latest minutes."""

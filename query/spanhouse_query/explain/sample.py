@@ -14,13 +14,13 @@ from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 from spanhouse_storage.columns import Flags, Names, Table, columns_of
 from spanhouse_storage.span_columns import START_NS
 
-from spanhouse_query.explain.plan import Plan
 from spanhouse_query.explain.question import Question
+from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.service_map.node_names import display_names
 from spanhouse_query.service_map.peer_services import Peer, find_callees
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import MAX_DURATION
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.traces.sample_plan import Plan
 
 MAX_SPANS = 100_000
 """The size of a sample. A trace with more than a fifth of this is left out."""

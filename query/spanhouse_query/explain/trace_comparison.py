@@ -24,12 +24,12 @@ from spanhouse_query.explain.forest import Forest, build_forest
 from spanhouse_query.explain.operations import OperationTotals, choose_boosts, read_totals
 from spanhouse_query.explain.parts import Parts
 from spanhouse_query.explain.paths import find_paths
-from spanhouse_query.explain.plan import Plan, plan_reading
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.sample import Sample, read_sample
 from spanhouse_query.explain.slow_parts import find_repeated_steps, find_slow_parts, measure_common_slowdown
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.compute_budget import charge, check_deadline
+from spanhouse_query.traces.sample_plan import Plan, plan_reading
 
 MIN_TRACES = 5
 _OPERATIONS_PER_SPAN = 10_000

@@ -7,10 +7,11 @@ from itertools import islice, pairwise
 
 from spanhouse_storage import QueryCancelled, QueryTimeout, StoreError, StoreUnavailable
 
+from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import Attribute, Compare, Contains, HasRelative, Node, leaves, names_in, walk
 from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, SERVICE_NAME, Condition, StoredAttributes, compile_filter
 from spanhouse_query.filters.grammar import parse
-from spanhouse_query.filters.lexer import FILTER, FilterError, tokenize
+from spanhouse_query.filters.lexer import FILTER, tokenize
 from spanhouse_query.filters.literals import PATTERNS, parse_literal
 from spanhouse_query.filters.nested_values import NESTED_TYPES
 from spanhouse_query.filters.subject import SPAN, Subject

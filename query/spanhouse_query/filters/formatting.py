@@ -6,8 +6,8 @@ import json
 import math
 from typing import Literal
 
+from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import Attribute, Exists, Field, FieldName
-from spanhouse_query.filters.lexer import FilterError
 from spanhouse_query.filters.trace_grammar import parse_traces
 
 ValueType = Literal["string", "number", "boolean", "duration", "word"]

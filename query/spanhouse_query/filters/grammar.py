@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import (
     IS_ROOT,
     And,
@@ -24,7 +25,7 @@ from spanhouse_query.filters.ast import (
     Or,
     Value,
 )
-from spanhouse_query.filters.lexer import FILTER, FilterError, Token
+from spanhouse_query.filters.lexer import FILTER, Token
 from spanhouse_query.filters.literals import FILTER_TYPES, ROOT, Literal, parse_literal
 from spanhouse_query.filters.parser import Tokens
 from spanhouse_query.filters.pasted_text import parse_with_pasted_text

@@ -9,24 +9,11 @@ from typing import Literal, cast
 
 from spanhouse_runtime.durations import DURATION_PATTERN
 
+from spanhouse_query.filter_error import FilterError
+
 MAX_LENGTH = 8192
 
 TokenKind = Literal["string", "duration", "number", "attribute", "name", "sign", "plain", "end"]
-
-
-class FilterError(ValueError):
-    """Syntax error in a filter or TraceQL query.
-
-    position: index of the erroneous character. expected: strings or descriptions of what could be there instead.
-    """
-
-    def __init__(self, position: int, text: str, expected: Sequence[str], *, hint: str = "") -> None:
-        *others, last = [item if " " in item else f"'{item}'" for item in expected]
-        choices = f"{', '.join(others)} or {last}" if others else last
-        advice = f" ({hint})" if hint else ""
-        super().__init__(f"at position {position}: found {text}, expected {choices}{advice}")
-        self.position = position
-        self.expected = list(expected)
 
 
 @dataclass(frozen=True, slots=True)

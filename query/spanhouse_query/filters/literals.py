@@ -12,8 +12,8 @@ from spanhouse_runtime.durations import parse_duration_ns
 
 from spanhouse_query.filters.ast import Attribute, Field, FieldName, Operator, Value
 from spanhouse_query.filters.lexer import Token
-from spanhouse_query.filters.trace_ids import parse_trace_id
 from spanhouse_query.store_access.time_range import MAX_INT64
+from spanhouse_query.trace_ids import parse_trace_id
 
 KINDS = ("unspecified", "internal", "server", "client", "producer", "consumer")
 STATUSES = ("unset", "ok", "error")

@@ -11,10 +11,11 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 
+from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import Contains, Node, Or
-from spanhouse_query.filters.lexer import MAX_LENGTH, SINGLE_QUOTES, STRING, FilterError, straighten
+from spanhouse_query.filters.lexer import MAX_LENGTH, SINGLE_QUOTES, STRING, straighten
 from spanhouse_query.filters.subject import SPAN
-from spanhouse_query.filters.trace_ids import parse_trace_id
+from spanhouse_query.trace_ids import parse_trace_id
 
 _ADVICE = 'to search for this as text, put it in double quotes, and write \\" and \\\\ for " and \\ in it'
 _MAX_DEPTH = 5

@@ -12,11 +12,12 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import IS_ROOT, And, Attribute, Compare, Contains, Field, Node, Or
-from spanhouse_query.filters.lexer import FILTER, SINGLE_QUOTES, STRING, Dialect, FilterError, Token
+from spanhouse_query.filters.lexer import FILTER, SINGLE_QUOTES, STRING, Dialect, Token
 from spanhouse_query.filters.literals import FILTER_TYPES, ROOT, Literal, parse_string
 from spanhouse_query.filters.subject import Subject
-from spanhouse_query.filters.trace_ids import parse_trace_id, shorten_trace_id
+from spanhouse_query.trace_ids import parse_trace_id, shorten_trace_id
 
 # Paths and URLs can contain the signs of operators.
 _WORD = re.compile(

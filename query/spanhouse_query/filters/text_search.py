@@ -6,8 +6,8 @@ import json
 import re
 from urllib.parse import quote, quote_plus
 
-from spanhouse_query.filters.trace_ids import parse_trace_id, shorten_trace_id
 from spanhouse_query.filters.values import Bindings
+from spanhouse_query.trace_ids import parse_trace_id, shorten_trace_id
 
 _NUMBER = re.compile(r"[0-9]+(?:\.[0-9]+)*")
 _ID_PREFIX = re.compile(r"[0-9a-fA-F]{8,32}")

@@ -23,6 +23,7 @@ from spanhouse_query.http_api.admission import (
     require_json,
 )
 from spanhouse_query.http_api.endpoint import Endpoint
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import (
     BODY,
@@ -32,7 +33,6 @@ from spanhouse_query.http_api.problems import (
     problem_from_error,
     unknown_parameter,
 )
-from spanhouse_query.operations import Operations
 from spanhouse_query.store_access.query_cache import QueryCache
 
 

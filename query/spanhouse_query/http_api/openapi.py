@@ -17,9 +17,9 @@ from starlette.responses import Response
 
 from spanhouse_query.http_api.admission import READING, Audience, Permission
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.parameters import NoParameters
 from spanhouse_query.http_api.problems import BODY, MEDIA_TYPE, ProblemDetails
-from spanhouse_query.operations import Operations
 
 _REF = "#/components/schemas/{model}"
 _TENANT = {

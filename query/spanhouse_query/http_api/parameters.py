@@ -10,7 +10,6 @@ from pydantic_core import PydanticCustomError
 from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
-from spanhouse_query.filters.trace_ids import parse_trace_id, shorten_trace_id, strip_quotes
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.time_range import (
     DURATION_FORMATS,
@@ -19,6 +18,7 @@ from spanhouse_query.store_access.time_range import (
     TimeRange,
     parse_instant,
 )
+from spanhouse_query.trace_ids import parse_trace_id, shorten_trace_id, strip_quotes
 
 DEFAULT_POINTS = 120
 MAX_POINTS = 11_000

@@ -15,7 +15,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from spanhouse_query.filters import FilterError
+from spanhouse_query.filter_error import FilterError
 from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
 from spanhouse_query.store_access.free_memory import NotEnoughMemory
 

@@ -15,15 +15,15 @@ from spanhouse_runtime.units import DAY_NS, HOUR_S, MINUTE_NS, MINUTE_S, SECOND_
 from spanhouse_storage import QueryTimeout, QueryTooLarge, Store
 
 from spanhouse_query.config import QueryConfig
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.important_traces.copying import AUTOMATIC, PINNED, CopyLimits, copy_traces, read_originals
 from spanhouse_query.important_traces.marks import Mark, read_marks, write_marks
 from spanhouse_query.important_traces.progress import Progress
 from spanhouse_query.important_traces.selection import select_traces
-from spanhouse_query.logs.selection import LOGS_IN_RANGE
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
-from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_query.traces.copies import OF_TRACES
 from spanhouse_query.traces.extent import bind_trace_ids
 

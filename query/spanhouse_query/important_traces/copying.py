@@ -10,7 +10,7 @@ from spanhouse_runtime.units import HOUR_NS
 from spanhouse_storage import QueryTimeout, QueryTooLarge
 
 from spanhouse_query.filters import LOG
-from spanhouse_query.logs.selection import LOGS_IN_RANGE, TRACE_MARGIN
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, TRACE_MARGIN
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 from spanhouse_query.traces.copies import LOGS, OF_TRACES, SPANS, CopiedTable, StoredTrace, read_copies

@@ -8,11 +8,11 @@ from collections.abc import Iterable, Sequence
 from spanhouse_runtime.units import HOUR_NS
 from spanhouse_storage.span_columns import HAS_FAILED, IS_NESTED_SERVER
 
+from spanhouse_query.errors.exceptions import read_groups
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.important_traces.copying import AUTOMATIC, read_originals
 from spanhouse_query.important_traces.marks import Mark, Reason, read_marks
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
-from spanhouse_query.traces.exceptions import read_groups
 
 PER_SUBJECT = 5
 """Traces of an operation or a group of exceptions, for each reason and hour."""

@@ -7,7 +7,6 @@ from pydantic import Field
 from spanhouse_access.roles import Action
 from spanhouse_runtime.units import SECOND_NS
 
-from spanhouse_query.explain.plan import plan_reading
 from spanhouse_query.http_api.answers import Answer, Limit, ListMeta, list_meta
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
@@ -17,6 +16,7 @@ from spanhouse_query.instrumentation.propagation import find_broken_propagation
 from spanhouse_query.instrumentation.sample import OWN_SERVICES, read_sample
 from spanhouse_query.instrumentation.structure import find_duplicates, find_missing_parents, find_wrong_clocks
 from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.traces.sample_plan import plan_reading
 
 _RULES = (find_missing_attributes, find_ids_in_names, find_missing_parents, find_duplicates, find_wrong_clocks)
 

@@ -17,7 +17,6 @@ from anyio import to_thread
 from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage.span_columns import START_NS
 
-from spanhouse_query.explain.plan import Plan
 from spanhouse_query.instrumentation.findings import Occurrence
 from spanhouse_query.instrumentation.operation import OPERATION_SQL, Operation, parse_operation
 from spanhouse_query.instrumentation.sample import MAX_SPANS, OWN_SERVICES, Sample
@@ -26,6 +25,7 @@ from spanhouse_query.store_access.compute_budget import check_deadline
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.analysis.tree import Span
+from spanhouse_query.traces.sample_plan import Plan
 
 _MIN_MATCHES, _COMPARED_CALLS, _MAX_GROUPS = 3, 6, 100
 _CLOCK_TOLERANCE, _MAX_TRANSIT, _BUCKET = 10 * MILLISECOND_NS, 300 * MILLISECOND_NS, 100 * MILLISECOND_NS

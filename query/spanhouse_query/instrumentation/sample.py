@@ -11,7 +11,6 @@ import orjson
 from anyio import to_thread
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
-from spanhouse_query.explain.plan import Plan, Slice
 from spanhouse_query.instrumentation.operation import OPERATION_SQL, Operation, parse_operation
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE
 from spanhouse_query.store_access.compute_budget import charge
@@ -19,6 +18,7 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.analysis.tree import Span, SpanTree, read_trees
 from spanhouse_query.traces.extent import TraceExtent, read_extents
+from spanhouse_query.traces.sample_plan import Plan, Slice
 
 MAX_TRACES, MAX_SPANS = 500, 20_000
 OWN_SERVICES = (AGENT_SERVICE, "test-page", "test-service")

@@ -17,9 +17,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from spanhouse_query.internal_telemetry.metrics import QueryMetrics
+from spanhouse_query.tracer import tracer
 
-# Creates no spans until the process sets a tracer provider.
-tracer = trace.get_tracer("spanhouse_query", tracer_provider=trace.ProxyTracerProvider())
 _propagator = TraceContextTextMapPropagator()
 
 RequestHandler = Callable[[Request], Awaitable[Response]]

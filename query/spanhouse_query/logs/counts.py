@@ -7,12 +7,13 @@ from spanhouse_runtime.units import MINUTE_NS
 
 from spanhouse_query.filters import LOG, ast, parse_search
 from spanhouse_query.filters.formatting import format_value, value_type
+from spanhouse_query.filters.log_filter import LOG_MINUTES
 from spanhouse_query.filters.nested_values import NESTED_TYPES, shown_value
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, align_to_step
-from spanhouse_query.logs.selection import LOG_MINUTES, SelectionParameters, log_meta, select_logs
+from spanhouse_query.logs.selection import SelectionParameters, log_meta, select_logs
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.attributes import parse_name
 

@@ -9,16 +9,17 @@ from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage import QueryTimeout
 
 from spanhouse_query.filters.compile import Condition
+from spanhouse_query.filters.log_filter import build_log_filter
 from spanhouse_query.http_api.answers import Answer
+from spanhouse_query.http_api.cursor import checked_number, checked_range, decode_cursor, encode_cursor, hash_parameters
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.logs.records import LogPosition, LogRecord, RecordLimit, describe_records, read_records
-from spanhouse_query.logs.selection import SelectionParameters, build_log_filter, log_meta, select_logs
+from spanhouse_query.logs.selection import SelectionParameters, log_meta, select_logs
 from spanhouse_query.logs.windows import LogPage, find_records
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
-from spanhouse_query.traces.cursor import checked_number, checked_range, decode_cursor, encode_cursor, hash_parameters
 
 _FILE = "log.file.path"
 

@@ -18,13 +18,14 @@ from spanhouse_storage import QueryTooLarge
 from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
 
 from spanhouse_query.filters.compile import Condition
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
 from spanhouse_query.http_api.answers import Answer
+from spanhouse_query.http_api.cursor import checked_number, decode_cursor, encode_cursor, hash_parameters
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.logs.records import LogRecord, RecordLimit, StoredLog, describe_records, read_records
-from spanhouse_query.logs.selection import LOGS_IN_RANGE, FilterParameters, log_meta, select_logs
+from spanhouse_query.logs.selection import FilterParameters, log_meta, select_logs
 from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.cursor import checked_number, decode_cursor, encode_cursor, hash_parameters
 
 _OVERLAP_MS = 10_000
 # After this time, missing records have expired, and no replica is waited for.

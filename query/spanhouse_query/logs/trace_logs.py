@@ -10,25 +10,20 @@ from pydantic import Field
 from spanhouse_runtime.units import HOUR_NS
 
 from spanhouse_query.filters.compile import Condition
+from spanhouse_query.filters.log_filter import TRACE_MARGIN, build_log_filter
+from spanhouse_query.http_api.cursor import hash_parameters
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters, TraceIdPrefix
 from spanhouse_query.http_api.problems import Problem, not_found
 from spanhouse_query.logs.records import LogRecord, RecordLimit, StoredLog, describe_records
 from spanhouse_query.logs.search import PageAnswer, continuation, read_page_cursor
-from spanhouse_query.logs.selection import (
-    FILTER_DESCRIPTION,
-    TRACE_MARGIN,
-    build_log_filter,
-    log_meta,
-    logs_retention_start,
-)
+from spanhouse_query.logs.selection import FILTER_DESCRIPTION, log_meta, logs_retention_start
 from spanhouse_query.logs.windows import find_records
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.analysis.clock_skew import list_corrections
 from spanhouse_query.traces.analysis.tree import MAX_SPANS, SpanTree, build_tree, read_trees
 from spanhouse_query.traces.copies import is_unexpired, read_copies
-from spanhouse_query.traces.cursor import hash_parameters
 from spanhouse_query.traces.extent import TRACE_ID_IN, bind_trace_ids, locate_trace, locate_traces
 
 # Unlike the extent of a trace, this includes the start of long spans, and the end of the last span.

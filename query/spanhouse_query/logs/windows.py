@@ -10,8 +10,8 @@ from spanhouse_runtime.units import HOUR_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage import QueryTimeout
 
 from spanhouse_query.filters.compile import Condition
+from spanhouse_query.filters.log_filter import SPANS_FROM
 from spanhouse_query.logs.records import LogPosition, StoredLog, read_records
-from spanhouse_query.logs.selection import SPANS_FROM
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 

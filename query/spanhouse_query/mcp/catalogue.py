@@ -11,6 +11,7 @@ from pydantic import ValidationError
 from spanhouse_storage import StoreError
 
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.problems import problem_from_error, validation_problem
 from spanhouse_query.mcp.arguments import MIN_CHARS, Arguments
 from spanhouse_query.mcp.report import Report
@@ -18,7 +19,6 @@ from spanhouse_query.mcp.source import Source
 from spanhouse_query.mcp.text import escape
 from spanhouse_query.mcp.tools import explain, metrics, names, searches, services, trace
 from spanhouse_query.metrics.promql.errors import QueryError
-from spanhouse_query.operations import Operations
 
 INSTRUCTIONS = (
     "Spanhouse has the traces, logs and metrics of running services. Start with overview. If something is slow or "

@@ -15,8 +15,8 @@ from starlette.responses import Response
 
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.parameters import LinkParameters, Parameters
-from spanhouse_query.operations import Operations
 
 
 class McpParameters(LinkParameters):

@@ -12,8 +12,8 @@ from spanhouse_storage.tenant import DEFAULT_TENANT
 from starlette.responses import StreamingResponse
 
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.mcp.text import instant, period
-from spanhouse_query.operations import Operations
 
 _MAX_QUERY_LENGTH = 600
 

@@ -13,20 +13,12 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from math import sqrt
 
-import numpy as np
-from numpy.typing import NDArray
 from pydantic import BaseModel, Field
-from spanhouse_calls.sketches import Sketches
 
 from spanhouse_query.service_map.answer import Edge
-from spanhouse_query.services.percentiles import SKETCH_ERROR
-from spanhouse_query.thresholds import (
-    FAILING_RATIO,
-    STRICTNESS,
-)
+from spanhouse_query.thresholds import FAILING_RATIO, STRICTNESS
 
 _FAILING_STRICTNESS = 2.0
-_PERCENTILES = {"p50": 0.5, "p95": 0.95}
 _MIN_FACTOR = 2
 
 
@@ -52,22 +44,6 @@ class EdgeSample:
     calls: float
     errors: float
     intervals: Mapping[str, tuple[float, float]]
-
-
-def percentile_intervals(latency: str, sketches: Sketches) -> dict[str, NDArray[np.float64]]:
-    """Return confidence intervals for the percentiles of latency histograms.
-
-    The keys are names such as `server_ns.p95`. Each value has a row with lower and upper bound for each histogram.
-    """
-    intervals = {}
-    for name, level in _PERCENTILES.items():
-        margin = STRICTNESS * np.sqrt(level * (1 - level) / np.maximum(sketches.n, 1))
-        levels = np.stack([level - margin, level + margin], axis=1)
-        bounds = sketches.quantiles(levels.clip(0, 1)) * (1 - SKETCH_ERROR, 1 + SKETCH_ERROR)
-        bounds[(levels[:, 0] <= 0) | (sketches.n == 0), 0] = 0
-        bounds[(levels[:, 1] >= 1) | (sketches.n == 0), 1] = np.inf
-        intervals[f"{latency}.{name}"] = bounds
-    return intervals
 
 
 def find_changes(before: EdgeSample, after: EdgeSample) -> Iterator[Change]:

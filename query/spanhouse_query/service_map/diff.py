@@ -15,11 +15,12 @@ from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Instant, RangeParameters
 from spanhouse_query.service_map.answer import Edge
-from spanhouse_query.service_map.changes import Change, EdgeSample, find_changes, percentile_intervals
+from spanhouse_query.service_map.changes import Change, EdgeSample, find_changes
 from spanhouse_query.service_map.edges import MapEdges, align_window
 from spanhouse_query.service_map.selection import parse_selection, read_map_edges
 from spanhouse_query.service_map.service_map import build_edges
 from spanhouse_query.service_map.versions import ServiceVersions, Versions, read_versions, versions_of
+from spanhouse_query.services.percentiles import percentile_intervals
 from spanhouse_query.store_access.reader import Meta, RangeAnswer, Sampling, format_range
 from spanhouse_query.store_access.time_range import TimeRange
 

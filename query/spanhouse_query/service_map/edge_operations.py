@@ -6,19 +6,13 @@ from pydantic import BaseModel, Field
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.filters.related_spans import has_relative
+from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT, SpanFilter, has_sampled_spans, keep_on_shards
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.service_map.cached_reads import read_node_names
 from spanhouse_query.service_map.node_names import check_name
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, Latency, build_latency, exact_percentiles_sql
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.span_filter import (
-    MAX_DURATION,
-    SPAN_WEIGHT,
-    SpanFilter,
-    has_sampled_spans,
-    keep_on_shards,
-)
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, range_parameters
 
 _OF_SERVER = f"{SPANS_IN_RANGE} AND service = {{server:String}}"

@@ -13,6 +13,7 @@ from spanhouse_calls.spans import SERVICE
 from spanhouse_runtime.concurrently import run_all
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
+from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import NO_LATENCY, Place, build_latencies
 from spanhouse_query.service_map.cached_reads import load_unless_cached
@@ -21,7 +22,6 @@ from spanhouse_query.service_map.rollup import read_table
 from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.services.rollups import RED_TABLES, RedSource, select_red_source
 from spanhouse_query.store_access.reader import Sampling, summarize_sampling
-from spanhouse_query.store_access.span_filter import MAX_DURATION
 from spanhouse_query.store_access.tiers import MINUTE_TIER, finest_tier
 from spanhouse_query.store_access.time_range import TimeRange
 

@@ -16,6 +16,15 @@ from spanhouse_runtime.concurrently import run_both
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.filters.related_spans import spans_with
+from spanhouse_query.filters.span_filter import (
+    IS_ENTRY_SPAN,
+    MAX_DURATION,
+    SPAN_WEIGHT,
+    SpanFilter,
+    build_span_filter,
+    has_sampled_spans,
+    keep_on_shards,
+)
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.service_map.answer import Place
@@ -30,15 +39,6 @@ from spanhouse_query.service_map.resource_groups import ResourceGroups
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, build_latency, exact_percentiles_sql
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE, IS_NO_CHECK
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import (
-    IS_ENTRY_SPAN,
-    MAX_DURATION,
-    SPAN_WEIGHT,
-    SpanFilter,
-    build_span_filter,
-    has_sampled_spans,
-    keep_on_shards,
-)
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
 # More calls than fit into memory so often would take more than a minute to match.

@@ -17,12 +17,12 @@ from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import Place, build_latencies
 from spanhouse_query.service_map.cached_reads import read_node_names
-from spanhouse_query.service_map.changes import percentile_intervals
 from spanhouse_query.service_map.edges import align_window
 from spanhouse_query.service_map.node_names import resolve_nodes
 from spanhouse_query.service_map.nodes import ObservedNode, read_requests
 from spanhouse_query.service_map.peer_services import assign_peers
 from spanhouse_query.service_map.rollup import EdgeQuery, read_rollup
+from spanhouse_query.services.percentiles import percentile_intervals
 from spanhouse_query.store_access.time_range import TimeRange
 
 _CALLS = EdgeQuery(("stored", "calls", "errors", *LATENCIES))

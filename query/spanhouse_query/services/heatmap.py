@@ -13,12 +13,12 @@ from typing import Literal
 from pydantic import BaseModel, Field
 from spanhouse_calls.sketches import ZERO_BUCKET
 
+from spanhouse_query.filters.span_filter import MAX_DURATION, SpanFilter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, align_to_step
 from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.services.span_series import ROLLUP_STEP, SPAN_STEP, SpanParameters, SpanSeries, read_rollups
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.span_filter import MAX_DURATION, SpanFilter
 from spanhouse_query.store_access.time_range import TimeRange
 
 STORED_SCALE = 5

@@ -24,6 +24,7 @@ from spanhouse_query.filters import parse_names
 from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.ast import Field as SpanField
 from spanhouse_query.filters.nested_values import shown_value
+from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT, SpanFilter, has_sampled_spans
 from spanhouse_query.filters.values import Bindings, number_of, value_of
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration
@@ -46,7 +47,6 @@ from spanhouse_query.services.span_series import (
     read_rollups,
 )
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.span_filter import MAX_DURATION, SPAN_WEIGHT, SpanFilter, has_sampled_spans
 from spanhouse_query.store_access.time_range import TimeRange
 
 MAX_POINTS = 1_000 * DEFAULT_POINTS

@@ -19,10 +19,10 @@ from spanhouse_calls.sketches import Sketches
 from spanhouse_runtime.units import HOUR_NS, HOUR_S, SECOND_NS
 from spanhouse_storage.columns import Flags, Names, Table, columns_of
 
+from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.rollups import RedSource
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import MAX_DURATION
 from spanhouse_query.store_access.tiers import MINUTE_TIER, finest_tier
 from spanhouse_query.store_access.time_range import MAX_INT64, TimeRange
 

@@ -8,9 +8,9 @@ from dataclasses import dataclass, replace
 from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage.span_columns import HAS_FAILED
 
+from spanhouse_query.filters.span_filter import IS_ENTRY_SPAN, MAX_DURATION
 from spanhouse_query.services.rollups import RedSource
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import IS_ENTRY_SPAN, MAX_DURATION
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, range_parameters
 
 # The first attribute that a resource has counts.

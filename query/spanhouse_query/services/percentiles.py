@@ -15,11 +15,15 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 from pydantic import BaseModel, Field
 from spanhouse_calls.sketches import RELATIVE_MIDPOINT, ZERO_BUCKET, Sketches
 
+from spanhouse_query.thresholds import STRICTNESS
+
 SKETCH_ERROR = 0.011
 STANDARD_QUANTILES = (0.5, 0.9, 0.95, 0.99)
+_COMPARED_PERCENTILES = {"p50": 0.5, "p95": 0.95}
 
 
 class Latency(BaseModel):
@@ -107,3 +111,19 @@ def sketch_percentiles_sql(quantiles: Sequence[float], *, buckets: str, n: str, 
     levels = ", ".join(f"{quantile!r}" for quantile in quantiles)
     value = f"sketch_percentile({buckets}, (greatest({n}, 1) - 1) * q, {smallest}, {largest})"
     return f"arrayMap(q -> round({value})::UInt64, [{levels}])"
+
+
+def percentile_intervals(latency: str, sketches: Sketches) -> dict[str, NDArray[np.float64]]:
+    """Return confidence intervals for the percentiles of latency histograms.
+
+    The keys are names such as `server_ns.p95`. Each value has a row with lower and upper bound for each histogram.
+    """
+    intervals = {}
+    for name, level in _COMPARED_PERCENTILES.items():
+        margin = STRICTNESS * np.sqrt(level * (1 - level) / np.maximum(sketches.n, 1))
+        levels = np.stack([level - margin, level + margin], axis=1)
+        bounds = sketches.quantiles(levels.clip(0, 1)) * (1 - SKETCH_ERROR, 1 + SKETCH_ERROR)
+        bounds[(levels[:, 0] <= 0) | (sketches.n == 0), 0] = 0
+        bounds[(levels[:, 1] >= 1) | (sketches.n == 0), 1] = np.inf
+        intervals[f"{latency}.{name}"] = bounds
+    return intervals

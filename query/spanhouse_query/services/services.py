@@ -9,6 +9,7 @@ from anyio import to_thread
 from pydantic import BaseModel, Field
 from spanhouse_runtime.concurrently import run_both
 
+from spanhouse_query.filters.span_filter import SpanKind
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, RangeParameters
 from spanhouse_query.services.listing import Entry, Listing
@@ -20,7 +21,6 @@ from spanhouse_query.services.totals import Key, Steps, Totals, add_up_services,
 from spanhouse_query.services.trends import ServiceTrend, compute_trends
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE, ChecksParameter
 from spanhouse_query.store_access.reader import Meta, RangeAnswer, format_range, summarize_sampling
-from spanhouse_query.store_access.span_filter import SpanKind
 from spanhouse_query.store_access.time_range import MAX_INT64
 
 _NO_REQUESTS = Totals(0, 0, 0, 0, 0, 0, 0, [], build_latency((), 0, 0, SKETCH_ERROR), [], None)

@@ -9,12 +9,12 @@ from typing import Any, Literal
 from pydantic import Field
 from spanhouse_runtime.units import SECOND_NS
 
+from spanhouse_query.filters.span_filter import IS_ENTRY_SPAN, SpanFilter, SpanKind, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters, align_to_step
 from spanhouse_query.services.rollups import select_red_source, summarize_red_sampling
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE, IS_NO_CHECK, ChecksParameter
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import IS_ENTRY_SPAN, SpanFilter, SpanKind, build_span_filter
 from spanhouse_query.store_access.tiers import TierName, finest_tier
 from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 

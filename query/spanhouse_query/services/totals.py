@@ -13,12 +13,17 @@ from spanhouse_calls.sketches import Sketches, bucket_midpoints
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage.columns import Columns, Names, columns_of
 
-from spanhouse_query.service_map.changes import percentile_intervals
+from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.services.minutes import ServiceMinutes
-from spanhouse_query.services.percentiles import SKETCH_ERROR, STANDARD_QUANTILES, Latency, build_latency
+from spanhouse_query.services.percentiles import (
+    SKETCH_ERROR,
+    STANDARD_QUANTILES,
+    Latency,
+    build_latency,
+    percentile_intervals,
+)
 from spanhouse_query.services.rollups import RedSource
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import MAX_DURATION
 from spanhouse_query.store_access.time_range import TimeRange
 
 

@@ -6,13 +6,7 @@ from pydantic import BaseModel, Field
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.filters.ast import Attribute
-from spanhouse_query.filters.values import Bindings, value_of
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import RangeParameters
-from spanhouse_query.services.percentiles import STANDARD_QUANTILES, Latency, build_latency, exact_percentiles_sql
-from spanhouse_query.services.rollups import summarize_red_sampling
-from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.span_filter import (
+from spanhouse_query.filters.span_filter import (
     IS_ENTRY_SPAN,
     MAX_DURATION,
     SPAN_WEIGHT,
@@ -20,6 +14,12 @@ from spanhouse_query.store_access.span_filter import (
     build_span_filter,
     has_sampled_spans,
 )
+from spanhouse_query.filters.values import Bindings, value_of
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.parameters import RangeParameters
+from spanhouse_query.services.percentiles import STANDARD_QUANTILES, Latency, build_latency, exact_percentiles_sql
+from spanhouse_query.services.rollups import summarize_red_sampling
+from spanhouse_query.store_access.reader import Meta
 
 _DURATION = f"least(duration, {MAX_DURATION})"
 

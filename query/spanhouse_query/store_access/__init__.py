@@ -1,1 +1,1 @@
-"""Access to the store: query execution, time ranges, rollup tiers, span filters, and limits on computation."""
+"""Access to the store: query execution, time ranges, rollup tiers, and limits on computation."""

@@ -13,12 +13,12 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import QueryPool, Store
 from spanhouse_storage.engine import Settings
 
-from spanhouse_query.internal_telemetry.tracing import tracer
 from spanhouse_query.store_access.damage import DamagedData, summarize_damage
 from spanhouse_query.store_access.free_memory import require_memory
 from spanhouse_query.store_access.query_cache import CachedValue, QueryCache
 from spanhouse_query.store_access.tiers import TierName
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
+from spanhouse_query.tracer import tracer
 
 WITHIN_SHARD = "/* within one shard */"
 """In a statement, this lets each shard run the subqueries on its own rows. See `keep_on_shards`."""

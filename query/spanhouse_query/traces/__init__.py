@@ -1,1 +1,1 @@
-"""Traces: search, OTLP export, attribute completion and error groups."""
+"""Traces: search, OTLP export, analyses and attribute completion."""

@@ -14,10 +14,10 @@ from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.compile import Condition
 from spanhouse_query.filters.nested_values import NESTED_TYPES, inner_values, nested_message
+from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.filters.subject import SPAN, Subject
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import SpanFilter
 from spanhouse_query.store_access.time_range import TimeRange
 
 SAMPLE_SIZE = 50_000

@@ -12,13 +12,13 @@ from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.ast import Field as SpanField
 from spanhouse_query.filters.compile import Condition
 from spanhouse_query.filters.formatting import ValueType, format_value, value_type
+from spanhouse_query.filters.log_filter import build_log_filter
+from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.filters.values import has_value
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
-from spanhouse_query.logs.selection import build_log_filter
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.traces.attribute_sample import SAMPLE_SIZE, query_sample, sample_values
 
 

@@ -10,8 +10,8 @@ from typing import NamedTuple
 from spanhouse_runtime.units import HOUR_NS
 from spanhouse_storage.span_columns import START_NS
 
+from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import MAX_DURATION
 
 OF_TRACES = "tenant = {tenant:String} AND trace_id IN {trace_ids:Array(FixedString(16))}"
 END_NS = f"greatest(toUnixTimestamp64Nano(ts), {START_NS} + least(duration, {MAX_DURATION})::Int64)"

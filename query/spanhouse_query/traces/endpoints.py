@@ -10,9 +10,6 @@ from spanhouse_query.traces.analysis.path_analysis import critical_paths
 from spanhouse_query.traces.analysis.selection import selection_comparison
 from spanhouse_query.traces.analysis.trace_analysis import trace_analysis
 from spanhouse_query.traces.attributes import attribute_values, span_attributes
-from spanhouse_query.traces.error_details import error_group
-from spanhouse_query.traces.errors import error_groups
-from spanhouse_query.traces.first_errors import first_errors
 from spanhouse_query.traces.search import search
 from spanhouse_query.traces.trace import MEDIA_TYPES, RESPONSE_HEADERS, trace
 
@@ -27,9 +24,6 @@ ENDPOINTS = [
         "Values of an attribute, as suggestions for filters",
         error_statuses=(),
     ),
-    _read("GET /errors", error_groups, "Exceptions, grouped by type, message and stack frames"),
-    _read("GET /errors/first", first_errors, "First occurrences of each group of exceptions"),
-    _read("GET /errors/{id}", error_group, "A group of exceptions with its stack trace"),
     _read(
         "GET /traces/{trace_id}",
         trace,

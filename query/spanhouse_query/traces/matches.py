@@ -9,9 +9,9 @@ from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_query.filters import ast
 from spanhouse_query.filters.nested_values import shown_value
+from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import SpanFilter
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME
 from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH
 from spanhouse_query.traces.extent import TraceExtent

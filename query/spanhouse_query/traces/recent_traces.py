@@ -12,10 +12,10 @@ from typing import Generic, TypeVar
 
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
+from spanhouse_query.filters.span_filter import SpanFilter
+from spanhouse_query.http_api.cursor import TracePosition
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import SpanFilter
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.cursor import TracePosition
 from spanhouse_query.traces.summaries import TracePage
 
 T = TypeVar("T")

@@ -17,14 +17,14 @@ from spanhouse_query.filters.ast import Attribute, Compare, InTrace, Node, leave
 from spanhouse_query.filters.ast import Field as SpanField
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.literals import PATTERNS
+from spanhouse_query.filters.span_filter import SpanFilter, SpanKind, SpanStatus, build_span_filter
+from spanhouse_query.http_api.cursor import TracePosition, hash_parameters, read_cursor, write_cursor
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.reader import Meta, Reader
-from spanhouse_query.store_access.span_filter import SpanFilter, SpanKind, SpanStatus, build_span_filter
 from spanhouse_query.store_access.time_range import MAX_INT64, TimeRange
 from spanhouse_query.traces.attributes import AttributesParameters, span_attributes
-from spanhouse_query.traces.cursor import TracePosition, hash_parameters, read_cursor, write_cursor
 from spanhouse_query.traces.extent import TraceExtent, locate_traces, read_extents
 from spanhouse_query.traces.matches import MatchingTrace, add_matches
 from spanhouse_query.traces.recent_traces import TraceLookup, find_newest_traces

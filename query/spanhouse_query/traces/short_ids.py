@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from spanhouse_query.filters.trace_ids import parse_trace_id
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.trace_ids import parse_trace_id
 
 _MAX_DIGITS = len(str(1 << 64))
 # The index is sorted by the start of ids, so their end is only searched in recent and important traces.

@@ -9,10 +9,10 @@ from typing import Any, Generic, Literal, TypeVar
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import DAY_NS
 
+from spanhouse_query.filters.span_filter import SpanFilter, keep_on_shards
+from spanhouse_query.http_api.cursor import TracePosition
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import SpanFilter, keep_on_shards
 from spanhouse_query.store_access.time_range import DAYS_OF_LONG_SPANS, MAX_INT64, TimeRange
-from spanhouse_query.traces.cursor import TracePosition
 from spanhouse_query.traces.extent import CORRECTED_SPANS, TRACE_ID_IN, TRUNCATED_SPANS, bind_trace_ids
 
 T = TypeVar("T")

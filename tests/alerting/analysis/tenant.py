@@ -8,8 +8,8 @@ from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvalu
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_alerting.state import TenantState
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.series import Steps
-from spanhouse_query.tenant_queries import TenantQueries
 
 from tests.alerting.clock import NOON
 from tests.query.service import Service, fresh_tenant

@@ -5,7 +5,7 @@ from spanhouse_alerting.evaluation.evaluator import EvaluationOptions, RuleEvalu
 from spanhouse_alerting.evaluation.recording import store_series
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.state import TenantState
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.clock import NOON
 

@@ -3,8 +3,8 @@ import asyncio
 import pytest
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.evaluation.recording import store_series
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.series import Steps
-from spanhouse_query.tenant_queries import TenantQueries
 from spanhouse_storage import METRICS
 
 from tests.alerting.clock import NOON

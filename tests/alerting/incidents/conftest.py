@@ -1,5 +1,5 @@
 import pytest
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.system import System
 from tests.query.service import Service, fresh_tenant

@@ -5,7 +5,7 @@ import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import Reachability
 from spanhouse_alerting.incidents.incident import NewEdge, NewVersion
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.system import DATABASE, MINUTE, NOW, SECOND, SHOP, System, Traffic, firing
 from tests.query.service import fresh_tenant

@@ -14,7 +14,7 @@ from spanhouse_alerting.incidents.incident import Incident, nodes_of
 from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.routing.matchers import Matcher, matches
 from spanhouse_alerting.routing.silence import Silence
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_storage import StoreUnavailable
 
 from tests.alerting.incidents.system import HOUR, MINUTE, NOW, System, firing, resolved

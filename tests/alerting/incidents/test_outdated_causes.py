@@ -8,7 +8,7 @@ from spanhouse_alerting.incidents.description import write_title
 from spanhouse_alerting.incidents.examination import next_examination
 from spanhouse_alerting.incidents.incident import Cause, Incident
 from spanhouse_alerting.incidents.request import IncidentRequest
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.system import MINUTE, NOW, SECOND, System, Traffic, firing
 from tests.query.service import fresh_tenant

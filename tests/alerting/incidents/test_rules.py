@@ -13,12 +13,12 @@ from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
 from spanhouse_alerting.templates import expand_rule_template
 from spanhouse_instrumentation import peers
-from spanhouse_query.dashboards.documents import Documents
+from spanhouse_query.documents import Documents
+from spanhouse_query.errors import states as error_states
+from spanhouse_query.errors.details import ErrorIdParameters, mute_error
+from spanhouse_query.errors.groups import ErrorsParameters, error_groups
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.series import Steps
-from spanhouse_query.tenant_queries import TenantQueries
-from spanhouse_query.traces import error_states
-from spanhouse_query.traces.error_details import ErrorIdParameters, mute_error
-from spanhouse_query.traces.errors import ErrorsParameters, error_groups
 
 from tests.alerting.incidents.rule_results import RULES, results_of
 from tests.alerting.incidents.system import HOUR, MINUTE, NOW, SECOND, System

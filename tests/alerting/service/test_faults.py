@@ -6,7 +6,7 @@ import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents import examination
 from spanhouse_alerting.leader import worker
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.system import MINUTE, SECOND, SHOP, System, Traffic
 from tests.alerting.service.files import write_files

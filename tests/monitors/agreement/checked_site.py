@@ -15,7 +15,7 @@ from spanhouse_monitors.service_health import http_api as health_api
 from spanhouse_query import create_app
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_storage import Store
 from starlette.testclient import TestClient
 

@@ -5,7 +5,7 @@ from functools import partial
 import anyio
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.clock import NOON
 from tests.query.service import fresh_tenant

@@ -7,8 +7,8 @@ from spanhouse_agent.scrapers.host import SCRAPERS, HostScrapers
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.incidents.incident import nodes_of
 from spanhouse_alerting.templates import expand_rule_template
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.series import Steps
-from spanhouse_query.tenant_queries import TenantQueries
 
 from tests.agent.scrapers.simulated_host import SimulatedHost
 from tests.alerting.clock import NOON

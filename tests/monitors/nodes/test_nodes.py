@@ -199,7 +199,9 @@ def test_node_stays_down_between_rare_checks_of_its_watchers(network):
 
 @pytest.fixture
 def get(network, monkeypatch):
-    monkeypatch.setattr("spanhouse_query.operations.time", type("Clock", (), {"time_ns": lambda: NOON * 10**6}))
+    monkeypatch.setattr(
+        "spanhouse_query.http_api.operations.time", type("Clock", (), {"time_ns": lambda: NOON * 10**6})
+    )
     app = create_app(
         network.store, registry=CollectorRegistry(), more_endpoints={EndpointAdapter: bind(ENDPOINTS, network.nodes)}
     )

@@ -13,7 +13,7 @@ from spanhouse_monitors.nodes.registry import Registry
 from spanhouse_query import create_app
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from starlette.testclient import TestClient
 
 from tests.monitors.upstream.tiers import CPU, MINUTE, START, Tier, point, report

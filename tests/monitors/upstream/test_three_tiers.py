@@ -12,7 +12,7 @@ from spanhouse_collector.admission.api_keys import ApiKeyFile, add_key
 from spanhouse_monitors.upstream.histogram import Histogram
 from spanhouse_monitors.upstream.received import ReceivedSource
 from spanhouse_query import create_app
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_storage import DataDirectory
 from starlette.testclient import TestClient
 

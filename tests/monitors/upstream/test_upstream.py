@@ -5,7 +5,7 @@ import anyio
 import pytest
 from spanhouse_monitors.upstream.ledger import Ledger, Overtaken, Revision
 from spanhouse_monitors.upstream.points import PointSource
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_runtime.units import unix_milliseconds
 
 from tests.monitors.upstream.tiers import CPU, HOUR, MINUTE, START, Tier, cpu, point, report, storing_in

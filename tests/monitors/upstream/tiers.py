@@ -14,7 +14,7 @@ from urllib.request import Request, urlopen
 from spanhouse_monitors.fleet.snapshot import build_snapshot
 from spanhouse_monitors.upstream.options import UpstreamOptions
 from spanhouse_monitors.upstream.upstream import Upstream
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_storage import Store
 
 from tests.alerting.clock import NOON

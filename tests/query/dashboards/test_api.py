@@ -4,8 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from prometheus_client import CollectorRegistry
-from spanhouse_query import create_app
-from spanhouse_query.dashboards import documents
+from spanhouse_query import create_app, documents
 from starlette.testclient import TestClient
 
 from tests.query.service import fresh_tenant

@@ -1,7 +1,8 @@
 """Explain reads a bounded sample of a large range, and rollups if the spans are deleted. The tests lower its limits."""
 
 import pytest
-from spanhouse_query.explain import plan, sample
+from spanhouse_query.explain import sample
+from spanhouse_query.traces import sample_plan as plan
 
 from tests.query.edge_rollup import roll_up
 from tests.query.explain.shop import BASELINE, LENGTH, MINUTE, WINDOW, Shop

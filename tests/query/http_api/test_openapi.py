@@ -74,7 +74,7 @@ PATHS = {
 DOCUMENT_PATHS = {
     f"/api/v1/{path}" for path in ("dashboards/import", "dashboards/{id}", "dashboards/{id}/export", "views/{id}")
 }
-# These need a stored exception. tests/query/traces covers them.
+# These need a stored exception. tests/query/errors covers them.
 ERROR_PATHS = {f"/api/v1/errors/{{id}}{action}" for action in ("", "/resolve", "/mute", "/reopen")}
 # tests/access covers these.
 ACCESS_PREFIXES = (

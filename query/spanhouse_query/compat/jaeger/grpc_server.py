@@ -23,9 +23,9 @@ from spanhouse_query.compat.jaeger.grpc_methods import METHODS
 from spanhouse_query.compat.jaeger.messages import SERVICE, STREAMING, message_type
 from spanhouse_query.http_api.admission import Admission, Call
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.http_api.problems import Problem, problem_from_error
 from spanhouse_query.internal_telemetry.metrics import QueryMetrics
-from spanhouse_query.operations import Operations
 
 Context = aio.ServicerContext[Any, Any]
 TrackQuery = Callable[[], AbstractAsyncContextManager[None]]

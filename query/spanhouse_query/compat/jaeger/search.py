@@ -8,9 +8,9 @@ from spanhouse_query.compat.jaeger.answers import JaegerServiceSummary, JaegerTr
 from spanhouse_query.compat.jaeger.parameters import FindTracesParameters
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.literals import KINDS
+from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import invalid_parameter
-from spanhouse_query.store_access.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 from spanhouse_query.traces.extent import NO_TRACES, TraceExtent, locate_traces
 from spanhouse_query.traces.search import find_recent_traces, locate_recent_traces

@@ -12,11 +12,11 @@ from spanhouse_query.compat.loki.logql import ERROR_LABELS
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.ast import And, Attribute, Compare, Everything, Field, In, Node, Not, Operator, Or
 from spanhouse_query.filters.literals import SEVERITIES
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
 from spanhouse_query.filters.nested_values import shown_value
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.logs.records import LogRecord
-from spanhouse_query.logs.selection import LOGS_IN_RANGE
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 

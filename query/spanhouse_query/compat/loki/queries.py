@@ -18,13 +18,13 @@ from spanhouse_query.compat.tempo.parameters import Step, WithinParameters
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.ast import Attribute, names_in
 from spanhouse_query.filters.compile import Condition
+from spanhouse_query.filters.log_filter import build_log_filter
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import MAX_POINTS, Duration, Instant, Parameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.logs.counts import counts_sql
 from spanhouse_query.logs.records import RecordLimit, describe_records
-from spanhouse_query.logs.selection import build_log_filter
 from spanhouse_query.logs.windows import find_records
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 from spanhouse_query.traces.resources import read_resources

@@ -18,11 +18,11 @@ from spanhouse_query.compat.tempo.parameters import InstantParameters, RangePara
 from spanhouse_query.compat.tempo.series import Exemplar, Grid, Series, apply_stages, calculate
 from spanhouse_query.compat.tempo.span_comparison import comparison_series
 from spanhouse_query.compat.tempo.span_metrics import metric_series
+from spanhouse_query.filters.span_filter import build_span_filter
 from spanhouse_query.filters.traceql import MetricsCalculation, MetricsQuery, SearchQuery
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import align_to_step
 from spanhouse_query.http_api.problems import invalid_parameter
-from spanhouse_query.store_access.span_filter import build_span_filter
 from spanhouse_query.store_access.time_range import TimeRange
 
 _MAX_SERIES = 1000

@@ -23,6 +23,7 @@ from spanhouse_query.compat.tempo.app import parse_query
 from spanhouse_query.compat.tempo.parameters import MAX_SPANS, SearchParameters
 from spanhouse_query.filters.ast import And, Attribute, Compare, Everything, Field, Node, names_in
 from spanhouse_query.filters.literals import STATUSES
+from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.filters.traceql import SearchQuery
 from spanhouse_query.filters.traceql.names import format_name
 from spanhouse_query.filters.traceql.queries import Numbering
@@ -30,7 +31,6 @@ from spanhouse_query.filters.values import Bindings, has_value, value_of
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.traces.analysis.tree import SpanTree, read_trees
 from spanhouse_query.traces.extent import NO_TRACES, TRACE_ID_IN, bind_trace_ids, locate_traces
 from spanhouse_query.traces.resources import StoredResource, read_resources

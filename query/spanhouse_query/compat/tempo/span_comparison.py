@@ -11,10 +11,10 @@ from numpy.typing import NDArray
 from spanhouse_query.compat.tempo.series import Grid, Series
 from spanhouse_query.filters.compile import Condition
 from spanhouse_query.filters.condition import node_condition
+from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.filters.traceql.queries import Selection
 from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import SpanFilter
 
 _MAX_POINTS = 500_000
 

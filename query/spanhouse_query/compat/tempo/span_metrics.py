@@ -14,12 +14,12 @@ from spanhouse_calls.sketches import ZERO_BUCKET
 
 from spanhouse_query.compat.tempo.series import Exemplar, Grid, Series
 from spanhouse_query.filters.ast import Field
+from spanhouse_query.filters.span_filter import MAX_DURATION, SpanFilter
 from spanhouse_query.filters.traceql.names import format_name
 from spanhouse_query.filters.traceql.queries import Metric, MetricFunction
 from spanhouse_query.filters.values import Bindings, number_of, value_of
 from spanhouse_query.services.percentiles import SKETCH_FUNCTIONS
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import MAX_DURATION, SpanFilter
 
 # From sums over the spans of a group and step: their number n, and the total, minimum and maximum of their numbers.
 _VALUES: dict[MetricFunction, str] = {

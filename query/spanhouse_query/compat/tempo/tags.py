@@ -10,12 +10,12 @@ from spanhouse_query.filters import FilterError
 from spanhouse_query.filters.ast import IS_ROOT, And, Attribute, Everything, Field, Node
 from spanhouse_query.filters.lexer import TRACEQL, tokenize
 from spanhouse_query.filters.literals import KINDS, STATUSES
+from spanhouse_query.filters.span_filter import build_span_filter
 from spanhouse_query.filters.traceql import SearchQuery, parse
 from spanhouse_query.filters.traceql.names import INTRINSICS, parse_name
 from spanhouse_query.filters.values import has_value
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import invalid_parameter
-from spanhouse_query.store_access.span_filter import build_span_filter
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, range_parameters
 from spanhouse_query.traces.attribute_sample import SAMPLE_SIZE, query_sample, sample_values
 

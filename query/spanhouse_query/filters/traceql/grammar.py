@@ -16,6 +16,7 @@ from dataclasses import replace
 from itertools import islice, pairwise, takewhile
 from typing import cast, get_args
 
+from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import (
     Aggregate,
     And,
@@ -29,7 +30,7 @@ from spanhouse_query.filters.ast import (
     Or,
     leaves,
 )
-from spanhouse_query.filters.lexer import TRACEQL, FilterError, Token
+from spanhouse_query.filters.lexer import TRACEQL, Token
 from spanhouse_query.filters.literals import EQUALITY, ORDER
 from spanhouse_query.filters.parser import RELATIONS, UNION_RELATIONS, Relations, Text, Tokens
 from spanhouse_query.filters.traceql.conditions import Conditions

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 
+from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import Attribute, Field, FieldName, Scope
-from spanhouse_query.filters.lexer import FilterError, Token
+from spanhouse_query.filters.lexer import Token
 from spanhouse_query.filters.traceql.strings import parse_go_string
 
 # The first name of each field is the one in answers.

@@ -15,6 +15,7 @@ from spanhouse_calls.rollup_tables import EdgeTier
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage.span_columns import HAS_FAILED, IS_NESTED_SERVER
 
+from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.from_spans.counts import build_condition, edge_condition, label_calls, select_labels
 from spanhouse_query.metrics.from_spans.definitions import SpanMetric
@@ -25,7 +26,6 @@ from spanhouse_query.service_map.edges import align_window, read_edges
 from spanhouse_query.service_map.node_names import show_databases
 from spanhouse_query.service_map.peer_services import assign_peers
 from spanhouse_query.service_map.rollup import EdgeQuery
-from spanhouse_query.store_access.span_filter import MAX_DURATION
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
 _MAX_INTERVALS = 60

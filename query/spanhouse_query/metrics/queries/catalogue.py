@@ -11,13 +11,13 @@ import orjson
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MILLISECOND_NS
 
+from spanhouse_query.http_api.cursor import hash_parameters
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.metrics.series import MetricType
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
-from spanhouse_query.traces.cursor import hash_parameters
 
 _MAX_OFFSET = 1 << 31
 

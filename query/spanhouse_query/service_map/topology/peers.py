@@ -11,6 +11,7 @@ from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import MILLISECOND_NS
 from spanhouse_storage.span_columns import HAS_FAILED
 
+from spanhouse_query.filters.span_filter import IS_ENTRY_SPAN, MAX_DURATION, SPAN_WEIGHT, SpanFilter, has_sampled_spans
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import query_too_large
 from spanhouse_query.service_map.answer import Place
@@ -21,13 +22,6 @@ from spanhouse_query.service_map.topology.answer import Location
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, build_latency
 from spanhouse_query.store_access import compute_budget
 from spanhouse_query.store_access.check_spans import IS_NO_CHECK
-from spanhouse_query.store_access.span_filter import (
-    IS_ENTRY_SPAN,
-    MAX_DURATION,
-    SPAN_WEIGHT,
-    SpanFilter,
-    has_sampled_spans,
-)
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
 INSTANCE = "service.instance.id"

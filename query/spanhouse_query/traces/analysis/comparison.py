@@ -12,11 +12,11 @@ from pydantic import BaseModel, Field
 
 from spanhouse_query.filters.ast import IS_ROOT, And, Compare
 from spanhouse_query.filters.ast import Field as SpanField
+from spanhouse_query.filters.span_filter import build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters, TraceIdPrefix
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.span_filter import build_span_filter
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.critical_path import compute_self_times
 from spanhouse_query.traces.analysis.tree import MAX_SPANS, Span, SpanTree, read_tree, read_trees

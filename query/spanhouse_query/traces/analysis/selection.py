@@ -14,10 +14,10 @@ from spanhouse_query.filters.ast import Attribute, Node, names_in
 from spanhouse_query.filters.ast import Field as SpanField
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.nested_values import shown_value
+from spanhouse_query.filters.span_filter import SpanFilter, SpanKind, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.span_filter import SpanFilter, SpanKind, build_span_filter
 from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH
 from spanhouse_query.traces.resources import read_resources
 

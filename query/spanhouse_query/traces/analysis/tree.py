@@ -10,9 +10,9 @@ import orjson
 from anyio import to_thread
 from spanhouse_storage.span_columns import START_NS
 
+from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.span_filter import MAX_DURATION
 from spanhouse_query.traces.analysis.span_hosts import RESOURCE_HOSTS_SQL, SPAN_HOSTS, SpanHosts
 from spanhouse_query.traces.extent import TraceExtent, bind_trace_ids
 from spanhouse_query.traces.merged_spans import MAX_MERGED_SPANS

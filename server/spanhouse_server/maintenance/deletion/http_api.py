@@ -15,11 +15,11 @@ from spanhouse_collector import Collector
 from spanhouse_collector.signals import SIGNALS
 from spanhouse_query.filters import ast
 from spanhouse_query.filters.condition import node_condition
-from spanhouse_query.filters.trace_ids import parse_trace_id
 from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import Problem, conflict, invalid_body
+from spanhouse_query.trace_ids import parse_trace_id
 from spanhouse_storage.damage.repair import remove_files
 from spanhouse_storage.deletion.mutations import LIMITS, OF_TENANT, Mutations
 from spanhouse_storage.deletion.rollups import count_operations, count_series

@@ -18,7 +18,7 @@ from spanhouse_access.control import AccessControl
 from spanhouse_query import QueryConfig, QueryMetrics
 from spanhouse_query.compat.jaeger.grpc_server import JaegerGrpc
 from spanhouse_query.compat.jaeger.messages import SERVICE, message_type
-from spanhouse_query.operations import Operations
+from spanhouse_query.http_api.operations import Operations
 
 from tests.query.compat.traces import NOW, START, TRACE_ID, shop_trace
 from tests.support.spans import MILLISECOND, SECOND, request, span

@@ -3,7 +3,7 @@
 import anyio
 import pytest
 from spanhouse_alerting.evaluation.catalogue import Catalogue
-from spanhouse_query.tenant_queries import TenantQueries
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.query.metrics.from_spans.asking import API, MINUTE, START, at, query_number, query_numbers
 from tests.support.logs import ERROR, INFO, logs_request, record, store_logs

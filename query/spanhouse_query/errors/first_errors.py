@@ -15,15 +15,15 @@ from typing import NamedTuple
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import DAY_NS, HOUR_NS, SECOND_NS
 
+from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
 from spanhouse_query.filters import LOG
+from spanhouse_query.filters.span_filter import build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.logs.selection import logs_retention_start
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.store_access.span_filter import build_span_filter
 from spanhouse_query.store_access.tiers import spans_retention_start
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.exceptions import GROUP_ID, read_groups
 
 _MAX_GROUPS = 10_000
 _MAX_HOURS_PER_QUERY = 24

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from spanhouse_query.logs.selection import LOGS_IN_RANGE, TRACE_MARGIN
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, TRACE_MARGIN
 
 _NAME = r"[A-Za-z_][\w.$+`<>\x{80}-\x{10FFFF}]*"
 _EXCEPTION = rf"(?:{_NAME})?(?:Exception|Error|Throwable)"

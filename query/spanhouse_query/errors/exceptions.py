@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
+from spanhouse_query.errors.logged_exceptions import STACK_PATTERNS, logged_exceptions_sql
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.related_spans import spans_with
+from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.logs.exceptions import STACK_PATTERNS, logged_exceptions_sql
 from spanhouse_query.store_access.reader import WITHIN_SHARD
-from spanhouse_query.store_access.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
 
 MAX_MESSAGE_LENGTH = 1024

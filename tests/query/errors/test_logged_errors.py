@@ -6,7 +6,7 @@ import time
 import pytest
 from starlette.testclient import TestClient
 
-from tests.query.traces.test_errors import JAVA, PYTHON, SINCE, START, failed_span
+from tests.query.errors.test_errors import JAVA, PYTHON, SINCE, START, failed_span
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.spans import SECOND, request, span
 

@@ -9,17 +9,17 @@ from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
 from spanhouse_runtime.units import HOUR_NS
 
-from spanhouse_query.dashboards.documents import Documents
+from spanhouse_query.documents import Documents
+from spanhouse_query.errors.exceptions import read_groups
+from spanhouse_query.errors.first_errors import find_last_times
+from spanhouse_query.errors.groups import DEFAULT_POINTS, GROUP_COLUMNS, ErrorGroup, build_groups, find_states
+from spanhouse_query.errors.states import ErrorState, StoredState, describe_state, read_states, store_state
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters, RangeParameters, align_to_step
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 from spanhouse_query.traces.copies import read_copies
-from spanhouse_query.traces.error_states import ErrorState, StoredState, describe_state, read_states, store_state
-from spanhouse_query.traces.errors import DEFAULT_POINTS, GROUP_COLUMNS, ErrorGroup, build_groups, find_states
-from spanhouse_query.traces.exceptions import read_groups
-from spanhouse_query.traces.first_errors import find_last_times
 
 # Groups without a message are read too, because they may get this id with the message of their caller.
 ERROR_SQL = f"""

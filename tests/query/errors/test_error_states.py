@@ -3,10 +3,10 @@ from __future__ import annotations
 import time
 
 import pytest
-from spanhouse_query.traces import error_states
+from spanhouse_query.errors import states as error_states
 from starlette.testclient import TestClient
 
-from tests.query.traces.test_errors import JAVA, SINCE, START, failed_span
+from tests.query.errors.test_errors import JAVA, SINCE, START, failed_span
 from tests.support.spans import SECOND, request, span
 
 

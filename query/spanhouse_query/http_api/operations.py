@@ -17,8 +17,8 @@ from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.admission import TENANT_PARAMETER, Admission, Call, Permission, admit, report_refusals
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters, RangeParameters
+from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.store_access.query_cache import QueryCache
-from spanhouse_query.tenant_queries import TenantQueries
 
 Arguments = TypeVar("Arguments")
 Result = TypeVar("Result")

@@ -7,11 +7,11 @@ from typing import Literal
 
 from pydantic import BaseModel, Field
 
-from spanhouse_query.dashboards.documents import MAX_DOCUMENTS, Documents
+from spanhouse_query.documents import MAX_DOCUMENTS, Documents
+from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.exceptions import GROUP_ID, read_groups
 
 KIND = "error state"
 StateName = Literal["open", "resolved", "muted"]

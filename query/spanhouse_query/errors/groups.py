@@ -8,13 +8,13 @@ from typing import Any, Literal, get_args
 
 from pydantic import BaseModel, Field
 
+from spanhouse_query.errors.exceptions import GROUP_ID, MAX_MESSAGE_LENGTH, read_groups
+from spanhouse_query.errors.first_errors import find_last_times
+from spanhouse_query.errors.states import ErrorState, StateName, StoredState, describe_state, read_states
 from spanhouse_query.filters import LOG
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, RangeParameters, align_to_step
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.traces.error_states import ErrorState, StateName, StoredState, describe_state, read_states
-from spanhouse_query.traces.exceptions import GROUP_ID, MAX_MESSAGE_LENGTH, read_groups
-from spanhouse_query.traces.first_errors import find_last_times
 from spanhouse_query.traces.resources import StoredResource, read_resources
 
 DEFAULT_POINTS = 60

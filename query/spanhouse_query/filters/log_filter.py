@@ -1,0 +1,81 @@
+"""SQL conditions on log records, built from request parameters."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from spanhouse_runtime.units import MINUTE_NS
+
+from spanhouse_query.filters import LOG, FilterError, parse_search, parse_traces
+from spanhouse_query.filters.ast import Node
+from spanhouse_query.filters.compile import Condition
+from spanhouse_query.filters.condition import node_condition
+from spanhouse_query.filters.related_spans import in_trace
+from spanhouse_query.http_api.problems import Problem, invalid_parameter
+from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.time_range import MAX_STORED_TIME, SPANS_IN_RANGE, TimeRange, range_parameters
+
+_FROM, _TO = (f"fromUnixTimestamp64Nano({{{name}:Int64}}, 'UTC')" for name in ("from", "to"))
+# ClickHouse derives no bounds for the start of the primary key from `ts`, because `ts` itself is a part of that key.
+LOGS_IN_RANGE = f"""{SPANS_IN_RANGE}
+    AND toStartOfFiveMinutes(ts) BETWEEN toStartOfFiveMinutes({_FROM}) AND toStartOfFiveMinutes({_TO})"""
+"""SQL condition for the tenant's records in a time range. `range_parameters` returns its parameters."""
+LOG_MINUTES = f"""(
+    SELECT tenant, minute AS ts, service, severity, records FROM log_counts_1m
+    WHERE toStartOfHour(minute) BETWEEN toStartOfHour({_FROM}) AND toStartOfHour({_TO}))"""
+"""The counts of the hours of a range, with the columns that conditions on the time, service and severity need."""
+TRACE_MARGIN = 5 * MINUTE_NS
+"""How long before and after the spans of its trace a record can be."""
+SPANS_FROM = "spans_from"
+"""A parameter that only conditions with a filter on traces have."""
+
+
+async def build_log_filter(
+    reader: Reader,
+    time_range: TimeRange,
+    node: Node | None = None,
+    /,
+    *,
+    service: str | None = None,
+    q: str | None = None,
+    traces: str | None = None,
+) -> Condition:
+    """Build the SQL condition for the rows of `logs` in a time range that match all arguments.
+
+    The parameters `from` and `to` of the result can be replaced, to read a part of the range.
+    node: syntax tree of a filter that is not in Spanhouse's language. Raises FilterError or Problem for invalid ones.
+    """
+    time_range = TimeRange(min(time_range.start, MAX_STORED_TIME), min(time_range.end, MAX_STORED_TIME))
+    conditions = [Condition(LOGS_IN_RANGE, range_parameters(time_range))]
+    if service is not None:
+        conditions.append(Condition("service = {service:String}", {"service": service}))
+    if node is None and q and q.strip():
+        node = parse_search(q, LOG)
+    if node is not None:
+        conditions.append(await node_condition(reader, node, q or "", LOG))
+    if traces and traces.strip():
+        conditions.append(await _traces_condition(reader, time_range, traces))
+    parameters = {name: value for condition in conditions for name, value in condition.parameters.items()}
+    return Condition(" AND ".join(condition.sql for condition in conditions), parameters)
+
+
+@contextmanager
+def filter_errors_of(parameter: str) -> Iterator[None]:
+    """Report the errors of a filter for another parameter than `q`."""
+    try:
+        yield
+    except FilterError as error:
+        raise invalid_parameter(parameter, str(error), position=error.position, allowed=error.expected) from error
+    except Problem as problem:
+        problem.members["parameter"] = parameter
+        raise
+
+
+async def _traces_condition(reader: Reader, time_range: TimeRange, text: str) -> Condition:
+    with filter_errors_of("traces"):
+        spans = await node_condition(reader, parse_traces(text), text, prefix="t")
+    # The spans have their own range, which stays the same while a search reads the records in windows.
+    sql = in_trace(spans.sql).replace("{from:", "{spans_from:").replace("{to:", "{spans_to:")
+    bounds = {SPANS_FROM: max(0, time_range.start - TRACE_MARGIN), "spans_to": time_range.end + TRACE_MARGIN}
+    return Condition(sql, spans.parameters | bounds)
