@@ -11,12 +11,9 @@ from pathlib import Path
 from typing import Self
 
 from pydantic import ConfigDict
-from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS
-from spanhouse_query.metrics.promql import parse
-from spanhouse_query.metrics.promql.dry_run import dry_run, find_unsupported
-from spanhouse_query.metrics.promql.parser import selectors_in
-from spanhouse_query.metrics.series.labels import METRIC_NAME
-from spanhouse_query.metrics.series.relabel import DuplicateLabels
+from spanhouse_query.interface.metric_sources import SPAN_METRICS
+from spanhouse_query.interface.promql import dry_run, find_unsupported, parse, selectors_in
+from spanhouse_query.interface.series import METRIC_NAME, DuplicateLabels
 from spanhouse_runtime.config_file import (
     CombinedDocuments,
     Location,

@@ -8,9 +8,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from typing import TypeVar
 
-from spanhouse_query import QueryConfig
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_query.interface.tenant_data import QueryCache, QueryConfig, TenantQueries
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryPool, Store
 from spanhouse_storage.tenant import DEFAULT_TENANT, OWN_TENANT

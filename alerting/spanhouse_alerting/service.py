@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from prometheus_client import CollectorRegistry
-from spanhouse_query.http_api.tenant_queries import TenantQueries
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import format_duration
 from spanhouse_storage import ShardUnavailable, Store, StoreError
 from spanhouse_storage.cluster.health import find_shard_error

@@ -5,10 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
-from spanhouse_query import QueryConfig
-from spanhouse_query.http_api.endpoint import Endpoint, bind
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_query.interface.endpoints import Endpoint, bind
+from spanhouse_query.interface.tenant_data import QueryCache, QueryConfig, TenantQueries
 from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import Store

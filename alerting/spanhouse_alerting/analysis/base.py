@@ -10,10 +10,9 @@ from typing import Annotated, Any, ClassVar, Protocol, Self, TypeAlias
 
 import xxhash
 from pydantic import AfterValidator, Field, ValidationError, model_validator
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.promql import BadExpression, parse
-from spanhouse_query.metrics.promql.parser import selectors_in, strip_parentheses
-from spanhouse_query.metrics.series import METRIC_NAME
+from spanhouse_query.interface.promql import BadExpression, parse, selectors_in, strip_parentheses
+from spanhouse_query.interface.series import METRIC_NAME
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import Section
 from spanhouse_runtime.units import MINUTE_MS
 

@@ -13,9 +13,8 @@ from zoneinfo import ZoneInfo
 import numpy as np
 from anyio import to_thread
 from pydantic import field_validator
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.series import Matrix, Steps
-from spanhouse_query.metrics.series.arrays import Integers
+from spanhouse_query.interface.series import Integers, Matrix, Steps
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
 

@@ -5,9 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.series import Steps
-from spanhouse_query.metrics.series.arrays import Floats
+from spanhouse_query.interface.series import Floats, Steps
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import format_duration
 from spanhouse_runtime.units import MINUTE_MS
 

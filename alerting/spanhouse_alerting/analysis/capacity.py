@@ -9,10 +9,8 @@ from typing import ClassVar, Literal, Self
 import numpy as np
 from anyio import to_thread
 from pydantic import FiniteFloat, model_validator
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.series import Matrix, Steps
-from spanhouse_query.metrics.series.arrays import Floats
-from spanhouse_query.metrics.trends import fit_trend
+from spanhouse_query.interface.series import Floats, Matrix, Steps, fit_trend
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import Duration, format_duration
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 

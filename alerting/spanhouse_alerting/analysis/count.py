@@ -7,15 +7,24 @@ from dataclasses import dataclass, replace
 from typing import Any, ClassVar, Literal
 
 from pydantic import Field, ValidationInfo, field_validator
-from spanhouse_query.filters import LOG, SPAN, Subject, ast, parse, parse_names, parse_search
-from spanhouse_query.filters.compile import Condition
-from spanhouse_query.filters.log_filter import build_log_filter
-from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
-from spanhouse_query.filters.values import Bindings, has_value, value_of
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.series import METRIC_NAME
-from spanhouse_query.metrics.series.prometheus_names import label_name
-from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.interface.filters import (
+    LOG,
+    SPAN,
+    Bindings,
+    Condition,
+    SpanFilter,
+    Subject,
+    ast,
+    build_log_filter,
+    build_span_filter,
+    has_value,
+    parse,
+    parse_names,
+    parse_search,
+    value_of,
+)
+from spanhouse_query.interface.series import METRIC_NAME, label_name
+from spanhouse_query.interface.tenant_data import TenantQueries, TimeRange
 from spanhouse_runtime.config_file import Duration
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS
 from spanhouse_storage.span_columns import START_NS

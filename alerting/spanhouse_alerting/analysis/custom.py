@@ -15,9 +15,9 @@ from itertools import islice
 from typing import Protocol
 
 from pydantic import TypeAdapter
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.from_spans import metrics_of
-from spanhouse_query.metrics.series import Matrix, Steps
+from spanhouse_query.interface.metric_sources import metrics_of
+from spanhouse_query.interface.series import Matrix, Steps
+from spanhouse_query.interface.tenant_data import TenantQueries
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import STEP, Result, Sample, check_series_name, latest_step, step_samples

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
-from spanhouse_query.metrics.series.arrays import Floats
+from spanhouse_query.interface.series import Floats
 
 WEEKS = 4
 STEPS_PER_HOUR = 12

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from typing import ClassVar
 
 import anyio
-from spanhouse_query.http_api.tenant_queries import TenantQueries
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 

@@ -8,10 +8,8 @@ from typing import Annotated
 
 import promql_parser as nodes
 from pydantic import AfterValidator
-from spanhouse_query.metrics.promql.parser import is_range_vector
-from spanhouse_query.metrics.series import Matrix
-from spanhouse_query.metrics.series.arrays import Floats
-from spanhouse_query.metrics.series.labels import drop_name, identity
+from spanhouse_query.interface.promql import is_range_vector
+from spanhouse_query.interface.series import Floats, Matrix, drop_name, identity
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import AlertingAnalysis, Sample, SeriesName, parse_expression, step_samples

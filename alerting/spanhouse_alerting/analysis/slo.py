@@ -11,9 +11,9 @@ from typing import Any, ClassVar, Self
 
 import promql_parser as nodes
 from pydantic import field_validator, model_validator
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.promql.parser import strip_parentheses
-from spanhouse_query.metrics.series import Steps
+from spanhouse_query.interface.promql import strip_parentheses
+from spanhouse_query.interface.series import Steps
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import Duration, format_duration
 from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.units import DAY_MS

@@ -7,13 +7,19 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, named_parts, read_catalogue
-from spanhouse_query.metrics.clickhouse.selection import MAX_CLOCK_SKEW
-from spanhouse_query.metrics.from_spans.all_metrics import metrics_of
-from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS, Signal
-from spanhouse_query.metrics.from_spans.source import SEEN_TABLES, SpanMetrics
-from spanhouse_query.metrics.series import CatalogueEntry, SeriesSource
+from spanhouse_query.interface.metric_sources import (
+    MAX_CLOCK_SKEW,
+    SEEN_TABLES,
+    SPAN_METRICS,
+    NamedPart,
+    Signal,
+    SpanMetrics,
+    metrics_of,
+    named_parts,
+    read_catalogue,
+)
+from spanhouse_query.interface.series import CatalogueEntry, SeriesSource
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 
 RECENT = 70 * MINUTE_MS

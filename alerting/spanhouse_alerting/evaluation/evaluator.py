@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from anyio import to_thread
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.series import Selector, Steps
+from spanhouse_query.interface.series import Selector, Steps
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
 
 from spanhouse_alerting.alert import Alert

@@ -8,16 +8,20 @@ from typing import Any
 
 import numpy as np
 import promql_parser as nodes
-from spanhouse_query.metrics.promql import parse
-from spanhouse_query.metrics.promql.evaluator import Evaluator
-from spanhouse_query.metrics.promql.functions import FUNCTIONS
-from spanhouse_query.metrics.promql.operators import evaluate_binary
-from spanhouse_query.metrics.promql.operators.elementwise import COMPARISON
-from spanhouse_query.metrics.promql.parser import selector_of, strip_parentheses
-from spanhouse_query.metrics.promql.selectors import SelectorReader
-from spanhouse_query.metrics.promql.values import Scalar, Value
-from spanhouse_query.metrics.series import Matrix, Steps
-from spanhouse_query.store_access import compute_budget
+from spanhouse_query.interface.promql import (
+    COMPARISON,
+    FUNCTIONS,
+    Evaluator,
+    Scalar,
+    SelectorReader,
+    Value,
+    evaluate_binary,
+    parse,
+    selector_of,
+    strip_parentheses,
+)
+from spanhouse_query.interface.series import Matrix, Steps
+from spanhouse_query.interface.tenant_data import charge_cells
 
 from spanhouse_alerting.evaluation.promql import as_matrix
 
@@ -121,7 +125,7 @@ def _evaluate(evaluator: Evaluator, node: Any, steps: Steps) -> tuple[Value, lis
         return evaluator.evaluate(node, steps), []
     value = evaluate_binary(operator, left, right, node.modifier)
     if isinstance(value, Matrix):
-        compute_budget.charge_cells(*value.shape)
+        charge_cells(*value.shape)
     return value, readings
 
 

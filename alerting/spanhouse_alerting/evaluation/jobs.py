@@ -9,10 +9,8 @@ from dataclasses import dataclass, field
 
 import numpy as np
 from promql_parser import VectorSelector
-from spanhouse_query.metrics.promql import LOOKBACK, BadExpression
-from spanhouse_query.metrics.promql.parser import selector_of
-from spanhouse_query.metrics.promql.selectors import SelectorReader
-from spanhouse_query.metrics.series import Grouping, Matrix, Steps, WindowQuery
+from spanhouse_query.interface.promql import LOOKBACK, BadExpression, SelectorReader, selector_of
+from spanhouse_query.interface.series import Grouping, Matrix, Steps, WindowQuery
 
 from spanhouse_alerting.evaluation.expression import Expression, Reading
 from spanhouse_alerting.evaluation.read import Read

@@ -7,11 +7,10 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 import numpy as np
-from spanhouse_query.metrics.clickhouse.matchers import filter_values
-from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller
-from spanhouse_query.metrics.series import Grouping, Matcher, Matrix, Selector
-from spanhouse_query.metrics.series.aggregation import aggregate
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.metric_sources import filter_values
+from spanhouse_query.interface.promql import EventLoopCaller
+from spanhouse_query.interface.series import Grouping, Matcher, Matrix, Selector, aggregate
+from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_alerting.alert import Labels
 

@@ -5,11 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 import numpy as np
-from spanhouse_query.metrics.series import METRIC_NAME, Matrix, Steps, WindowQuery
-from spanhouse_query.metrics.series.range_functions import apply_range_function
-from spanhouse_query.metrics.series.relabel import merge_duplicates
-from spanhouse_query.metrics.series.samples import STALE_NAN, Samples
-from spanhouse_query.store_access import compute_budget
+from spanhouse_query.interface.series import (
+    METRIC_NAME,
+    STALE_NAN,
+    Matrix,
+    Samples,
+    Steps,
+    WindowQuery,
+    apply_range_function,
+    merge_duplicates,
+)
+from spanhouse_query.interface.tenant_data import charge_cells
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.rule_set import ALERTS
@@ -40,7 +46,7 @@ def apply_to_alerts(episodes: Iterable[Alert], query: WindowQuery, interval: int
         for state, since, until in _phases(alert)
         if since is not None and since != until and (until is None or until > first)
     ]
-    compute_budget.charge_cells(len(phases), instants.count)
+    charge_cells(len(phases), instants.count)
     times = instants.instants
     present = np.array([(since <= times) & (times < until) for _, since, until in phases], np.bool_)
     shape = len(phases), instants.count

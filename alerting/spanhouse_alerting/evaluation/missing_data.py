@@ -10,8 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 
-from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Selector, Steps
-from spanhouse_query.metrics.series.arrays import Bools
+from spanhouse_query.interface.series import METRIC_NAME, Bools, Matcher, Selector, Steps
 from spanhouse_storage import StoreUnavailable
 
 from spanhouse_alerting.alert import Labels

@@ -4,14 +4,10 @@ from __future__ import annotations
 
 from functools import partial
 
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.clickhouse.matchers import match_groups
-from spanhouse_query.metrics.from_spans.all_metrics import metrics_of
-from spanhouse_query.metrics.promql import BadExpression, QueryError, parse, run_query
-from spanhouse_query.metrics.promql.values import Scalar, String, Value
-from spanhouse_query.metrics.series import Matrix, Steps
-from spanhouse_query.metrics.series.relabel import DuplicateLabels
-from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
+from spanhouse_query.interface.metric_sources import match_groups, metrics_of
+from spanhouse_query.interface.promql import BadExpression, QueryError, Scalar, String, Value, parse, run_query
+from spanhouse_query.interface.series import DuplicateLabels, Matrix, Steps
+from spanhouse_query.interface.tenant_data import ComputationTooLarge, TenantQueries, TooManyComputations
 from spanhouse_storage import StoreError
 
 QUERY_ERRORS = (QueryError, DuplicateLabels, ComputationTooLarge, TooManyComputations, StoreError, TimeoutError)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from spanhouse_query.metrics.series import Grouping, Selector, WindowQuery
+from spanhouse_query.interface.series import Grouping, Selector, WindowQuery
 
 
 class Read(NamedTuple):

@@ -10,16 +10,19 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.metrics.clickhouse import StoredMetrics
-from spanhouse_query.metrics.clickhouse.catalogue import NamedPart
-from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
-from spanhouse_query.metrics.clickhouse.points.numbers import LabeledSamples
-from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, run_in_worker
-from spanhouse_query.metrics.series import Matrix, Selection, Selector, WindowQuery
-from spanhouse_query.metrics.series.limits import Budget
-from spanhouse_query.metrics.series.range_functions import apply_range_function
-from spanhouse_query.metrics.series.resource_labels import named_labels, with_labels
+from spanhouse_query.interface.metric_sources import LabeledSamples, NamedPart, PointEvaluation, StoredMetrics
+from spanhouse_query.interface.promql import EventLoopCaller, run_in_worker
+from spanhouse_query.interface.series import (
+    Budget,
+    Matrix,
+    Selection,
+    Selector,
+    WindowQuery,
+    apply_range_function,
+    named_labels,
+    with_labels,
+)
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 
 from spanhouse_alerting.evaluation.catalogue import RECENT, Catalogue, read_series_version

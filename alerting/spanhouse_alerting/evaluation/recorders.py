@@ -6,9 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 import numpy as np
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.series import Matrix, Steps, WindowQuery, identity
-from spanhouse_query.metrics.series.relabel import merge_duplicates
+from spanhouse_query.interface.series import Matrix, Steps, WindowQuery, identity, merge_duplicates
+from spanhouse_query.interface.tenant_data import TenantQueries
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.evaluation.jobs import Job

@@ -10,7 +10,7 @@ from anyio import to_thread
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
 from opentelemetry.proto.metrics.v1.metrics_pb2 import DATA_POINT_FLAGS_NO_RECORDED_VALUE_MASK, Gauge
-from spanhouse_query.metrics.series import METRIC_NAME
+from spanhouse_query.interface.series import METRIC_NAME
 from spanhouse_storage import Store
 from spanhouse_storage.metric_units import RECORDED
 

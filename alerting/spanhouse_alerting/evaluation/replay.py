@@ -6,9 +6,9 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from anyio import to_thread
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.promql import BadExpression
-from spanhouse_query.metrics.series import Steps
+from spanhouse_query.interface.promql import BadExpression
+from spanhouse_query.interface.series import Steps
+from spanhouse_query.interface.tenant_data import TenantQueries
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker

@@ -7,10 +7,8 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 import numpy as np
-from spanhouse_query.metrics.series import METRIC_NAME, Matrix, Selector, Steps, identity
-from spanhouse_query.metrics.series.arrays import Bools, Integers
-from spanhouse_query.metrics.series.labels import Identity
-from spanhouse_query.store_access import compute_budget
+from spanhouse_query.interface.series import METRIC_NAME, Bools, Identity, Integers, Matrix, Selector, Steps, identity
+from spanhouse_query.interface.tenant_data import charge_cells
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.evaluation.rule_set import PreparedRule
@@ -50,7 +48,7 @@ class RuleResult:
         for labels, row, steps in _apply_labels(rule, matrix, expand):
             if (output := outputs.get(key := identity(labels))) is None:
                 output = outputs[key] = Output(labels, np.full(is_failed.size, FALSE))
-                compute_budget.charge_cells(1, is_failed.size)
+                charge_cells(1, is_failed.size)
             duplicates = steps[output.rows[steps] != FALSE]
             is_failed[duplicates], output.rows[steps] = True, row
             if duplicates.size and duplicates[-1] == is_failed.size - 1:

@@ -11,12 +11,10 @@ from itertools import groupby
 
 import anyio
 from anyio import to_thread
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.clickhouse.matchers import match_groups
-from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, WorkerCancelled, run_in_worker
-from spanhouse_query.metrics.series import Matrix, Selector, Steps
-from spanhouse_query.store_access import compute_budget
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.metric_sources import match_groups
+from spanhouse_query.interface.promql import EventLoopCaller, WorkerCancelled, run_in_worker
+from spanhouse_query.interface.series import Matrix, Selector, Steps
+from spanhouse_query.interface.tenant_data import Reader, TenantQueries, check_deadline, limit_computation
 from spanhouse_storage import QueryTimeout, StoreError, StoreUnavailable
 
 from spanhouse_alerting.alert import Labels
@@ -107,7 +105,7 @@ class Round:
                 job.finish("no data")
                 continue
             remaining.append(job)
-            with compute_budget.limit_computation(self.queries.tenant, self._max_seconds):
+            with limit_computation(self.queries.tenant, self._max_seconds):
                 reads |= {read: None for read in job.plan() if not self._is_in_memory(read.selector.metric_name)}
         return remaining, list(reads)
 
@@ -140,13 +138,13 @@ class Round:
             return call(partial(match_groups, store, texts, expression))
 
         def evaluate(job: Job) -> tuple[RuleResult, Inputs | None]:
-            with compute_budget.limit_computation(self.queries.tenant, self._max_seconds):
+            with limit_computation(self.queries.tenant, self._max_seconds):
                 return job.evaluate(partial(fetch, job), match, partial(self._expand, call, job))
 
         missing_data = MissingData(self.rules, self.options.query_offset, evaluate)
         recorded = {}
         for job in jobs:
-            compute_budget.check_deadline()
+            check_deadline()
             try:
                 result, inputs = evaluate(job)
                 if job.rule.definition.record:

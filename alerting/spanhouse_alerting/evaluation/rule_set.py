@@ -8,9 +8,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 import xxhash
-from spanhouse_query.metrics.promql import BadExpression
-from spanhouse_query.metrics.promql.parser import parse, selectors_in
-from spanhouse_query.metrics.series import Selector
+from spanhouse_query.interface.promql import BadExpression, parse, selectors_in
+from spanhouse_query.interface.series import Selector
 
 from spanhouse_alerting.alert import Alert, Labels, fingerprint
 from spanhouse_alerting.evaluation.expression import Expression

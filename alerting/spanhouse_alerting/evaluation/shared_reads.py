@@ -10,14 +10,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 import anyio
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.clickhouse import StoredMetrics
-from spanhouse_query.metrics.from_spans.counters import GROWTH_FUNCTIONS, windows_of
-from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS
-from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, run_in_worker
-from spanhouse_query.metrics.series import Matrix, Selection, Selector
-from spanhouse_query.metrics.series.resource_labels import named_labels, with_labels
-from spanhouse_query.metrics.series.selector import POINT_LABELS
+from spanhouse_query.interface.metric_sources import GROWTH_FUNCTIONS, SPAN_METRICS, StoredMetrics, windows_of
+from spanhouse_query.interface.promql import EventLoopCaller, run_in_worker
+from spanhouse_query.interface.series import POINT_LABELS, Matrix, Selection, Selector, named_labels, with_labels
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.concurrently import run_all
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS
 from spanhouse_storage import StoreUnavailable

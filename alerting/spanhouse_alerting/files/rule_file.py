@@ -13,8 +13,7 @@ from typing import Annotated, Any, Self
 
 import promql_parser as nodes
 from pydantic import BaseModel, BeforeValidator, Field, ModelWrapValidatorHandler, field_validator, model_validator
-from spanhouse_query.metrics.promql import BadExpression, parse
-from spanhouse_query.metrics.promql.parser import is_range_vector, selectors_in, strip_parentheses
+from spanhouse_query.interface.promql import BadExpression, is_range_vector, parse, selectors_in, strip_parentheses
 from spanhouse_runtime.config_file import CombinedDocuments, Duration, Problem, Section, format_duration, reject
 from spanhouse_runtime.durations import parse_duration_ms
 

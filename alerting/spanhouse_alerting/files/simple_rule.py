@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Literal, Self
 
 from pydantic import Field, FiniteFloat, model_validator
-from spanhouse_query.metrics.promql.formatting import format_number
+from spanhouse_query.interface.promql import format_number
 from spanhouse_runtime.config_file import Duration, Problem, Section, format_duration, reject
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS
 

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from pydantic import Field
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Instant, Parameters
-from spanhouse_query.http_api.problems import conflict, not_found
+from spanhouse_query.interface.endpoints import Instant, Parameters, conflict, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.acknowledgement import Acknowledgement

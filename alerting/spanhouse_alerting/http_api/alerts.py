@@ -8,9 +8,8 @@ from typing import Annotated, Self
 from anyio import to_thread
 from pydantic import AfterValidator, Field, model_validator
 from pydantic_core import PydanticCustomError
-from spanhouse_query.http_api.answers import Limit, list_meta
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Instant
+from spanhouse_query.interface.endpoints import Instant, Limit, list_meta
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.acknowledgement import Acknowledgement, find_acknowledgement

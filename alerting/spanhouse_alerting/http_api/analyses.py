@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from pydantic import Field, field_validator
-from spanhouse_query.http_api.answers import ListMeta
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Duration, Parameters
+from spanhouse_query.interface.endpoints import Duration, ListMeta, Parameters
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.analysis import Finding, Insight, forecast_capacity

@@ -5,9 +5,8 @@ from __future__ import annotations
 from typing import Any, Literal, TypeAlias
 
 from pydantic import Field
-from spanhouse_query.explain.answer import Evidence
-from spanhouse_query.http_api.answers import Answer, ListMeta, Time
-from spanhouse_query.traces.analysis.selection import AttributeDifference
+from spanhouse_query.interface.endpoints import Answer, ListMeta, Time
+from spanhouse_query.interface.explanations import AttributeDifference, Evidence
 
 from spanhouse_alerting.alert import Resolution, Severity
 from spanhouse_alerting.incidents.incident import Basis, Failure, NoteType, Verdict

@@ -6,13 +6,11 @@ import math
 
 import numpy as np
 from pydantic import Field
-from spanhouse_query.http_api.answers import Limit, list_meta
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import RangeParameters
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.clickhouse.catalogue import named_parts, read_catalogue
-from spanhouse_query.metrics.promql.parser import selectors_in
-from spanhouse_query.metrics.series import METRIC_NAME, Matcher, Steps
+from spanhouse_query.interface.endpoints import Limit, RangeParameters, list_meta
+from spanhouse_query.interface.metric_sources import named_parts, read_catalogue
+from spanhouse_query.interface.promql import selectors_in
+from spanhouse_query.interface.series import METRIC_NAME, Matcher, Steps
+from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import fingerprint

@@ -5,9 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from spanhouse_access.roles import Action
-from spanhouse_query.compat.prometheus.app import prometheus_endpoint
-from spanhouse_query.http_api.admission import Audience
-from spanhouse_query.http_api.endpoint import Endpoint
+from spanhouse_query.interface.endpoints import Audience, Endpoint, prometheus_endpoint
 
 from spanhouse_alerting.http_api import (
     alerts,

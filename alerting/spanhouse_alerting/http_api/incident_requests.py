@@ -6,10 +6,8 @@ import secrets
 from typing import Literal
 
 from pydantic import Field
-from spanhouse_query.http_api.answers import Answer, Time
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import conflict, invalid_body
+from spanhouse_query.interface.endpoints import Answer, Parameters, Time, conflict, invalid_body
+from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.http_api.incidents import IncidentParameters, find_open_incident

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import conflict, not_found
+from spanhouse_query.interface.endpoints import Parameters, conflict, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import RESOLVED_RETENTION, SEVERITIES, Alert

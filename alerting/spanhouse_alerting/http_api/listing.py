@@ -9,8 +9,7 @@ from typing import Self, TypeVar
 from anyio import to_thread
 from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
-from spanhouse_query.http_api.answers import Limit, ListMeta, list_meta
-from spanhouse_query.http_api.parameters import Instant, Parameters
+from spanhouse_query.interface.endpoints import Instant, Limit, ListMeta, Parameters, list_meta
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.record import Record

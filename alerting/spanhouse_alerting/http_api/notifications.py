@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from anyio import to_thread
 from pydantic import Field
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import not_found
+from spanhouse_query.interface.endpoints import Parameters, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_alerting.http_api.answers import AttemptAnswer, NotificationAnswer, NotificationsAnswer
 from spanhouse_alerting.http_api.listing import ListParameters, list_records

@@ -8,9 +8,9 @@ from typing import Any, Literal
 import orjson
 from anyio import to_thread
 from pydantic import Field
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import NoParameters, Parameters
-from spanhouse_query.metrics.promql.formatting import format_number
+from spanhouse_query.interface.endpoints import NoParameters, Parameters
+from spanhouse_query.interface.promql import format_number
+from spanhouse_query.interface.tenant_data import RequestContext
 from starlette.responses import Response
 
 from spanhouse_alerting.alert import Alert

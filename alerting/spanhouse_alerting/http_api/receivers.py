@@ -8,10 +8,16 @@ from typing import Annotated, Literal
 
 from pydantic import Field, StrictBool, StringConstraints, field_validator
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.answers import Answer, Time
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import NoParameters, Parameters
-from spanhouse_query.http_api.problems import conflict, invalid_body, not_found
+from spanhouse_query.interface.endpoints import (
+    Answer,
+    NoParameters,
+    Parameters,
+    Time,
+    conflict,
+    invalid_body,
+    not_found,
+)
+from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.configuration import TenantConfig

@@ -8,12 +8,9 @@ from typing import Self
 
 from anyio import to_thread
 from pydantic import Field, model_validator
-from spanhouse_query.http_api.answers import Limit, list_meta
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Parameters, RangeParameters
-from spanhouse_query.http_api.problems import invalid_body, not_found
-from spanhouse_query.metrics.promql import BadExpression
-from spanhouse_query.store_access.compute_budget import check_deadline
+from spanhouse_query.interface.endpoints import Limit, Parameters, RangeParameters, invalid_body, list_meta, not_found
+from spanhouse_query.interface.promql import BadExpression
+from spanhouse_query.interface.tenant_data import RequestContext, check_deadline
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import Alert

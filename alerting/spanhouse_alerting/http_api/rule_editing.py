@@ -7,10 +7,8 @@ from typing import Any, Self
 
 import yaml
 from pydantic import Field, FiniteFloat, model_validator
-from spanhouse_query.http_api.answers import Answer
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import conflict, invalid_body, not_found
+from spanhouse_query.interface.endpoints import Answer, Parameters, conflict, invalid_body, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.config_file import suggest
 
 from spanhouse_alerting.evaluation.rule_set import identify_rule

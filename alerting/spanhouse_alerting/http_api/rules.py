@@ -8,10 +8,8 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from pydantic import Field, model_validator
-from spanhouse_query.http_api.answers import Limit, ListMeta
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import conflict, invalid_body, not_found
+from spanhouse_query.interface.endpoints import Limit, ListMeta, Parameters, conflict, invalid_body, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.alert import Alert, severity_of

@@ -7,9 +7,8 @@ from dataclasses import replace
 
 import numpy as np
 from pydantic import Field
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import conflict, invalid_body, not_found
+from spanhouse_query.interface.endpoints import Parameters, conflict, invalid_body, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS
 
 from spanhouse_alerting.analysis import Slo, read_budget

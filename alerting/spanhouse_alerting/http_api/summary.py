@@ -9,8 +9,8 @@ from typing import Any
 
 import xxhash
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import NoParameters
+from spanhouse_query.interface.endpoints import NoParameters
+from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import SEVERITIES, Alert, Severity

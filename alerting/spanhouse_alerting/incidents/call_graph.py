@@ -7,15 +7,15 @@ from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
 
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.service_map.changes import EdgeSample, find_changes
-from spanhouse_query.service_map.diff import read_window
-from spanhouse_query.service_map.edges import align_window
-from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.thresholds import (
+from spanhouse_query.interface.services import (
     FAILING_RATIO,
     INCIDENT_SLOWDOWN,
+    EdgeSample,
+    align_window,
+    find_changes,
+    read_window,
 )
+from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
 
 Call: TypeAlias = tuple[str, str]

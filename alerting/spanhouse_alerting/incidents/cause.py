@@ -7,12 +7,9 @@ from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
 
 from anyio import to_thread
-from spanhouse_query.explain.explanation import explain
-from spanhouse_query.explain.first_data import explain_with_any_baseline
-from spanhouse_query.explain.question import Question
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.services.releases import read_releases
-from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.interface.explanations import Question, explain, explain_with_any_baseline
+from spanhouse_query.interface.services import read_releases
+from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS
 
 from spanhouse_alerting.alert import Alert

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from anyio import to_thread
-from spanhouse_query.http_api.tenant_queries import TenantQueries
+from spanhouse_query.interface.tenant_data import TenantQueries
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, read_call_graph

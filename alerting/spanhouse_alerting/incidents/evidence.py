@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from spanhouse_query.explain.answer import Evidence, EvidenceType, ExplainedCause, Explanation
-from spanhouse_query.explain.trace_comparison import MIN_TRACES
+from spanhouse_query.interface.explanations import MIN_TRACES, Evidence, EvidenceType, ExplainedCause, Explanation
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.incidents.description import shorten

@@ -8,8 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
 import anyio
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.tenant_queries import TenantQueries
+from spanhouse_query.interface.tenant_data import RequestContext, TenantQueries
 from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import QueryTimeout
 

@@ -6,10 +6,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import ClassVar, Literal, TypeAlias
 
-from spanhouse_query.explain.answer import Evidence
-from spanhouse_query.explain.summary import add_log_evidence
-from spanhouse_query.metrics.clickhouse.target_labels import AGENT_JOB
-from spanhouse_query.traces.analysis.selection import AttributeDifference
+from spanhouse_query.interface.explanations import AttributeDifference, Evidence, add_log_evidence
+from spanhouse_query.interface.metric_sources import AGENT_JOB
 
 from spanhouse_alerting.alert import RESOLVED_RETENTION, Labels, Severity
 from spanhouse_alerting.record import Record

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from spanhouse_query.errors.logged_exceptions import STACK_PATTERNS, logged_exceptions_sql
-from spanhouse_query.errors.states import count_unmuted
-from spanhouse_query.filters import LOG
-from spanhouse_query.http_api.tenant_queries import TenantQueries
-from spanhouse_query.metrics.series import METRIC_NAME
-from spanhouse_query.services.releases import read_releases
-from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.interface.errors import STACK_PATTERNS, count_unmuted, logged_exceptions_sql
+from spanhouse_query.interface.filters import LOG
+from spanhouse_query.interface.series import METRIC_NAME
+from spanhouse_query.interface.services import read_releases
+from spanhouse_query.interface.tenant_data import SPANS_IN_RANGE, TenantQueries, TimeRange, range_parameters
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
 
 from spanhouse_alerting.evaluation.recording import Sample, store_series

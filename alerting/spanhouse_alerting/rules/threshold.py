@@ -8,9 +8,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 import promql_parser as nodes
-from spanhouse_query.metrics.promql import parse
-from spanhouse_query.metrics.promql.formatting import format_number
-from spanhouse_query.metrics.promql.parser import strip_parentheses
+from spanhouse_query.interface.promql import format_number, parse, strip_parentheses
 
 
 @dataclass(frozen=True, slots=True)

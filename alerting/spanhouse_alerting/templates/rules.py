@@ -12,7 +12,7 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 from urllib.parse import urlsplit
 
-from spanhouse_query.metrics.promql import QueryError
+from spanhouse_query.interface.promql import QueryError
 from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.units import SECOND_NS
 

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 
 import anyio
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 from spanhouse_storage import StoreError
 

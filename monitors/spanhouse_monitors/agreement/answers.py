@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from pydantic import Field
-from spanhouse_query.http_api.answers import Answer, ListMeta, Time
+from spanhouse_query.interface.endpoints import Answer, ListMeta, Time
 
 from spanhouse_monitors.agreement.state import Outcome, State
 

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import orjson
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_monitors.agreement.results import SERIES
 from spanhouse_monitors.agreement.state import Run

@@ -10,9 +10,9 @@ from typing import Any, TypeAlias
 import numpy as np
 import orjson
 from numpy.typing import NDArray
-from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice, split_by_tier
-from spanhouse_query.metrics.series import Steps
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.metric_sources import TierSlice, split_by_tier
+from spanhouse_query.interface.series import Steps
+from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS
 
 from spanhouse_monitors.agreement.minutes import RECORDED_STATES

@@ -10,13 +10,17 @@ from typing import TypeAlias, get_args
 import numpy as np
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.answers import Limit
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import Instant, Parameters, RangeParameters, align_to_step
-from spanhouse_query.http_api.problems import not_found
-from spanhouse_query.service_map.node_names import closest_names
-from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.tiers import finest_tier
+from spanhouse_query.interface.endpoints import (
+    Endpoint,
+    Instant,
+    Limit,
+    Parameters,
+    RangeParameters,
+    align_to_step,
+    not_found,
+)
+from spanhouse_query.interface.services import closest_names
+from spanhouse_query.interface.tenant_data import Reader, RequestContext, finest_tier
 from spanhouse_runtime.config_file import suggest
 from spanhouse_runtime.units import MILLISECOND_NS, unix_milliseconds
 

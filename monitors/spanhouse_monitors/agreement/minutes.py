@@ -9,7 +9,7 @@ import orjson
 from anyio import to_thread
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import NumberDataPoint
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.agreement.state import Checkpoint, Outcome, State

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import get_args
 
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.agreement.answers import CheckSummary, Durations, LocationAnswer

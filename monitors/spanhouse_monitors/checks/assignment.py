@@ -11,7 +11,7 @@ import anyio
 import orjson
 import xxhash
 from anyio import to_thread
-from spanhouse_query.http_api.problems import Problem, invalid_parameter
+from spanhouse_query.interface.endpoints import Problem, invalid_parameter
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import StoreError
 from starlette.requests import Request

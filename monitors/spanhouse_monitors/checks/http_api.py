@@ -8,10 +8,8 @@ from typing import Any
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.answers import Answer
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import conflict, invalid_body, not_found
+from spanhouse_query.interface.endpoints import Answer, Endpoint, Parameters, conflict, invalid_body, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_monitors.checks.catalogue import Catalogue, EditRejected
 from spanhouse_monitors.checks.check import Check, Source

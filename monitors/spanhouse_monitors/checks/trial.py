@@ -10,9 +10,8 @@ from typing import Literal
 import anyio
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.answers import Answer
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.problems import conflict
+from spanhouse_query.interface.endpoints import Answer, Endpoint, conflict
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_monitors.checks.catalogue import Catalogue

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal, TypeAlias
 
 from pydantic import Field
-from spanhouse_query.http_api.answers import Answer, Time
+from spanhouse_query.interface.endpoints import Answer, Time
 
 from spanhouse_monitors.agreement.state import State
 from spanhouse_monitors.nodes.node import NodeStatus

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import Parameters
+from spanhouse_query.interface.endpoints import Endpoint, Parameters
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.agreement.agreement import Agreement

@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 
 from anyio import to_thread
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_monitors.agreement.agreement import Agreement
 from spanhouse_monitors.agreement.state import CheckState

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import get_args
 
-from spanhouse_query.service_map.topology.health import judge_region
+from spanhouse_query.interface.services import judge_region
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 
 from spanhouse_monitors.agreement.state import State

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pydantic import Field
-from spanhouse_query.http_api.answers import Answer, ListMeta, Time
+from spanhouse_query.interface.endpoints import Answer, ListMeta, Time
 
 from spanhouse_monitors.nodes.node import NodeStatus
 

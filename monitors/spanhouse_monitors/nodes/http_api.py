@@ -7,10 +7,8 @@ from collections import Counter
 from anyio import to_thread
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.answers import Limit, list_meta
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import not_found
+from spanhouse_query.interface.endpoints import Endpoint, Limit, Parameters, list_meta, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.nodes.agent import Agent

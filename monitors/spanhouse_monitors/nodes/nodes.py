@@ -8,8 +8,8 @@ from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
 from anyio import to_thread
-from spanhouse_query.metrics.clickhouse.target_labels import AGENT_JOB
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.metric_sources import AGENT_JOB
+from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.condition import Condition

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 
 import anyio
 import orjson
-from spanhouse_query.http_api.tenant_queries import TenantQueries
+from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS, unix_milliseconds
 from spanhouse_storage import Store
 

@@ -8,7 +8,7 @@ from typing import TypeAlias
 
 import orjson
 from anyio import to_thread
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 
 WINDOW = 5 * 60_000

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal, TypeAlias
 
 from pydantic import Field
-from spanhouse_query.http_api.answers import Answer, Time
+from spanhouse_query.interface.endpoints import Answer, Time
 
 Role: TypeAlias = Literal["primary", "standby", "witness", "unknown"]
 

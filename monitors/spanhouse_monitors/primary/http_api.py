@@ -6,9 +6,8 @@ from functools import partial
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import conflict, not_found
+from spanhouse_query.interface.endpoints import Endpoint, Parameters, conflict, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_monitors.primary.answers import MemberAnswer, PrimaryAnswer, Role
 from spanhouse_monitors.primary.group import Group

@@ -5,11 +5,9 @@ from __future__ import annotations
 from typing import Literal, TypeAlias
 
 from pydantic import Field
-from spanhouse_query.http_api.answers import Answer
-from spanhouse_query.service_map.answer import NodeType
-from spanhouse_query.service_map.topology.answer import Status
-from spanhouse_query.services.percentiles import Latency
-from spanhouse_query.store_access.reader import Meta
+from spanhouse_query.interface.endpoints import Answer
+from spanhouse_query.interface.services import Latency, NodeType, Status
+from spanhouse_query.interface.tenant_data import Meta
 
 from spanhouse_monitors.agreement.answers import CheckSummary
 

@@ -9,20 +9,28 @@ from typing import TypeVar
 
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
-from spanhouse_query.http_api.parameters import Duration, Parameters
-from spanhouse_query.queues.answer import State
-from spanhouse_query.queues.queues import read_queues
-from spanhouse_query.service_map.answer import Edge, Place
-from spanhouse_query.service_map.edges import align_window
-from spanhouse_query.service_map.node_names import check_name
-from spanhouse_query.service_map.nodes import ObservedNode, list_nodes, read_services
-from spanhouse_query.service_map.selection import read_map_edges
-from spanhouse_query.service_map.service_map import MAX_DEPTH, build_edges
-from spanhouse_query.service_map.topology.answer import Status
-from spanhouse_query.service_map.topology.health import judge_errors, judge_latency
-from spanhouse_query.service_map.usual_latency import list_calls, read_usual_call_p95, read_usual_p95
-from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.interface.endpoints import Duration, Endpoint, Parameters
+from spanhouse_query.interface.services import (
+    MAX_DEPTH,
+    Edge,
+    ObservedNode,
+    Place,
+    State,
+    Status,
+    align_window,
+    build_edges,
+    check_name,
+    judge_errors,
+    judge_latency,
+    list_calls,
+    list_nodes,
+    read_map_edges,
+    read_queues,
+    read_services,
+    read_usual_call_p95,
+    read_usual_p95,
+)
+from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
 from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import MILLISECOND_NS, unix_milliseconds
 

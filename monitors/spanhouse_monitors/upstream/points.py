@@ -8,7 +8,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import orjson
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.upstream.histogram import BUCKETS_PER_OCTAVE, KEY_OFFSET, Histogram

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_monitors.upstream.histogram import Histogram
 from spanhouse_monitors.upstream.places import Place

@@ -8,7 +8,7 @@ from dataclasses import replace
 from itertools import islice
 
 from anyio import to_thread
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.clock_steps import warn_of_setback
 from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage import QueryLimits, Store

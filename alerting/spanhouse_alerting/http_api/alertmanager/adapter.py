@@ -7,9 +7,7 @@ from typing import Annotated
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, PlainSerializer, RootModel, WithJsonSchema
 from pydantic.alias_generators import to_camel
-from spanhouse_query.http_api.adapter import EndpointAdapter
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import Problem
+from spanhouse_query.interface.endpoints import EndpointAdapter, Parameters, Problem
 from starlette.requests import Request
 from starlette.responses import Response
 

@@ -9,9 +9,8 @@ from typing import Literal, TypeVar
 
 from anyio import to_thread
 from pydantic import Field, RootModel
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import invalid_body
+from spanhouse_query.interface.endpoints import Parameters, invalid_body
+from spanhouse_query.interface.tenant_data import RequestContext
 from starlette.responses import Response
 
 from spanhouse_alerting.alert import Alert

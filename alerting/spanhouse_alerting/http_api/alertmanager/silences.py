@@ -7,9 +7,8 @@ from dataclasses import replace
 from typing import Literal, Self
 
 from pydantic import Field, RootModel, model_validator
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import Parameters
-from spanhouse_query.http_api.problems import conflict, invalid_body, not_found
+from spanhouse_query.interface.endpoints import Parameters, conflict, invalid_body, not_found
+from spanhouse_query.interface.tenant_data import RequestContext
 from starlette.responses import Response
 
 from spanhouse_alerting.http_api.alertmanager.adapter import LabelSet, Message, PostedTime, Time

@@ -7,9 +7,8 @@ from typing import Any
 
 import yaml
 from pydantic import RootModel
-from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.http_api.parameters import NoParameters
-from spanhouse_query.http_api.problems import Problem
+from spanhouse_query.interface.endpoints import NoParameters, Problem
+from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.config_file import format_duration
 from starlette.responses import PlainTextResponse, Response
 

@@ -1,0 +1,14 @@
+"""The sources of metric series: stored points, their rollups, and spans."""
+
+from spanhouse_query.metrics.clickhouse import StoredMetrics
+from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, named_parts, read_catalogue
+from spanhouse_query.metrics.clickhouse.matchers import filter_values, match_groups
+from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
+from spanhouse_query.metrics.clickhouse.points.numbers import LabeledSamples
+from spanhouse_query.metrics.clickhouse.selection import MAX_CLOCK_SKEW
+from spanhouse_query.metrics.clickhouse.target_labels import AGENT_JOB
+from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice, split_by_tier
+from spanhouse_query.metrics.from_spans import SpanMetrics, metrics_of
+from spanhouse_query.metrics.from_spans.counters import GROWTH_FUNCTIONS, windows_of
+from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS, Signal
+from spanhouse_query.metrics.from_spans.source import SEEN_TABLES

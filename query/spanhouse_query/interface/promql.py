@@ -1,0 +1,13 @@
+"""The parser and the evaluator of PromQL."""
+
+from spanhouse_query.metrics.promql import LOOKBACK, BadExpression, QueryError, parse, run_query
+from spanhouse_query.metrics.promql.dry_run import dry_run, find_unsupported
+from spanhouse_query.metrics.promql.evaluator import Evaluator
+from spanhouse_query.metrics.promql.formatting import format_number
+from spanhouse_query.metrics.promql.functions import FUNCTIONS
+from spanhouse_query.metrics.promql.operators import evaluate_binary
+from spanhouse_query.metrics.promql.operators.elementwise import COMPARISON
+from spanhouse_query.metrics.promql.parser import is_range_vector, selector_of, selectors_in, strip_parentheses
+from spanhouse_query.metrics.promql.selectors import SelectorReader
+from spanhouse_query.metrics.promql.values import Scalar, String, Value
+from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, WorkerCancelled, run_in_worker

@@ -1,0 +1,16 @@
+"""Access to the stored data of one tenant, within the limits of time and computation."""
+
+from spanhouse_query.config import QueryConfig
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.tenant_queries import TenantQueries
+from spanhouse_query.store_access.compute_budget import (
+    ComputationTooLarge,
+    TooManyComputations,
+    charge_cells,
+    check_deadline,
+    limit_computation,
+)
+from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_query.store_access.reader import Meta, Reader
+from spanhouse_query.store_access.tiers import finest_tier
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
