@@ -320,7 +320,7 @@ class Settings:
     retention_important: int = RETENTION.option(
         types.age(DAY_S, 366 * DAY_S),
         30 * DAY_S,
-        "How long important traces are stored with their logs: pinned ones, examples of incidents and errors, and some "
+        "How long kept traces are stored with their logs: pinned ones, examples of incidents and errors, and some "
         "failed and slow ones of each operation and hour.",
     )
     retention_logs: int = RETENTION.option(
@@ -356,7 +356,7 @@ class Settings:
         types.size_or_off(16 * MIB),
         None,
         "Size of the store beyond which the oldest spans and logs are deleted before their retention ends. Metrics, "
-        "rollups, important traces and settings count, but stay.",
+        "rollups, kept traces and settings count, but stay.",
     )
 
     query_timeout: float = QUERIES.option(types.duration(0.001, 3600.0), 10.0, "Time limit of a query.")
@@ -434,7 +434,7 @@ class Settings:
         "Gauges and sums to send upstream. `service.duration` and `service.errors` are computed from spans.",
     )
     upstream_min_nodes: int = MONITORS.option(
-        types.count(1), 5, "Zones and regions with fewer nodes are sent upstream as part of the next larger group."
+        types.count(1), 5, "Zones and regions with fewer hosts are sent upstream as part of the next larger group."
     )
     upstream_link: str | None = MONITORS.option(
         types.HTTP_URL, None, "URL of this instance's web UI, to which the upstream tiers link."
