@@ -206,10 +206,10 @@ pictures: $(TOOLS) ## Take the screenshots for the manual, with data from the de
 	@$(BIN)/python -m tests.web_page.pictures
 
 NAME := ingest
-BENCHMARKS := ingest suite comparison queries logs log_ingest metrics alerting notifications page idle outage upgrade \
-	backup demo_faults baselines remote_write instrumentation instrumentation.encoding access.store_outage size_limit \
+BENCHMARKS := ingest suite comparison queries logs log_ingest metrics alerting page idle outage \
+	backup demo_faults baselines remote_write instrumentation access.store_outage size_limit \
 	$(addprefix monitors.,agents assignment checks failover locations outage upstream) \
-	$(addprefix cluster.,add_shard keeper_outage kills leader_kills promote restarts shard_outage three_shards)
+	$(addprefix cluster.,add_shard keeper_outage kills leader_kills promote restarts shard_outage)
 BENCH = $(if $(filter $(1),$(BENCHMARKS)),,$(error Unknown benchmark "$(1)". Set NAME to one of: $(BENCHMARKS))) \
 	$(BIN)/python -m benchmarks.$(if $(wildcard benchmarks/bench_$(1).py),bench_)$(1)
 
@@ -225,7 +225,7 @@ bench-access bench-cluster bench-monitors: bench-%: $(TOOLS)
 	@$(call BENCH,$*.$(RUN)) $(ARGS)
 bench-outage: $(TOOLS)
 	@$(call BENCH,outage) --minutes $(or $(MINUTES),3) $(ARGS)
-ALIASES := $(addprefix bench-,suite queries metrics alerting notifications page idle)
+ALIASES := $(addprefix bench-,suite queries metrics alerting page idle)
 .PHONY: $(ALIASES) bench-access bench-cluster bench-monitors bench-outage
 $(ALIASES): bench-%: $(TOOLS)
 	@$(call BENCH,$*) $(ARGS)
