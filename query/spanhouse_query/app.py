@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -79,6 +80,7 @@ def create_app(
     more_endpoints: Mapping[type[EndpointAdapter], Sequence[Endpoint]] | None = None,
     alerts: AlertsSource | None = None,
     access: AccessControl | None = None,
+    clock: Callable[[], int] = time.time_ns,
 ) -> Starlette:
     """Create the Starlette application of the query service. The caller closes the store.
 
@@ -91,8 +93,9 @@ def create_app(
     more_endpoints: endpoints of other packages, by their adapter. They replace those with the same path and method.
     alerts: the state of alerting, for /api/v1/status and /api/v1/stream.
     access: the access control of the process. By default everybody can read, and local requests can write.
+    clock: function that returns the time of a request in Unix nanoseconds.
     """
-    operations = Operations(store, settings, access or AccessControl(store, AccessConfig(), registry))
+    operations = Operations(store, settings, access or AccessControl(store, AccessConfig(), registry), clock=clock)
     add_query_endpoints(operations, status.Process(registry, ingest, alerts), stops_within, count_inserts)
     for adapter, endpoints in (more_endpoints or {}).items():
         operations.add(replace(endpoint, adapter=endpoint.adapter or adapter, replaces=True) for endpoint in endpoints)
@@ -129,7 +132,13 @@ def http_app(operations: Operations, metrics: QueryMetrics) -> Starlette:
     handlers: dict[str, dict[str, RequestHandler]] = {}
     for endpoint in endpoints:
         adapter = (endpoint.adapter or EndpointAdapter)(
-            endpoint, operations.store, settings, operations.cache, operations.access, metrics.count_failure
+            endpoint,
+            operations.store,
+            settings,
+            operations.cache,
+            operations.access,
+            metrics.count_failure,
+            operations.clock,
         )
         handler = instrument(adapter.handle, endpoint.route, metrics) if endpoint.is_query else adapter.handle
         handlers.setdefault(endpoint.path, {}).update(dict.fromkeys(endpoint.methods, handler))

@@ -6,6 +6,7 @@ from spanhouse_query import create_app
 from starlette.testclient import TestClient
 
 from tests.query.service import Service, fresh_tenant
+from tests.support.clock import current_time
 
 
 @pytest.fixture(scope="module")
@@ -14,7 +15,7 @@ def service(tmp_path_factory, open_shared_store):
     folder = tmp_path_factory.mktemp("query")
     with (
         open_shared_store() as store,
-        TestClient(create_app(store, registry=CollectorRegistry())) as client,
+        TestClient(create_app(store, registry=CollectorRegistry(), clock=current_time)) as client,
     ):
         yield Service(store, client, folder)
 

@@ -2,7 +2,6 @@
 
 import time
 from itertools import count
-from types import SimpleNamespace
 
 import pytest
 from prometheus_client import CollectorRegistry
@@ -23,6 +22,7 @@ from starlette.testclient import TestClient
 
 from tests.query.metrics.ingest import feed
 from tests.query.service import Service
+from tests.support.clock import current_time, using_clock
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
@@ -38,7 +38,9 @@ def registry():
 @pytest.fixture(scope="module")
 def service(tmp_path_factory, open_shared_store, registry):
     with open_shared_store() as store:
-        operations = Operations(store, QueryConfig(), AccessControl(store, AccessConfig(), registry))
+        operations = Operations(
+            store, QueryConfig(), AccessControl(store, AccessConfig(), registry), clock=current_time
+        )
         add_query_endpoints(operations, Process(registry, None, None), runs_on, None)
         operations.add(bind(ENDPOINTS, operations))
         with TestClient(http_app(operations, QueryMetrics(registry, store))) as client:
@@ -98,12 +100,11 @@ def test_service_says_that_sampled_calls_are_estimates(call, service, tenant, st
     assert "are estimates" in text
 
 
-def test_expiry_is_noted_once(call, service, tenant, start, monkeypatch):
+def test_expiry_is_noted_once(call, service, tenant, start):
     service.feed([request({"web": [span(start=start, error=True)]})], tenant=tenant)
-    clock = SimpleNamespace(time_ns=count(time.time_ns(), SECOND).__next__)
-    monkeypatch.setattr("spanhouse_query.http_api.operations.time", clock)
 
-    assert call("explain", q="status = error", **{"from": "now-400d"}).count("has expired") == 1
+    with using_clock(count(current_time(), SECOND).__next__):
+        assert call("explain", q="status = error", **{"from": "now-400d"}).count("has expired") == 1
 
 
 def test_trace_names_the_limit_of_its_origins(call, service, tenant, start):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import tempfile
-import time
 import uuid
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -17,6 +16,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from spanhouse_storage import Store, engine
 from spanhouse_storage.frame import encode_frame
 
+from tests.support.clock import current_time
 from tests.support.spans import any_value
 
 TRACE, DEBUG, INFO, WARN, ERROR, FATAL = 1, 5, 9, 13, 17, 21
@@ -34,7 +34,7 @@ def record(
     """Create a log record. at: Unix nanoseconds, by default now. span: sets both ids. fields: others of LogRecord."""
     ids = {} if span is None else {"trace_id": span.trace_id, "span_id": span.span_id}
     return LogRecord(
-        time_unix_nano=time.time_ns() if at is None else at,
+        time_unix_nano=current_time() if at is None else at,
         severity_number=severity,
         body=_value(body),
         attributes=_key_values(attributes or {}),
@@ -67,7 +67,7 @@ def logs_segment(
 ) -> bytes:
     """Create a WAL segment with one frame for each request."""
     return b"".join(
-        encode_frame(tenant, received_at or time.time_ns(), request.SerializeToString(), items=_count(request))
+        encode_frame(tenant, received_at or current_time(), request.SerializeToString(), items=_count(request))
         for request in requests
     )
 

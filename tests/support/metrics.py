@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Mapping, Sequence
 
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
@@ -26,6 +25,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import (
 from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from spanhouse_storage.frame import encode_frame
 
+from tests.support.clock import current_time
 from tests.support.spans import Value, key_values
 
 DELTA = AggregationTemporality.AGGREGATION_TEMPORALITY_DELTA
@@ -43,7 +43,7 @@ def number(
 ) -> NumberDataPoint:
     """Create a point of a gauge or sum; None means that no value was recorded. Times are Unix nanoseconds."""
     point = NumberDataPoint(
-        time_unix_nano=time.time_ns() if at is None else at,
+        time_unix_nano=current_time() if at is None else at,
         start_time_unix_nano=started,
         attributes=key_values(attributes or {}),
         exemplars=exemplars,
@@ -105,4 +105,4 @@ def metrics_segment(
 ) -> bytes:
     """Create a log segment with one frame for each request."""
     bodies = [request.SerializeToString() for request in requests]
-    return b"".join(encode_frame(tenant, received_at or time.time_ns(), body) for body in bodies)
+    return b"".join(encode_frame(tenant, received_at or current_time(), body) for body in bodies)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import secrets
-import time
 from collections.abc import Iterable, Mapping, Sequence
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
@@ -11,6 +10,8 @@ from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
 from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, Status
 from spanhouse_storage.frame import encode_frame
+
+from tests.support.clock import current_time
 
 Value = str | bool | int | float
 
@@ -52,7 +53,7 @@ def span(
     attributes: Mapping[str, Value] | None = None,
 ) -> Span:
     """Create a span. parent: a span also sets the trace id. start: Unix nanoseconds. duration: nanoseconds."""
-    begin = time.time_ns() if start is None else start
+    begin = current_time() if start is None else start
     if isinstance(parent, Span):
         trace_id = trace_id or parent.trace_id
     return Span(
@@ -92,7 +93,7 @@ def request(spans: Mapping[str, Sequence[Span]], *, version: str | None = None) 
 
 def frame(body: bytes, *, tenant: str = "default", received_at: int | None = None, rejected: int = 0) -> bytes:
     """Encode a request body as a frame of a log segment."""
-    at = time.time_ns() if received_at is None else received_at
+    at = current_time() if received_at is None else received_at
     spans = sum(
         len(scope_spans.spans)
         for resource_spans in ExportTraceServiceRequest.FromString(body).resource_spans

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Callable, Iterable
 from typing import Any
 from urllib.parse import unquote
@@ -52,9 +53,10 @@ class EndpointAdapter:
         cache: QueryCache,
         access: AccessControl,
         on_store_error: Callable[[str], None],
+        clock: Callable[[], int] = time.time_ns,
     ) -> None:
         self._endpoint = endpoint
-        self._operations = Operations(store, settings, access, cache)
+        self._operations = Operations(store, settings, access, cache, clock)
         self._on_store_error = on_store_error
 
     async def handle(self, request: Request) -> Response:

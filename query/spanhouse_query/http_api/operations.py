@@ -25,15 +25,21 @@ Result = TypeVar("Result")
 
 
 class Operations:
-    """The operations of a process by name. All transports share it."""
+    """The operations of a process by name. All transports share it. clock: returns Unix nanoseconds."""
 
     def __init__(
-        self, store: Store, settings: QueryConfig, access: AccessControl, cache: QueryCache | None = None
+        self,
+        store: Store,
+        settings: QueryConfig,
+        access: AccessControl,
+        cache: QueryCache | None = None,
+        clock: Callable[[], int] = time.time_ns,
     ) -> None:
         self.store = store
         self.settings = settings
         self.access = access
         self.cache = QueryCache() if cache is None else cache
+        self.clock = clock
         self._endpoints: list[Endpoint] = []
 
     def __iter__(self) -> Iterator[Endpoint]:
@@ -81,7 +87,7 @@ class Operations:
 
         parse: reads the arguments, given the time in nanoseconds. It runs only for calls that are allowed.
         """
-        now = time.time_ns()
+        now = self.clock()
         with report_refusals(self.access):
             admission = await admit(self.access, call, permission)
             arguments = await parse(admission, now)

@@ -1,25 +1,25 @@
-import time
-
 import pytest
 
+from tests.support.clock import current_time, using_clock
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
 MAP = "/api/v1/service-map"
 
 
 @pytest.fixture(autouse=True, params=[0.5, 30, 59.999])
-def stopped_clock(request, monkeypatch, service):
+def stopped_clock(request, service):
     """Stop the clock at a second of the last minute. Calls wait for ten seconds, which a busy machine can take."""
-    now = (time.time_ns() // (60 * SECOND) - 1) * 60 * SECOND + int(request.param * SECOND)
-    monkeypatch.setattr(time, "time_ns", lambda: now)
+    now = (current_time() // (60 * SECOND) - 1) * 60 * SECOND + int(request.param * SECOND)
+    with using_clock(lambda: now):
+        yield
 
 
 def call_to(host, *, ago=1):
-    return span("GET", kind=CLIENT, start=time.time_ns() - int(ago * SECOND), attributes={"server.address": host})
+    return span("GET", kind=CLIENT, start=current_time() - int(ago * SECOND), attributes={"server.address": host})
 
 
 def get_current_map(service, tenant, **parameters):
-    around = {"from": time.time_ns() - 120 * SECOND, "to": time.time_ns()}
+    around = {"from": current_time() - 120 * SECOND, "to": current_time()}
     return service.get(MAP, {**around, **parameters}, tenant=tenant)
 
 
@@ -42,7 +42,7 @@ def test_call_waits_for_the_spans_of_its_callee(service, tenant):
 
 
 def test_external_host_appears_after_ten_seconds_and_database_at_once(service, tenant):
-    query = span("SELECT", kind=CLIENT, start=time.time_ns() - SECOND, attributes={"db.system.name": "redis"})
+    query = span("SELECT", kind=CLIENT, start=current_time() - SECOND, attributes={"db.system.name": "redis"})
 
     service.feed([request({"web": [call_to("fraud.example", ago=12), call_to("fraud.example"), query]})], tenant=tenant)
     service_map = get_current_map(service, tenant)
@@ -63,7 +63,7 @@ def test_grouped_and_filtered_maps_wait_too(service, tenant):
 
 
 def test_call_in_the_last_second_of_the_range_counts(service, tenant):
-    end = time.time_ns() // (60 * SECOND) * 60 * SECOND - 60 * SECOND
+    end = current_time() // (60 * SECOND) * 60 * SECOND - 60 * SECOND
     call = span("GET", kind=CLIENT, start=end - SECOND // 2, attributes={"server.address": "fraud.example"})
 
     service.feed([request({"web": [call]})], tenant=tenant)
