@@ -67,12 +67,14 @@ async def test_hanging_retry_delays_no_alert_and_no_other_analysis(create_alerti
 
     monkeypatch.setattr(examiner, "examine", examine)
     monkeypatch.setattr(worker, "CAUSE_WAIT", MAX_SECONDS * 1000)
+    monkeypatch.setattr(worker, "_MAX_PAUSE", 500)
     alerting = create_alerting()
     await alerting.start()
     try:
         await alerting.write("default", [firing("Errors", "a", at=NOON)])
         await until(lambda: webhook.requests)
         clock.now += 15_000
+        await until(lambda: retries)
         await alerting.write("default", [firing("Errors", "b", at=clock.now)])
         await until(lambda: len(webhook.requests) == 2)
     finally:
