@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import TypeAlias
 
 import numpy as np
@@ -53,7 +54,7 @@ class RuleResult:
             is_failed[duplicates], output.rows[steps] = True, row
             if duplicates.size and duplicates[-1] == is_failed.size - 1:
                 error = f"several series have the same labels after applying those of the rule: {labels}"
-        ordered = [outputs[key] for key in sorted(outputs)]
+        ordered = [outputs[key] for key in sorted(outputs, key=_as_text)]
         if ordered and (len(ordered) > rule.limit or is_failed.any()):
             counts = np.zeros(is_failed.size, np.int64)
             for output in ordered:
@@ -63,6 +64,11 @@ class RuleResult:
             if counts[-1] > rule.limit:
                 error = error or f"{counts[-1] - rule.limit:,} series are ignored, because the limit is {rule.limit:,}"
         return cls(matrix, ordered, is_failed, error)
+
+
+def _as_text(labels: Identity) -> str:
+    """Return a key that sorts like the labels, but faster. A sort stops all other threads."""
+    return "\0".join(chain.from_iterable(labels))
 
 
 def _apply_labels(rule: PreparedRule, matrix: Matrix, expand: Expand) -> Iterator[tuple[Labels, int, Integers]]:
