@@ -1,4 +1,4 @@
-"""Settings for the server process: memory allocation, garbage collection and the limit of open files."""
+"""Settings for the server process: memory allocation, garbage collection, threads and the limit of open files."""
 
 from __future__ import annotations
 
@@ -6,11 +6,13 @@ import ctypes
 import gc
 import os
 import resource
+import sys
 from contextlib import suppress
 
 from spanhouse_runtime.resources import own_resources
 
 _MIB = 1 << 20
+_SWITCH_SECONDS = 0.0002
 
 # Parameters of mallopt(3) by their numbers in malloc.h. They reduce the page faults of a service map with recent calls
 # from 10,800 to 400, and its CPU time by a quarter. Storing spans takes an eighth less.
@@ -40,6 +42,15 @@ def keep_freed_memory() -> None:
 def freeze_imports() -> None:
     """Exclude all existing objects from garbage collection, which would otherwise visit all modules again and again."""
     gc.freeze()
+
+
+def switch_threads_sooner() -> None:
+    """Let the event loop get the interpreter lock back sooner while another thread computes.
+
+    The loop releases the lock at each system call, several times for each request. With Python's default, it then
+    waits 5 ms each time, and answers fewer than a hundred requests a second.
+    """
+    sys.setswitchinterval(_SWITCH_SECONDS)
 
 
 def raise_file_limit() -> None:

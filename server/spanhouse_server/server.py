@@ -60,7 +60,7 @@ from spanhouse_server.maintenance import endpoints as maintenance_api
 from spanhouse_server.maintenance.maintenance import Maintenance
 from spanhouse_server.membership import Membership
 from spanhouse_server.monitor_service import MonitorService
-from spanhouse_server.process_tuning import freeze_imports, keep_freed_memory, raise_file_limit
+from spanhouse_server.process_tuning import freeze_imports, keep_freed_memory, raise_file_limit, switch_threads_sooner
 from spanhouse_server.promotion import create_move, run_move, settings_at_start
 from spanhouse_server.query_activity import QueryActivityMiddleware
 from spanhouse_server.reloaded_files import ReloadedFiles
@@ -95,6 +95,7 @@ def run(role: Role, settings: Settings) -> None:
     freeze_imports()
     FullCollections().install()
     raise_file_limit()
+    switch_threads_sooner()
     try:
         asyncio.run(_run(role, settings))
     except StoreError as error:
