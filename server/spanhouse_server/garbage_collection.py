@@ -1,7 +1,7 @@
-"""The schedule of full garbage collections, which stop all threads while they visit every object.
+"""Keeps full garbage collections short. They stop all threads while they visit every object that is not frozen.
 
-Python starts them when the number of objects grows, so they fall on the peak of a large request: 0.4 s for a large
-trace file, again and again. Reference counting frees these objects a few seconds later anyway.
+With thousands of hosts or a large trace file, Python's own schedule stops the process for up to two seconds, again and
+again. Reference counting frees nearly all of these objects, also if they are frozen.
 """
 
 from __future__ import annotations
@@ -12,17 +12,17 @@ import time
 from collections.abc import Callable
 
 # In allocations. A full collection visits 200,000 in about 30 ms.
-_PEAK_BLOCKS = 200_000
 _LARGE_HEAP_BLOCKS = 400_000
+_MAX_GROWTH = 1.5
 _MAX_PEAK_SECONDS = 60.0
-_LARGE_HEAP_SECONDS = 600.0
-_NEVER = 2**31 - 1
+_MAX_FROZEN_SECONDS = 3600.0
 
 
 class FullCollections:
-    """Postpones full collections during a peak of objects, and spaces them out while many objects stay.
+    """Freezes the survivors of each full collection in a large heap, so that the next one visits only newer objects.
 
-    A peak that lasts a minute may be garbage, so it is collected. Collections of young objects always continue.
+    Frozen cycles can become garbage. So a collection visits all objects once an hour, and when the heap has grown by
+    half and stayed so for a minute.
     count_blocks: returns the number of allocations that are in use.
     """
 
@@ -31,27 +31,38 @@ class FullCollections:
     ) -> None:
         self._count_blocks = count_blocks
         self._clock = clock
-        self._thresholds = gc.get_threshold()
         self._initial_blocks = self._usual_blocks = count_blocks()
+        self._frozen_since: float | None = None
         self._peak_since: float | None = None
-        self._allowed_at = clock()
+        self._is_unfrozen = False
 
     def install(self) -> None:
         gc.callbacks.append(self.after_collection)
 
     def after_collection(self, phase: str, info: dict[str, int]) -> None:
-        if phase != "stop" or info["generation"] == 0:
+        if phase != "stop" or info["generation"] != 2:
             return
         blocks, now = self._count_blocks(), self._clock()
+        if self._frozen_since is None:  # the collection has left no garbage
+            self._usual_blocks, self._peak_since = blocks, None
+        elif self._may_have_frozen_garbage(self._frozen_since, blocks, now):
+            gc.unfreeze()
+            self._frozen_since, self._is_unfrozen = None, True
+            return
+        if blocks > self._initial_blocks + _LARGE_HEAP_BLOCKS:
+            gc.freeze()
+            if self._frozen_since is None:
+                self._frozen_since = now
+        elif self._is_unfrozen:
+            gc.freeze()  # otherwise each collection would visit the imported modules
+        self._is_unfrozen = False
+
+    def _may_have_frozen_garbage(self, frozen_since: float, blocks: int, now: float) -> bool:
         self._usual_blocks = min(self._usual_blocks, blocks)
-        if info["generation"] == 2:
-            self._allowed_at = now + _LARGE_HEAP_SECONDS
-        if blocks <= self._usual_blocks + _PEAK_BLOCKS:
+        if blocks <= self._usual_blocks * _MAX_GROWTH:
             self._peak_since = None
         elif self._peak_since is None:
             self._peak_since = now
         elif now - self._peak_since >= _MAX_PEAK_SECONDS:
-            self._usual_blocks, self._peak_since, self._allowed_at = blocks, None, now
-        is_small = blocks <= self._initial_blocks + _LARGE_HEAP_BLOCKS
-        is_allowed = self._peak_since is None and (is_small or now >= self._allowed_at)
-        gc.set_threshold(*self._thresholds[:2], self._thresholds[2] if is_allowed else _NEVER)
+            return True
+        return now - frozen_since >= _MAX_FROZEN_SECONDS

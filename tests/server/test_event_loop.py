@@ -1,5 +1,6 @@
 import asyncio
 import gc
+import weakref
 
 import pytest
 from prometheus_client import CollectorRegistry
@@ -24,58 +25,77 @@ def test_metric_has_the_greatest_delay_of_the_last_minute(monkeypatch):
     assert values == [0, 0, *[0.5] * 240, 0.125, 0]
 
 
+class Cycle:
+    def __init__(self):
+        self.itself = self
+
+
 class Heap:
     """The schedule of collections with a given time and number of allocations."""
 
     def __init__(self):
         self.blocks, self.now = 1_000_000, 0
-        self.schedule = FullCollections(lambda: self.blocks, lambda: self.now)
+        FullCollections(lambda: self.blocks, lambda: self.now).install()
 
-    def allows_collection(self, blocks, at, after_generation=1):
+    def collect(self, blocks, at):
         self.blocks, self.now = blocks, at
-        self.schedule.after_collection("stop", {"generation": after_generation})
-        return gc.get_threshold()[2] < 1000
+        gc.collect()
+
+    def garbage_that_has_survived(self, blocks, at):
+        """Return a weak reference to a cycle that was in use during a collection."""
+        cycle = Cycle()
+        self.collect(blocks, at)
+        return weakref.ref(cycle)
 
 
 @pytest.fixture
 def heap():
-    thresholds, callbacks = gc.get_threshold(), list(gc.callbacks)
+    callbacks = list(gc.callbacks)
+    gc.disable()
     yield Heap()
     gc.callbacks[:] = callbacks
-    gc.set_threshold(*thresholds)
+    gc.enable()
 
 
-def test_full_collections_wait_until_a_peak_has_ended(heap):
-    assert heap.allows_collection(1_100_000, at=1, after_generation=2)
-    assert not heap.allows_collection(4_000_000, at=2)
-    assert heap.allows_collection(1_100_000, at=30)
-    assert not heap.allows_collection(4_000_000, at=70)
+def test_small_heap_is_collected_completely(heap):
+    garbage = heap.garbage_that_has_survived(1_300_000, at=0)
+    heap.collect(1_300_000, at=1)
+    assert garbage() is None
 
 
-def test_objects_that_stay_are_collected_after_a_minute_and_then_rarely(heap):
-    assert not heap.allows_collection(2_000_000, at=0)
-    assert heap.allows_collection(2_000_000, at=60)
-    assert not heap.allows_collection(2_000_000, at=61, after_generation=2)
-    assert not heap.allows_collection(2_100_000, at=660)
-    assert heap.allows_collection(2_100_000, at=661)
+def test_collection_of_a_large_heap_visits_only_new_objects(heap):
+    old_garbage = heap.garbage_that_has_survived(2_000_000, at=0)
+    assert gc.get_objects(generation=2) == []
+
+    new_garbage = weakref.ref(Cycle())
+    heap.collect(2_000_000, at=1)
+
+    assert old_garbage() is not None
+    assert new_garbage() is None
 
 
-def test_garbage_that_grows_in_a_large_heap_is_collected_after_a_minute(heap):
-    for at in (0, 60):
-        heap.allows_collection(2_000_000, at)
-    heap.allows_collection(2_000_000, at=61, after_generation=2)
+def test_frozen_garbage_is_collected_after_an_hour(heap):
+    garbage = heap.garbage_that_has_survived(2_000_000, at=0)
+    for at in (3500, 3599, 3600):
+        heap.collect(1_000_000, at)
+    assert garbage() is not None
 
-    assert not heap.allows_collection(2_300_000, at=100)
-    assert heap.allows_collection(2_400_000, at=160)
+    heap.collect(1_000_000, at=3601)
+
+    assert garbage() is None
+    assert gc.get_objects(generation=2) == []
 
 
-def test_python_starts_no_full_collection_during_a_peak(heap):
-    generations = []
-    gc.collect()
-    FullCollections(clock=lambda: 0).install()
-    peak = [[] for _ in range(300_000)]
-    gc.callbacks.append(lambda phase, info: generations.append(info["generation"]))
+def test_frozen_garbage_is_collected_once_the_heap_has_stayed_larger_for_a_minute(heap):
+    garbage = heap.garbage_that_has_survived(2_000_000, at=0)
+    for blocks, at in [(4_000_000, 10), (2_000_000, 40), (4_000_000, 70), (4_000_000, 129), (4_000_000, 130)]:
+        heap.collect(blocks, at)
+    assert garbage() is not None
 
-    peak += [[] for _ in range(1_000_000)]
+    heap.collect(4_000_000, at=131)
+    assert garbage() is None
 
-    assert set(generations) == {0, 1}
+    garbage = heap.garbage_that_has_survived(4_000_000, at=132)
+    for at in (200, 300, 400):
+        heap.collect(5_000_000, at)
+    assert garbage() is not None
