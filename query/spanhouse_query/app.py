@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -96,16 +96,35 @@ def create_app(
     clock: function that returns the time of a request in Unix nanoseconds.
     """
     operations = Operations(store, settings, access or AccessControl(store, AccessConfig(), registry), clock=clock)
-    add_query_endpoints(operations, status.Process(registry, ingest, alerts), stops_within, count_inserts)
-    for adapter, endpoints in (more_endpoints or {}).items():
-        operations.add(replace(endpoint, adapter=endpoint.adapter or adapter, replaces=True) for endpoint in endpoints)
-    return http_app(operations, metrics or QueryMetrics(registry, store))
+    endpoints = [
+        replace(endpoint, adapter=endpoint.adapter or adapter, replaces=True)
+        for adapter, adapted_endpoints in (more_endpoints or {}).items()
+        for endpoint in adapted_endpoints
+    ]
+    process = status.Process(registry, ingest, alerts)
+    return assemble_app(operations, process, endpoints, metrics, stops_within, count_inserts)
 
 
-def add_query_endpoints(
+def assemble_app(
+    operations: Operations,
+    process: status.Process,
+    more_endpoints: Iterable[Endpoint],
+    metrics: QueryMetrics | None = None,
+    stops_within: StopsWithin = runs_on,
+    count_inserts: CountInserts | None = None,
+) -> Starlette:
+    """Register the features of query and more endpoints, and return the application that serves them.
+
+    `create_app` describes the optional arguments.
+    """
+    _add_features(operations, process, stops_within, count_inserts)
+    operations.add(more_endpoints)
+    return _http_app(operations, metrics or QueryMetrics(process.registry, operations.store))
+
+
+def _add_features(
     operations: Operations, process: status.Process, stops_within: StopsWithin, count_inserts: CountInserts | None
 ) -> None:
-    """Register the features of this package. `create_app` describes the arguments."""
     store, access = operations.store, operations.access
     features = (services, service_map, databases, queues, traces, errors, logs, explain, metric_queries)
     for feature in (*features, accounts, plain_page, instrumentation):
@@ -123,7 +142,7 @@ def add_query_endpoints(
         operations.add(bind(provider.ENDPOINTS, provider.ProviderSignIn(access, access.config.provider)))
 
 
-def http_app(operations: Operations, metrics: QueryMetrics) -> Starlette:
+def _http_app(operations: Operations, metrics: QueryMetrics) -> Starlette:
     """Return an application that serves the web page and the operations that are registered now."""
     prefix = operations.access.config.path_prefix
     endpoints, web_page, settings = operations.in_routing_order(), web_page_routes(prefix=prefix), operations.settings

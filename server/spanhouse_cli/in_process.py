@@ -8,12 +8,11 @@ from urllib.parse import unquote
 import anyio
 from prometheus_client import CollectorRegistry
 from spanhouse_access.control import AccessControl
-from spanhouse_query import QueryConfig, QueryMetrics
-from spanhouse_query.app import add_query_endpoints, http_app
+from spanhouse_query import QueryConfig
+from spanhouse_query.app import assemble_app
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.internal_telemetry.endpoints import Process
-from spanhouse_query.web.stream import runs_on
 from spanhouse_server.component_config import access_config, retention
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.maintenance import endpoints as maintenance_api
@@ -32,11 +31,9 @@ class InProcess:
 
     def __init__(self, store: Store, settings: Settings, data: DataDirectory | None) -> None:
         self._access = AccessControl(store, access_config(settings))
-        registry = CollectorRegistry()
         operations = Operations(store, QueryConfig(retention=retention(settings)), self._access)
-        add_query_endpoints(operations, Process(registry, None, None), runs_on, None)
-        operations.add(bind(maintenance_api.ENDPOINTS, Maintenance(settings, store, operations.cache, data)))
-        self._app = http_app(operations, QueryMetrics(registry, store))
+        endpoints = bind(maintenance_api.ENDPOINTS, Maintenance(settings, store, operations.cache, data))
+        self._app = assemble_app(operations, Process(CollectorRegistry()), endpoints)
 
     def request(
         self,

@@ -23,9 +23,9 @@ from spanhouse_collector import Collector
 from spanhouse_collector.signals import METRICS, TRACES
 from spanhouse_monitors.primary.group import Group
 from spanhouse_query import QueryConfig, QueryMetrics
-from spanhouse_query.app import add_query_endpoints, http_app
+from spanhouse_query.app import assemble_app
 from spanhouse_query.http_api.admission import may_read
-from spanhouse_query.http_api.endpoint import bind
+from spanhouse_query.http_api.endpoint import Endpoint, bind
 from spanhouse_query.http_api.middleware import ResponseHeadersMiddleware
 from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.internal_telemetry.endpoints import Process
@@ -34,6 +34,7 @@ from spanhouse_query.web.path_prefix import PathPrefixMiddleware
 from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_storage import DataDirectory, Store, StoreError, check_schema
 from spanhouse_storage.deletion.coordination import follow_deletions
+from starlette.applications import Starlette
 from starlette.routing import BaseRoute
 from starlette.types import ASGIApp
 
@@ -304,11 +305,12 @@ class Server:
         app: ASGIApp
         routes: list[BaseRoute] = []
         if self._role.answers:
-            operations, metrics = self._register_operations(), QueryMetrics(self._registry, self._store)
+            operations = Operations(self._store, self._query_config(), self._access)
+            metrics = QueryMetrics(self._registry, self._store)
+            app = application = self._assemble_app(operations, metrics)
+            routes = application.routes
             if self._settings.jaeger_grpc:
                 await self._start_jaeger(str(self._settings.jaeger_grpc), operations, metrics)
-            app = application = http_app(operations, metrics)
-            routes = application.routes
             if collector := self._collector:
                 is_reader = partial(may_read, self._access)
                 app = QueryActivityMiddleware(app, collector.track_query, collector.track_page, is_reader)
@@ -324,28 +326,27 @@ class Server:
         context = self._files.tls.http_context(require_certificate=False) if self._files.tls else None
         await self._http_servers.start(app, self._listeners["http"], context)
 
-    def _register_operations(self) -> Operations:
+    def _assemble_app(self, operations: Operations, metrics: QueryMetrics) -> Starlette:
         collector, alerts = self._collector, AlertingSource(self._alerting) if self._alerting else None
         process = Process(self._registry, collector.status if collector else None, alerts)
         count_inserts = collector.count_inserts if collector and self._settings.embedded else None
-        operations = Operations(self._store, self._query_config(), self._access)
-        add_query_endpoints(operations, process, self._shutdown.wait_for, count_inserts)
+        endpoints: list[Endpoint] = []
         if self._alerting is not None:
-            operations.add(bind(alerting_api.ENDPOINTS, self._alerting))
-        operations.add(self._monitors.endpoints())
-        operations.add(bind(trace_file.ENDPOINTS, trace_file.TraceFiles()))
+            endpoints += bind(alerting_api.ENDPOINTS, self._alerting)
+        endpoints += self._monitors.endpoints()
+        endpoints += bind(trace_file.ENDPOINTS, trace_file.TraceFiles())
         if self._settings.mcp == "read":
-            operations.add(bind(mcp_api.ENDPOINTS, operations))
+            endpoints += bind(mcp_api.ENDPOINTS, operations)
         if collector is not None:
-            operations.add(bind(test_trace.ENDPOINTS, test_trace.ExampleTraces(collector)))
+            endpoints += bind(test_trace.ENDPOINTS, test_trace.ExampleTraces(collector))
         data = self._data_directory if collector else None
         maintenance = Maintenance(self._settings, self._store, operations.cache, data, collector)
         self._stack.push_async_callback(maintenance.stop)
         maintenance.settings_readers.append(self._monitors.reread_checks)
         if self._alerting is not None:
             maintenance.settings_readers.append(self._alerting.journal.reread)
-        operations.add(bind(maintenance_api.ENDPOINTS, maintenance))
-        return operations
+        endpoints += bind(maintenance_api.ENDPOINTS, maintenance)
+        return assemble_app(operations, process, endpoints, metrics, self._shutdown.wait_for, count_inserts)
 
     async def _start_jaeger(self, address: str, operations: Operations, metrics: QueryMetrics) -> None:
         from spanhouse_query.compat.jaeger.grpc_server import JaegerGrpc

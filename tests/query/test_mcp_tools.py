@@ -7,16 +7,14 @@ import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_access.config import AccessConfig
 from spanhouse_access.control import AccessControl
-from spanhouse_query.app import add_query_endpoints, http_app
+from spanhouse_query.app import assemble_app
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.internal_telemetry.endpoints import Process
-from spanhouse_query.internal_telemetry.metrics import QueryMetrics
 from spanhouse_query.mcp.endpoints import ENDPOINTS
 from spanhouse_query.mcp.tools import metrics
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.web.stream import runs_on
 from spanhouse_storage import QueryTimeout
 from starlette.testclient import TestClient
 
@@ -38,12 +36,9 @@ def registry():
 @pytest.fixture(scope="module")
 def service(tmp_path_factory, open_shared_store, registry):
     with open_shared_store() as store:
-        operations = Operations(
-            store, QueryConfig(), AccessControl(store, AccessConfig(), registry), clock=current_time
-        )
-        add_query_endpoints(operations, Process(registry, None, None), runs_on, None)
-        operations.add(bind(ENDPOINTS, operations))
-        with TestClient(http_app(operations, QueryMetrics(registry, store))) as client:
+        access = AccessControl(store, AccessConfig(), registry)
+        operations = Operations(store, QueryConfig(), access, clock=current_time)
+        with TestClient(assemble_app(operations, Process(registry), bind(ENDPOINTS, operations))) as client:
             yield Service(store, client, tmp_path_factory.mktemp("mcp"))
 
 
