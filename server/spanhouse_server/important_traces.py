@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from spanhouse_alerting.commits.quotes import read_incident_examples
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_query import QueryConfig
 from spanhouse_query.important_traces.archiver import Archiver
@@ -16,7 +17,7 @@ class ArchiverJob(BackgroundJob):
 
     def __init__(self, store: Store, config: QueryConfig) -> None:
         super().__init__("keep important traces", _INTERVAL, store, store.queries.limits)
-        self._archiver = Archiver(store, config)
+        self._archiver = Archiver(store, config, read_incident_examples)
         self._before_deletion = Job(self.task, lambda: self._archiver.step(before_deletion=True))
 
     def is_due(self) -> bool:

@@ -11,6 +11,7 @@ import anyio
 import pytest
 import yaml
 from prometheus_client import CollectorRegistry
+from spanhouse_alerting.commits.quotes import read_incident_examples
 from spanhouse_query import QueryConfig, create_app
 from spanhouse_query.important_traces.archiver import Archiver
 from spanhouse_query.metrics.clickhouse.minutes import evaluation
@@ -203,7 +204,7 @@ def test_routes_find_the_data(shop):
 def test_important_traces_are_copied_and_read(shop):
     path = f"/api/v1/traces/{shop.trace_id}"
     request_as_owner(shop.server, "PUT", f"{path}/pin", {})
-    anyio.run(Archiver(shop.store, QueryConfig()).step)
+    anyio.run(Archiver(shop.store, QueryConfig(), read_incident_examples).step)
     assert shop.server.get_json("/api/v1/important-traces", reason="error", service="shop")["traces"]
 
     about_to_expire = QueryConfig(retention=Retention(spans=60))

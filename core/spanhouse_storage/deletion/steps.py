@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Collection
 from contextlib import AbstractAsyncContextManager
+from typing import Protocol
 
 from spanhouse_storage.deletion.coordination import announce_deletion, only_deletion, wait_for_copies
 from spanhouse_storage.deletion.files import remove_replaced_parts, rewrite_parts
 from spanhouse_storage.deletion.mutations import OF_TENANT, Mutations
-from spanhouse_storage.deletion.quotes import find_citing_incidents, remove_quotes
 from spanhouse_storage.deletion.references import REFERENCES, correct_traces, delete_unused, record_references
 from spanhouse_storage.deletion.rollups import delete_names, delete_series
 from spanhouse_storage.deletion.selection import NOTHING
@@ -35,15 +35,23 @@ GROUP BY partition
 """
 
 
-async def delete_selection(store: Store, mutations: Mutations, pause: Pause, report: Report) -> None:
+class Quotes(Protocol):
+    """Removes quotes of the selected data from the records of alerting, which alone knows their format."""
+
+    async def find_citing_incidents(self, mutations: Mutations) -> list[str]: ...
+
+    async def remove_quotes(self, mutations: Mutations, incidents: list[str]) -> bool: ...
+
+
+async def delete_selection(store: Store, mutations: Mutations, quotes: Quotes, pause: Pause, report: Report) -> None:
     """Delete the selected data from all tables and their files. Raises StoreError.
 
     pause: keeps this process from storing data and computing rollups, while tables disagree with each other.
     """
     async with only_deletion(store, mutations.pool, report):
-        incidents = await find_citing_incidents(mutations)
+        incidents = await quotes.find_citing_incidents(mutations)
         try:
-            has_quotes = await remove_quotes(mutations, incidents)
+            has_quotes = await quotes.remove_quotes(mutations, incidents)
             delete = _delete_tenant if mutations.selection.is_everything else _delete_part
             await delete(store, mutations, pause, report)
         finally:
@@ -51,7 +59,7 @@ async def delete_selection(store: Store, mutations: Mutations, pause: Pause, rep
         await announce_deletion(store, mutations.pool)
         if has_quotes:
             await asyncio.sleep(RELOAD_SECONDS)
-        if await remove_quotes(mutations, incidents):  # alerting has stored them again from its memory
+        if await quotes.remove_quotes(mutations, incidents):  # alerting has stored them again from its memory
             await announce_deletion(store, mutations.pool)
         await _remove_from_disk(store, mutations, report)
 

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import replace
 
 from spanhouse_runtime.units import DAY_NS, HOUR_S, MINUTE_NS, MINUTE_S, SECOND_NS
-from spanhouse_storage import QueryTimeout, QueryTooLarge, Store
+from spanhouse_storage import QueryPool, QueryTimeout, QueryTooLarge, Store
 
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
@@ -27,6 +27,8 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, r
 from spanhouse_query.traces.copies import OF_TRACES
 from spanhouse_query.traces.extent import bind_trace_ids
 
+ReadExamples = Callable[[QueryPool, int], Awaitable[Mapping[str, Collection[str]]]]
+
 logger = logging.getLogger(__name__)
 
 _QUERY_SECONDS = 30
@@ -35,14 +37,6 @@ _BACKLOG_SECONDS = 3.0
 _DELETION_DELAY_SECONDS = 30.0  # the disk fills meanwhile
 _COMMIT_SECONDS = 5 * MINUTE_S
 
-# The JSON of an incident has examples in its cause, and in each piece of evidence.
-_INCIDENT_EXAMPLES_SQL = """
-SELECT tenant, groupUniqArrayArray(extractAll(body, '[[,] ?"([0-9a-f]{32})"')) AS ids
-FROM alert_changes
-WHERE kind = 'incident' AND at >= {since:Int64} * 1000
-GROUP BY tenant
-HAVING notEmpty(ids)
-"""
 _NEAR = f"""tenant = {{tenant:String}} AND (reason IN ('pinned', 'incident')
     OR toUnixTimestamp64Nano(ts) BETWEEN {{from:Int64}} - {DAY_NS} AND {{to:Int64}} + {DAY_NS})"""
 _IS_MARKED = f"trace_id IN (SELECT trace_id FROM important_traces WHERE {_NEAR})"
@@ -54,11 +48,15 @@ SELECT lower(hex(trace_id)) AS id FROM logs WHERE {LOGS_IN_RANGE} AND {_IS_MARKE
 
 
 class Archiver:
-    """Keeps the important traces of all tenants. One process of a store should run it."""
+    """Keeps the important traces of all tenants. One process of a store should run it.
 
-    def __init__(self, store: Store, config: QueryConfig) -> None:
+    read_examples: returns the example traces of incidents by tenant, given a time in Unix seconds. Alerting has it.
+    """
+
+    def __init__(self, store: Store, config: QueryConfig, read_examples: ReadExamples) -> None:
         self._store = store
         self._config = config
+        self._read_examples = read_examples
         self._pool = store.open_pool(1, replace(store.queries.limits, seconds=_QUERY_SECONDS, rows=0, threads=1))
         self._progress = Progress(self._pool)
         self._writes: int | None = None
@@ -97,12 +95,13 @@ class Archiver:
         return TenantQueries(self._store, tenant, self._config, pool=self._pool).context(int(time.time() * 1000))
 
     async def _keep_incident_examples(self, since: int) -> None:
-        for row in (await self._pool.rows(_INCIDENT_EXAMPLES_SQL, {"since": since})).rows:
-            with self._context(row["tenant"]) as context:
+        examples = await self._read_examples(self._pool, since)
+        for tenant, trace_ids in examples.items():
+            with self._context(tenant) as context:
                 reader = context.reader
-                marks = await read_marks(reader, OF_TRACES, trace_ids=bind_trace_ids(row["ids"]))
+                marks = await read_marks(reader, OF_TRACES, trace_ids=bind_trace_ids(trace_ids))
                 done = {mark.id for mark in marks if mark.reason == "incident"}
-                traces = await read_originals(reader, set(row["ids"]) - done)
+                traces = await read_originals(reader, set(trace_ids) - done)
                 await _copy(reader, traces, AUTOMATIC)  # first, because here the marks are the progress
                 await write_marks(reader, [Mark(key, "incident", trace.start) for key, trace in traces.items()])
 

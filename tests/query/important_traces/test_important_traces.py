@@ -6,6 +6,7 @@ import time
 import anyio
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from spanhouse_alerting.commits.quotes import read_incident_examples
 from spanhouse_query import QueryConfig
 from spanhouse_query.important_traces import archiver, copying, selection
 from spanhouse_query.important_traces.progress import Progress
@@ -22,7 +23,7 @@ START = time.time_ns() // HOUR * HOUR - 3 * HOUR
 @pytest.fixture(scope="module")
 def keep(service):
     """Return a function that runs the archiver until it has no work."""
-    job = archiver.Archiver(service.store, QueryConfig())
+    job = archiver.Archiver(service.store, QueryConfig(), read_incident_examples)
 
     async def run():
         await job.step()
@@ -237,5 +238,5 @@ def test_interrupted_steps_are_completed_without_duplicates(service, tenant, kee
             patch.setattr(owner, name, fail)
             with pytest.raises(StoreUnavailable):
                 keep()
-    anyio.run(archiver.Archiver(service.store, QueryConfig()).step)
+    anyio.run(archiver.Archiver(service.store, QueryConfig(), read_incident_examples).step)
     assert count_copies(service, tenant) == [1, 1]

@@ -11,6 +11,7 @@ from typing import Self
 from pydantic import Field, field_validator, model_validator
 from spanhouse_access.audit.records import Event
 from spanhouse_access.roles import Action
+from spanhouse_alerting.commits import quotes
 from spanhouse_collector import Collector
 from spanhouse_collector.signals import SIGNALS
 from spanhouse_query.filters import ast
@@ -136,7 +137,7 @@ async def _run(
                     if quarantine.matching:  # a retry may have moved an entry to the WAL
                         await store_waiting_data(maintenance, collector, report)
                     await remove_files(store, pool, removable)
-                    await delete_selection(store, mutations, lambda: pause(collector), report)
+                    await delete_selection(store, mutations, quotes, lambda: pause(collector), report)
                 refuse_promotion()
                 return answer
 
