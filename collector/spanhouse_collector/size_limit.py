@@ -14,6 +14,7 @@ from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES, delete_befo
 from spanhouse_storage.size_limit.part_settings import limit_parts
 from spanhouse_storage.tables import TABLES
 from spanhouse_storage.usage import Partition, read_partitions
+from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.edges.rollup import EdgeRollup
@@ -51,20 +52,19 @@ class SizeLimit(BackgroundJob):
 
     def forget_progress(self) -> None:
         self._prepared_engine = ""
-        self._handled_writes: int | None = None
+        self._watch = TableWatch(self._store, *TABLES)
         self._problem = ""
         self._metrics.size_limit_excess.set(0)
 
     def is_due(self) -> bool:
-        writes = self._store.write_count(*TABLES)
-        return writes is None or writes != self._handled_writes
+        return self._watch.has_changed()
 
     async def step(self) -> None:
         store = self._store
         if store.history_since or not store.telemetry_gate.is_open:  # `promote` compares what it copies
             return
         await correct_cutoff(store)
-        writes = store.write_count(*TABLES)
+        self._watch.begin()
         partitions, allowance = await self._measure()
         if self._prepared_engine != store.inserter or self._job.is_failing:
             await limit_parts(store, self._step_bytes // len(await to_thread.run_sync(store.shards.current)))
@@ -73,7 +73,8 @@ class SizeLimit(BackgroundJob):
             self._prepared_engine = store.inserter
         if _size(partitions) > allowance and (cutoff := await self._begin(partitions, allowance - self._step_bytes)):
             partitions, allowance = await self._delete(cutoff)
-        self._handled_writes = writes if _size(partitions) <= allowance else None
+        if _size(partitions) <= allowance:
+            self._watch.confirm()
 
     async def _measure(self) -> tuple[list[Partition], int]:
         """Return the partitions of spans and logs, and how many bytes they may have."""

@@ -1,8 +1,10 @@
 """Counts of writes, by which callers know that the tables of the embedded engine have not changed."""
 
+from types import SimpleNamespace
+
 import pytest
 from spanhouse_storage import StoreError
-from spanhouse_storage.write_counts import VIEW_TARGETS
+from spanhouse_storage.write_counts import VIEW_TARGETS, TableWatch
 
 pytestmark = pytest.mark.not_on_cluster("servers have no counts")
 
@@ -49,3 +51,29 @@ def test_failed_insert_counts_because_it_may_have_written_a_part(open_shared_sto
             store.command("INSERT INTO arrivals (spans) SELECT throwIf(number = 0) FROM numbers(1)")
 
         assert store.write_count("arrivals") == before + 1
+
+
+def test_watch_reports_a_change_until_a_step_has_seen_all_writes(open_shared_store):
+    with open_shared_store() as store:
+        watch = TableWatch(store, "arrivals")
+        assert watch.has_changed()
+
+        watch.begin()
+        store.command("INSERT INTO arrivals (tenant) VALUES ('during the step')")
+        watch.confirm()
+        assert watch.has_changed()
+
+        watch.begin()
+        assert watch.has_changed()  # the step may still fail
+        watch.confirm()
+        store.command("INSERT INTO red_1m (tenant) SELECT 'another table'")
+        assert not watch.has_changed()
+
+
+def test_watch_always_reports_a_change_without_counts():
+    watch = TableWatch(SimpleNamespace(write_count=lambda *_: None), "arrivals")
+
+    watch.begin()
+    watch.confirm()
+
+    assert watch.has_changed()

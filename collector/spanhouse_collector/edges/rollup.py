@@ -21,6 +21,7 @@ from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTE_COLUMNS, MINUTES, 
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
 from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_MS, MINUTE_S, unix_milliseconds
 from spanhouse_storage import QueryLimits, Store
+from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.config import RollupConfig
@@ -127,7 +128,7 @@ class EdgeRollup(BackgroundJob):
         self._last_tier_step = 0
         self._tiers_until = 0
         self._earliest_change: int | None = None  # since the last step of the rollup tiers
-        self._handled_writes: int | None = None
+        self._watch = TableWatch(self._store, *_ARRIVAL_TABLES)
         self._active_until = 0
 
     @property
@@ -137,9 +138,9 @@ class EdgeRollup(BackgroundJob):
         return min((self._settled_until, *waiting)) - MINUTE_S
 
     def is_due(self) -> bool:
-        writes, now = self._store.write_count(*_ARRIVAL_TABLES), unix_milliseconds()
-        if writes is None or writes != self._handled_writes:
+        if self._watch.has_changed():
             return True
+        now = unix_milliseconds()
         settled_until = self._settled_at(now)
         has_due_minutes = any(start < settled_until for _, start in (*self._pending, *self._incomplete.due(now)))
         interval = MINUTE_S if settled_until <= self._active_until else _QUIET_SECONDS
@@ -151,7 +152,7 @@ class EdgeRollup(BackgroundJob):
         if not self._store.telemetry_gate.is_open:  # waiting there with the lock would stop the export
             return []
         async with self._inserting:
-            writes = self._store.write_count(*_ARRIVAL_TABLES)
+            self._watch.begin()
             elapsed = round((time.monotonic() - self._watermark_read_at) * 1000)
             now: int = (await self._rows(_NOW))[0]["now"]
             read_at = time.monotonic()
@@ -194,7 +195,7 @@ class EdgeRollup(BackgroundJob):
         if not history_since:
             await self._sweep(now)
             await self._roll_up_tiers(now, settled_until)
-        self._handled_writes = writes
+        self._watch.confirm()
         if published:
             self._active_until = settled_until + _QUIET_SECONDS
         self._metrics.edge_minutes.inc(len(published))

@@ -10,6 +10,7 @@ import time
 from contextlib import suppress
 
 from spanhouse_storage import QueryLimits, Store, StoreError
+from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.signals import OtlpSignal
@@ -54,18 +55,19 @@ class SeriesLimits(BackgroundJob):
     def __init__(self, store: Store, max_series: int) -> None:
         super().__init__("limit metrics that reach max_series", _INTERVAL, store, _LIMITS)
         self._max_series = max_series
-        self._handled_writes: int | None = None
+        self._watch = TableWatch(store, "metric_series")
         self._due_at = 0.0
 
     def is_due(self) -> bool:
-        writes = self._store.write_count("metric_series")
-        return writes is None or writes != self._handled_writes or time.monotonic() >= self._due_at
+        return self._watch.has_changed() or time.monotonic() >= self._due_at
 
     async def step(self) -> None:
-        self._handled_writes, self._due_at = self._store.write_count("metric_series"), math.inf
+        self._watch.begin()
+        self._due_at = math.inf
         if (await self._rows(_MAY_BE_FULL, max_series=self._max_series))[0]["result"]:
             await self._execute(_UPDATE_LIMITS, max_series=self._max_series)
             self._due_at = time.monotonic() + _EXPIRY_INTERVAL
+        self._watch.confirm()
 
 
 class RefusedPoints:

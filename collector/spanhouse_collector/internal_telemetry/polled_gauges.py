@@ -14,6 +14,7 @@ from prometheus_client import Gauge
 from spanhouse_storage import QueryLimits, Store
 from spanhouse_storage.cluster.health import find_shard_error
 from spanhouse_storage.cluster.sizes import memory_sql, tables_sql
+from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
@@ -69,19 +70,20 @@ class PolledGauges(BackgroundJob):
         self._poll_failures = {name: metrics.gauge_poll_failures.labels(name) for name in self._groups}
         self._last_updates: dict[str, float] = {}
         self._failing_groups: set[str] = set()
-        self._changes: int | None = None
+        self._watch = TableWatch(store, "spans", "spans_v2", "logs", "metric_refused", "metric_limits")
         self._inserts = 0
         self._due_at = 0.0
 
     async def _measured_step(self) -> None:
         """Ask the embedded engine after inserts, once more after their merges, and otherwise only rarely."""
-        changes = self._store.write_count("spans", "spans_v2", "logs", "metric_refused", "metric_limits")
         inserts = self._store.write_count("metric_arrivals") or 0
-        has_changed = changes is None or changes != self._changes or inserts - self._inserts > _FEW_METRIC_INSERTS
+        has_changed = self._watch.has_changed() or inserts - self._inserts > _FEW_METRIC_INSERTS
         if has_changed or self._failing_groups or self._clock() >= self._due_at:
-            self._changes, self._inserts = changes, inserts
+            self._watch.begin()
+            self._inserts = inserts
             self._due_at = 0.0 if has_changed else self._clock() + _LONG_INTERVAL
             await self.step()
+            self._watch.confirm()
         else:
             await self._update_group("quarantine", self._update_quarantine)
 

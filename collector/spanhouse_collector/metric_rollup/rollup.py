@@ -12,6 +12,7 @@ from typing import Any, ClassVar
 from anyio import CapacityLimiter
 from spanhouse_runtime.units import unix_milliseconds
 from spanhouse_storage import QueryLimits, Store, StoreError, StoreUnavailable
+from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.config import RollupConfig
@@ -92,20 +93,21 @@ class MetricRollup(BackgroundJob):
         self._insert_limiter = insert_limiter
         self._future_versions = FutureVersions(store, limits)
         self._done_at = 0  # when the last step found no work, in unix milliseconds
-        self._handled_writes: int | None = None
+        self._watch = TableWatch(store, "metric_arrivals")
 
     def is_due(self) -> bool:
-        return not self._is_hour_done() or self._store.write_count("metric_arrivals") != self._handled_writes
+        return not self._is_hour_done() or self._watch.has_changed()
 
     async def _measured_step(self) -> None:
         """Do a step, unless all points since the last one without work belong to hours that are not over."""
-        writes, start = self._store.write_count("metric_arrivals"), unix_milliseconds()
+        self._watch.begin()
+        start = unix_milliseconds()
         late = {"settled": start // 1000 - _SETTLE_SECONDS, "since": self._done_at - _INSERT_MARGIN_MS}
         if not self._is_hour_done() or await self._rows(_LATE_ARRIVALS, **late):
             self._done_at = 0
             if not await self.step():
                 self._done_at = start
-        self._handled_writes = writes
+        self._watch.confirm()
 
     def _is_hour_done(self) -> bool:
         """Return whether a step found no work since the last hour settled. On a shared store, each step looks again."""
