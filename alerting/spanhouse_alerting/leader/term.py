@@ -6,6 +6,7 @@ import asyncio
 
 from spanhouse_runtime.clock_steps import ClockWatch
 from spanhouse_runtime.periodic import Job
+from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
@@ -35,7 +36,7 @@ class Term:
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._last_arrivals: dict[str, int] = {}
-        self._handled_writes: int | None = None
+        self._senders = TableWatch(runtime.store, "resources", "log_resources")
         self._watch = ClockWatch(runtime.options.clock)
         self._chores: list[asyncio.Task[None]] = []
         self._tasks: dict[str, asyncio.Task[None]] = {}
@@ -89,8 +90,9 @@ class Term:
 
     async def _discover_tenants(self) -> None:
         since = self._runtime.options.clock() - _ACTIVE_TIME
-        writes = self._runtime.store.write_count("resources", "log_resources")
-        if self._watch.read_setback() or writes is None or writes != self._handled_writes:
+        if self._watch.read_setback() or self._senders.has_changed():
+            self._senders.begin()
             result = await self._runtime.store.queries.rows(_ACTIVE_TENANTS, {"since": since})
-            self._last_arrivals, self._handled_writes = {row["tenant"]: row["newest"] for row in result.rows}, writes
+            self._last_arrivals = {row["tenant"]: row["newest"] for row in result.rows}
+            self._senders.confirm()
         self._last_arrivals = {tenant: at for tenant, at in self._last_arrivals.items() if at >= since}

@@ -8,6 +8,7 @@ from spanhouse_query.interface.series import METRIC_NAME
 from spanhouse_query.interface.services import read_releases
 from spanhouse_query.interface.tenant_data import SPANS_IN_RANGE, TenantQueries, TimeRange, range_parameters
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
+from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_alerting.evaluation.recording import Sample, store_series
 
@@ -78,19 +79,20 @@ class NewExceptionCounter:
     def __init__(self, queries: TenantQueries) -> None:
         self._queries = queries
         self._minute: int | None = None
-        self._writes: int | None = None
+        self._watch = TableWatch(queries.store, "spans", "spans_v2")
         self._is_settled = False  # whether there is no release, and no span has arrived for a minute
 
     async def update(self, now: int) -> None:
         """Store the current counts, unless this was tried in the same minute. Raises StoreError."""
-        writes = self._queries.store.write_count("spans", "spans_v2")
-        is_unchanged = writes is not None and writes == self._writes
+        is_unchanged = not self._watch.has_changed()
         if self._minute == now // _INTERVAL or (is_unchanged and self._is_settled):
             return
-        self._minute, self._writes, self._is_settled = now // _INTERVAL, writes, False
+        self._minute, self._is_settled = now // _INTERVAL, False
+        self._watch.begin()
         samples: list[Sample] = []
         with self._queries.context(now) as context:
             releases = await read_releases(context.reader, now * MILLISECOND_NS - _WATCH_NS, by_arrival=True)
+            self._watch.confirm()
             self._is_settled = is_unchanged and not releases  # resources are stored after their spans
             for release in [run for run in releases if not run.is_rollback][:_MAX_RELEASES]:
                 names = {"service": release.service, "version": release.version}

@@ -12,6 +12,7 @@ import orjson
 from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS, unix_milliseconds
 from spanhouse_storage import Store
+from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_monitors.nodes.agent import Agent
 
@@ -89,7 +90,7 @@ class Registry:
         self._listings: defaultdict[str, _Listing] = defaultdict(_Listing)
         self._tenants: frozenset[str] = frozenset()
         self._tenants_read_at = 0
-        self._tenants_writes: int | None = None
+        self._watch = TableWatch(store, "metric_series")
 
     async def agents(self, tenant: str) -> Sequence[Agent]:
         """Return the agents in the order of their ids. The result is the same object until it is read again."""
@@ -106,12 +107,12 @@ class Registry:
 
     async def tenants(self) -> Collection[str]:
         """Return the tenants that have agents. A new one may be missing for a minute."""
-        now, writes = self._clock(), self._store.write_count("metric_series")
-        may_have_changed = writes is None or writes != self._tenants_writes or self._tenants
-        if may_have_changed and abs(now - self._tenants_read_at) >= MINUTE_MS:
+        now = self._clock()
+        if (self._tenants or self._watch.has_changed()) and abs(now - self._tenants_read_at) >= MINUTE_MS:
+            self._watch.begin()
             result = await self._store.queries.rows(_TENANTS, {"since": now - DAY_MS})
             self._tenants, self._tenants_read_at = frozenset(row["tenant"] for row in result.rows), now
-            self._tenants_writes = writes
+            self._watch.confirm()
         return self._tenants | {tenant for tenant, listing in self._listings.items() if listing.agents}
 
     def _forget_empty_listings(self) -> None:

@@ -13,6 +13,7 @@ from dataclasses import replace
 
 from spanhouse_runtime.units import DAY_NS, HOUR_S, MINUTE_NS, MINUTE_S, SECOND_NS
 from spanhouse_storage import QueryPool, QueryTimeout, QueryTooLarge, Store
+from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE
@@ -59,18 +60,19 @@ class Archiver:
         self._read_examples = read_examples
         self._pool = store.open_pool(1, replace(store.queries.limits, seconds=_QUERY_SECONDS, rows=0, threads=1))
         self._progress = Progress(self._pool)
-        self._writes: int | None = None
+        self._watch = TableWatch(store, "red_1h", "log_arrivals", "log_counts_1m", "alert_changes")
         self._incidents_since = 0
 
     def is_due(self) -> bool:
         if self._store.history_since:  # `spanhouse promote` has not copied the marks yet
             return False
-        return bool(self._progress.pending) or self._writes is None or self._writes != self._count_writes()
+        return bool(self._progress.pending) or self._watch.has_changed()
 
     async def step(self, *, before_deletion: bool = False) -> None:
         """Work on the newest data first, or on the oldest and for longer if that is about to be deleted."""
         limit = _DELETION_DELAY_SECONDS if before_deletion else _BACKLOG_SECONDS
-        writes, now = self._count_writes(), int(time.time())
+        self._watch.begin()
+        now = int(time.time())
         since = max(now - self._config.retention.spans, self._store.size_cutoff)
         await self._keep_incident_examples(max(since, self._incidents_since if self._incidents_since < now else 0))
         self._incidents_since = now - _COMMIT_SECONDS
@@ -86,10 +88,7 @@ class Archiver:
                     return
             backlog_seconds += time.monotonic() - start if is_backlog else 0
             self._progress.pending.remove((hour, tenant))
-        self._writes = writes
-
-    def _count_writes(self) -> int | None:
-        return self._store.write_count("red_1h", "log_arrivals", "log_counts_1m", "alert_changes")
+        self._watch.confirm()
 
     def _context(self, tenant: str) -> AbstractContextManager[RequestContext]:
         return TenantQueries(self._store, tenant, self._config, pool=self._pool).context(int(time.time() * 1000))
