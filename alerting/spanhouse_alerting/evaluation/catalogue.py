@@ -6,6 +6,7 @@ import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from spanhouse_query.interface.metric_sources import (
     MAX_CLOCK_SKEW,
@@ -25,7 +26,6 @@ from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 RECENT = 70 * MINUTE_MS
 """Covers windows of an hour, with the offset and the delay of their rules."""
 _MAX_VERSION_ROWS = 50_000
-_BYTES_PER_ENTRY = 600
 _ACTIVE_SPANS = 5 * MINUTE_MS
 # Ids are hashes, so their sum changes when a series appears or disappears, but not with each point.
 _SERIES_VERSION = f"""
@@ -36,28 +36,11 @@ FROM (SELECT series, last_seen FROM metric_series WHERE tenant = {{tenant:String
 
 
 @dataclass(frozen=True, slots=True)
-class _Entries:
-    entries: Sequence[CatalogueEntry]
-
-    @property
-    def nbytes(self) -> int:
-        return sum(_BYTES_PER_ENTRY + len(entry.description) for entry in self.entries)
-
-
-@dataclass(frozen=True, slots=True)
 class SeriesVersion:
     """A value that changes with the set of all series, and of those with points after `start`; None if unknown."""
 
     value: Hashable
     start: int
-    nbytes = 0
-
-
-@dataclass(frozen=True, slots=True)
-class _Newest:
-    at: int
-    writes: int | None
-    nbytes = 0
 
 
 class Catalogue:
@@ -88,10 +71,8 @@ class Catalogue:
                 ends[signal] = await _find_end(context, signal)
         key = "rule catalogue", None if names is None else frozenset(names)
         version = await read_series_version(context)
-        if version.value is None or (metrics := context.cache.get(key, _Entries, version.value)) is None:
-            metrics = _Entries(await read_catalogue(context.reader, names))
-            context.cache.put(key, metrics, version.value)
-        return cls(metrics.entries, ends)
+        entries = await context.cache.read(key, partial(read_catalogue, context.reader, names), version=version.value)
+        return cls(entries, ends)
 
     def __contains__(self, name: str) -> bool:
         return name in self.parts or name in self._names
@@ -109,21 +90,24 @@ async def read_series_version(context: RequestContext) -> SeriesVersion:
     if reader.store.layout.is_cluster:  # the next statement may read a replica with other series
         return SeriesVersion(None, start)
     writes = reader.store.write_count("metric_series")
-    if writes is None or (version := context.cache.get("series version", SeriesVersion, writes)) is None:
+
+    async def load() -> SeriesVersion:
         (row,) = await reader.rows(_SERIES_VERSION, since=start - MAX_CLOCK_SKEW)
         value = (row["of_all"], row["of_recent"]) if row["rows"] < _MAX_VERSION_ROWS else writes
-        version = SeriesVersion(value, start)
-        context.cache.put("series version", version, writes)
-    return version
+        return SeriesVersion(value, start)
+
+    # With `tables`, an idle server would read again each minute. Series that expire have no recent points anyway.
+    return await context.cache.read("series version", load, version=writes)
 
 
 async def _find_end(context: RequestContext, signal: Signal) -> float:
     writes = context.reader.store.write_count(SEEN_TABLES[signal])
-    known = context.cache.get(("newest", signal), _Newest)
-    if known and writes is not None and writes == known.writes:
-        return known.at
-    if known and known.at > context.reader.now // MILLISECOND_NS - _ACTIVE_SPANS:
+    end: int
+    end, known_writes = context.cache.get(("newest", signal), tuple) or (0, None)
+    if writes is not None and writes == known_writes:
+        return end
+    if end > context.reader.now // MILLISECOND_NS - _ACTIVE_SPANS:
         return math.inf  # the exact time would save no read
-    at = max((entry.last_seen for entry in await SpanMetrics(context).catalogue([signal])), default=0)
-    context.cache.put(("newest", signal), _Newest(at, writes))
-    return at
+    end = max((entry.last_seen for entry in await SpanMetrics(context).catalogue([signal])), default=0)
+    context.cache.put(("newest", signal), (end, writes))
+    return end

@@ -13,7 +13,6 @@ from spanhouse_query.databases.calls import no_calls, read_calls
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.service_map.answer import NO_LATENCY, build_latencies, round_all
-from spanhouse_query.service_map.cached_reads import read_node_names
 from spanhouse_query.service_map.edges import MapEdges, align_window
 from spanhouse_query.service_map.peer_calls import (
     CallTotals,
@@ -109,7 +108,7 @@ async def get_database(context: RequestContext, parameters: PeerParameters) -> D
 async def _read_databases(
     context: RequestContext, window: TimeRange, name: str | None = None, step: int | None = None
 ) -> tuple[MapEdges, list[Database]]:
-    now, node_names = context.reader.now, await read_node_names(context)
+    now, node_names = context.reader.now, await context.reader.fetch_node_names()
     before = align_window(TimeRange(2 * window.start - window.end, window.start), now, context.settings.retention)
     (edges, _), (previous, _) = await run_both(
         read_calls(context, window, node_names, name, step), read_calls(context, before, node_names, name)

@@ -16,7 +16,6 @@ from spanhouse_query.databases.trace_filter import database_filter, statement_fi
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
-from spanhouse_query.service_map.cached_reads import read_node_names
 from spanhouse_query.service_map.edges import align_window
 from spanhouse_query.service_map.nodes import span_count_sql
 from spanhouse_query.service_map.peer_calls import CallTotals, build_totals
@@ -113,7 +112,7 @@ async def _read_statements(
         if kept_from >= end:
             meta = await reader.meta(kept_from=kept_from)
             return StatementsAnswer(statements=[], total=0, sample_share=None, q=None, meta=meta)
-    edges, stored_names = await read_calls(context, window, await read_node_names(context), name)
+    edges, stored_names = await read_calls(context, window, await context.reader.fetch_node_names(), name)
     database = edges.table.merge("server")
     if not len(database):
         return None

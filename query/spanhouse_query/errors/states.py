@@ -63,7 +63,7 @@ def describe_state(stored: StoredState | None, last_seen: int) -> ErrorState:
 
 
 async def read_states(reader: Reader) -> dict[str, StoredState]:
-    rows = await reader.rows_until_write(["documents"], STATES_SQL)
+    rows = await reader.cached_rows(["documents"], STATES_SQL)
     return {row["id"]: StoredState.model_validate_json(row["content"]) for row in rows}
 
 

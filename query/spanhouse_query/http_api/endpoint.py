@@ -15,7 +15,6 @@ from spanhouse_access.control import AccessControl
 from spanhouse_access.identity import Identity
 from spanhouse_access.origin import Origin
 from spanhouse_access.roles import Action
-from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
 from starlette.responses import Response
 
 from spanhouse_query.config import QueryConfig
@@ -28,7 +27,7 @@ from spanhouse_query.http_api.problems import (
     BODY,
     validation_problem,
 )
-from spanhouse_query.store_access.query_cache import QueryCache, TenantCache
+from spanhouse_query.store_access.query_cache import TenantCache
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import spans_retention_start
 
@@ -40,22 +39,16 @@ if TYPE_CHECKING:
 class RequestContext:
     """What a handler needs to answer a request.
 
-    shared_cache: query results of all tenants.
     admission: None for work that no client has requested, such as the evaluation of rules.
     """
 
     reader: Reader
     settings: QueryConfig
-    shared_cache: QueryCache
     admission: Admission | None = None
 
     @property
     def cache(self) -> TenantCache:
-        store = self.reader.store
-        lag = MAX_REPLICA_DELAY if store.layout.is_cluster else 0
-        # `promote` changes the engine, and then adds old rows that no version of an entry reflects.
-        scope = self.reader.tenant, store.inserter, store.history_since, self.reader.deletions
-        return TenantCache(self.shared_cache, scope, lag)
+        return self.reader.cache
 
     @property
     def identity(self) -> Identity:

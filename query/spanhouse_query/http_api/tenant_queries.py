@@ -54,4 +54,4 @@ class TenantQueries:
             cache=self.cache,
         )
         with limit_computation(self.tenant, seconds or self.store.queries.limits.seconds):
-            yield RequestContext(reader, self.config, self.cache, admission)
+            yield RequestContext(reader, self.config, admission)

@@ -64,7 +64,7 @@ class BrokerBacklog:
 async def read_backlogs(reader: Reader, timeline: Timeline, queue: str | None) -> dict[str, BrokerBacklog]:
     """Return the backlog of all queues or one, by the name that the broker uses."""
     backlogs: dict[str, BrokerBacklog] = {}
-    for row in await reader.rows_until_write(["metric_series"], _METRICS_SQL, metrics=list(_SOURCES)):
+    for row in await reader.cached_rows(["metric_series"], _METRICS_SQL, metrics=list(_SOURCES)):
         metric = QueriedMetric(row["metric"], row["metric_type"], row["unit"], False, ["cumulative"], "")
         source = _SOURCES[metric.name]
         matrix = await _evaluate(reader, metric, timeline, queue)

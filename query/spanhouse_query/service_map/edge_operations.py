@@ -9,7 +9,6 @@ from spanhouse_query.filters.related_spans import has_relative
 from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT, SpanFilter, has_sampled_spans, keep_on_shards
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
-from spanhouse_query.service_map.cached_reads import read_node_names
 from spanhouse_query.service_map.node_names import check_name
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, Latency, build_latency, exact_percentiles_sql
 from spanhouse_query.store_access.reader import Meta
@@ -74,7 +73,7 @@ async def edge_operations(context: RequestContext, parameters: EdgeOperationsPar
     where = await keep_on_shards(reader, SpanFilter(f"{_OF_SERVER} AND {condition}", values))
     rows = await reader.rows(edge_operations_sql(where, is_weighted=is_weighted), values, limit=limit + 1)
     if not rows:
-        services = (await read_node_names(context)).services
+        services = (await context.reader.fetch_node_names()).services
         for name in filter(None, (client, parameters.server)):
             await check_name(reader, name, services)
     operations = [

@@ -22,7 +22,6 @@ from spanhouse_query.service_map.answer import (
     build_exemplars,
     build_numbers,
 )
-from spanhouse_query.service_map.cached_reads import read_node_names
 from spanhouse_query.service_map.edges import ALL_MEASURES, align_window, read_edges
 from spanhouse_query.service_map.late_spans import count_late_spans
 from spanhouse_query.service_map.node_names import (
@@ -88,7 +87,7 @@ async def edge(context: RequestContext, parameters: EdgeParameters) -> EdgeAnswe
     minutes = align_window(parameters.range, now, retention)
     min_step = finest_tier(minutes.start, retention, now).unit
     window, step = align_to_step(minutes, parameters.step, min_step=min_step, require_multiple=True)
-    node_names = await read_node_names(context)
+    node_names = await context.reader.fetch_node_names()
     server = current_name(parameters.server, node_names)
     query = EdgeQuery(
         ALL_MEASURES,

@@ -153,7 +153,7 @@ async def read_live_addresses(context: RequestContext, window: TimeRange) -> fro
 
 async def _read_progress(context: RequestContext, window: TimeRange) -> tuple[TimeRange | None, int | None]:
     """Return the part of a time range that has no rollup yet, and `MapEdges.rolled_up`."""
-    (progress,) = await context.reader.rows_until_write(["edge_progress"], PROGRESS_SQL)
+    (progress,) = await context.reader.cached_rows(["edge_progress"], PROGRESS_SQL)
     start = max(progress["settled"] * SECOND_NS, window.start)
     if not progress["settled"] and window.end - start > DAY_NS:  # Matching would go through each empty minute.
         (stored,) = await context.reader.rows(_FIRST_MINUTE_SQL)

@@ -8,7 +8,6 @@ from functools import partial
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.service_map.cached_reads import load_unless_cached
 from spanhouse_query.service_map.edges import MapEdges
 
 _ROLLED_UP = "fromUnixTimestamp64Nano({rolled_up:Int64}, 'UTC')"
@@ -33,9 +32,8 @@ async def count_late_spans(context: RequestContext, edges: MapEdges) -> MapEdges
     first, end = edges.window.start, uncovered.start if uncovered else edges.window.end
     if edges.rolled_up is None or first == end:
         return edges
-    # The rows of live minutes can be outdated, but are not used.
-    writes = edges.settled or context.reader.store.write_count("arrivals", "call_halves")
-    read = partial(context.reader.rows, LATE_SPANS_SQL, rolled_up=edges.rolled_up)
-    key = "late spans", edges.settled is None
-    rows = await load_unless_cached(context, key, None if writes is None else (edges.rolled_up, writes), read)
+    # With `settled` as the version, the rows of live minutes can be outdated, but are not used.
+    key = "late spans", edges.rolled_up, edges.settled is None
+    load = partial(context.reader.rows, LATE_SPANS_SQL, rolled_up=edges.rolled_up)
+    rows = await context.cache.read(key, load, tables=["arrivals", "call_halves"], version=edges.settled)
     return replace(edges, late=sum(row["spans"] for row in rows if first <= row["start"] * SECOND_NS < end))

@@ -20,7 +20,6 @@ from spanhouse_calls.regions import Region
 from spanhouse_runtime.units import HOUR_NS, HOUR_S, MINUTE_S, SECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.service_map.cached_reads import load_unless_cached
 from spanhouse_query.store_access.query_cache import TenantCache
 from spanhouse_query.store_access.reader import SMALL_READ
 from spanhouse_query.store_access.time_range import TimeRange
@@ -84,9 +83,8 @@ class SpanCounts:
             answer = await reader.raw(_ARRIVALS_SQL, output="RowBinary", settings=SMALL_READ, **bounds)
             return np.frombuffer(answer, _ARRIVALS)
 
-        key, writes = ("arrivals", *bounds.values()), reader.store.write_count("arrivals")
-        arrivals = await load_unless_cached(context, key, writes, read_arrivals)
-        (view_rows,) = await reader.rows_until_write(["spans", "call_halves"], _VIEW_ROWS_SQL)
+        arrivals = await context.cache.read(("arrivals", *bounds.values()), read_arrivals, tables=["arrivals"])
+        (view_rows,) = await reader.cached_rows(["spans", "call_halves"], _VIEW_ROWS_SQL)
         return cls(live, since, arrivals.tolist(), **view_rows)
 
     @property
@@ -127,7 +125,7 @@ class LiveReader(SpanReader):
         if not self.counts.halves:
             return False
         version = self.counts.minutes, self.counts.halves
-        return await self.cache.get_or_read("halves", version, partial(SpanReader.find_halves, self))
+        return await self.cache.read("halves", partial(SpanReader.find_halves, self), version=version)
 
     async def callee_keys_nearby(self, limit: int) -> NDArray[np.uint64] | None:
         return await self._cached_keys("callee keys", None, lambda: SpanReader.callee_keys_nearby(self, limit))
@@ -144,4 +142,4 @@ class LiveReader(SpanReader):
         self, key: str, version: Hashable, read: Callable[[], Awaitable[NDArray[np.uint64] | None]]
     ) -> NDArray[np.uint64] | None:
         """Reuse keys from other minutes than the live ones, which have more spans and rarely get new ones."""
-        return await self.cache.get_or_read(key, (version, self.counts.outside_version), read)
+        return await self.cache.read(key, read, version=(version, self.counts.outside_version))

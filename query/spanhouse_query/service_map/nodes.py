@@ -16,7 +16,6 @@ from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import NO_LATENCY, Place, build_latencies
-from spanhouse_query.service_map.cached_reads import load_unless_cached
 from spanhouse_query.service_map.live_spans import SettledSpans
 from spanhouse_query.service_map.rollup import read_table
 from spanhouse_query.services.percentiles import Latency
@@ -176,10 +175,10 @@ def _red(context: RequestContext, window: TimeRange) -> RedSource:
 async def _read_cached(context: RequestContext, window: TimeRange, version: Hashable | None) -> EdgeTable:
     """Read requests that rarely change. version: if known, a value that changes with their spans."""
     red = _red(context, window)
-    count = partial(context.reader.rows_until_write, RED_TABLES, span_count_sql(red.sql), **red.parameters)
-    (row,) = await load_unless_cached(context, ("span count", window), version, count)
-    key = ("requests", window, row["spans"])
-    return await context.cache.get_or_load(key, EdgeTable, lambda: _read(context, red))
+    count = partial(context.reader.rows, span_count_sql(red.sql), red.parameters)
+    key = "span count", window, version is None
+    (row,) = await context.cache.read(key, count, tables=RED_TABLES, version=version)
+    return await context.cache.read(("requests", window), partial(_read, context, red), version=row["spans"])
 
 
 async def _read(context: RequestContext, red: RedSource) -> EdgeTable:

@@ -170,7 +170,7 @@ def _select_nearest(answers: Iterable[ServiceAddress], days: range) -> dict[str,
 
 async def _read_addresses(reader: Reader, addresses: Collection[str], days: range) -> list[ServiceAddress]:
     is_short = sum(len(address.encode()) + 4 for address in addresses) <= _MAX_PARAMETER_SIZE
-    rows = await reader.rows_until_write(
+    rows = await reader.cached_rows(
         ["service_addresses"],
         ADDRESSES_SQL,
         addresses=sorted(addresses) if is_short else [],
@@ -186,5 +186,5 @@ async def _read_addresses(reader: Reader, addresses: Collection[str], days: rang
 
 
 async def _read_namespaces(reader: Reader, days: range) -> Namespaces:
-    rows = await reader.rows_until_write(["resources"], NAMESPACES_SQL, since=max(0, days[0] - _MEMORY_DAYS))
+    rows = await reader.cached_rows(["resources"], NAMESPACES_SQL, since=max(0, days[0] - _MEMORY_DAYS))
     return Namespaces(*({row["name"]: set(row[key]) - {""} for row in rows} for key in ("kubernetes", "logical")))

@@ -21,7 +21,6 @@ from spanhouse_runtime.units import DAY_NS, DAY_S, HOUR_S, SECOND_NS
 from spanhouse_storage import StoreUnavailable
 
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.service_map.cached_reads import load_unless_cached
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import (
     DAY_TIER,
@@ -146,11 +145,9 @@ async def _read_versions(context: RequestContext, last_step: int | None, sql: st
         return _select_current(np.frombuffer(answer, _VERSION))
 
     store = context.reader.store
-    version = store.write_count(*_VERSION_TABLES)
     # The rollup stores the versions of minutes before its progress. A replica may receive them in the opposite order.
-    if version is None and not store.layout.is_cluster:
-        version = last_step
-    return await load_unless_cached(context, (sql, *parameters.items()), version, read)
+    version = last_step if store.write_count() is None and not store.layout.is_cluster else None
+    return await context.cache.read((sql, *parameters.items()), read, tables=_VERSION_TABLES, version=version)
 
 
 async def _read_units(context: RequestContext, window: TimeRange, last_step: int | None) -> dict[Tier, Units]:
@@ -241,11 +238,9 @@ async def read_rollup(
         async def load() -> EdgeTable:
             return await _read_announced(read_once, int(units["rows"].sum()) if query.where == _ALL_EDGES else 0)
 
-        if not use_cache:
-            return await load()
         # Versions only grow, so their sum changes with each of them.
-        key = ("edges", tier.name, tier_ranges, int(units["version"].sum()), query)
-        return await context.cache.get_or_load(key, EdgeTable, load)
+        version = int(units["version"].sum()) if use_cache else None
+        return await context.cache.read(("edges", tier.name, tier_ranges, query), load, version=version)
 
     conditions = conditions_by_tier(ranges)
     tables = await run_all([read(tier, condition.sql, condition.parameters) for tier, condition in conditions.items()])

@@ -28,7 +28,6 @@ from spanhouse_query.filters.span_filter import (
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.service_map.answer import Place
-from spanhouse_query.service_map.cached_reads import read_node_names
 from spanhouse_query.service_map.edges import MapEdges, matching, read_edges, read_live_addresses
 from spanhouse_query.service_map.late_spans import count_late_spans
 from spanhouse_query.service_map.live_spans import minutes_of
@@ -186,7 +185,7 @@ async def read_map_edges(
         rows = await context.reader.rows(selection.groups, selection.parameters | parameters)
         groups = ResourceGroups(rows, with_checks=with_checks)
     reading = _match_edges(context, selection, groups, parameters) if selection else read_edges(context, window)
-    edges, node_names = await run_both(reading, read_node_names(context))
+    edges, node_names = await run_both(reading, context.reader.fetch_node_names())
     edges = await count_late_spans(context, edges)
     table, recent = edges.table, edges.addresses
     if not with_checks:

@@ -16,7 +16,6 @@ from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import Place, build_latencies
-from spanhouse_query.service_map.cached_reads import read_node_names
 from spanhouse_query.service_map.edges import align_window
 from spanhouse_query.service_map.node_names import resolve_nodes
 from spanhouse_query.service_map.nodes import ObservedNode, read_requests
@@ -75,8 +74,8 @@ async def read_usual_latencies(context: RequestContext, window: TimeRange) -> Ma
     """Return the latencies of the day before a time range, from rollups. They are cached for up to a minute."""
     start = (window.start - DAY_NS) // HOUR_NS * HOUR_NS
     day = align_window(TimeRange(start, window.start), context.reader.now, context.settings.retention)
-    key = ("usual latencies", day, context.reader.now // MINUTE_NS)
-    return await context.cache.get_or_load(key, MapLatencies, lambda: _read(context, day))
+    minute = context.reader.now // MINUTE_NS
+    return await context.cache.read(("usual latencies", day), lambda: _read(context, day), version=minute)
 
 
 async def read_usual_p95(context: RequestContext, window: TimeRange, min_calls: int) -> dict[Place, int]:
@@ -100,7 +99,7 @@ async def read_usual_call_p95(
 async def _read(context: RequestContext, day: TimeRange) -> MapLatencies:
     requests, ((tables, _), names) = await run_both(
         read_requests(context, day),
-        run_both(read_rollup(context, day, _CALLS, lambda *_: True, use_cache=True), read_node_names(context)),
+        run_both(read_rollup(context, day, _CALLS, lambda *_: True, use_cache=True), context.reader.fetch_node_names()),
     )
     edges = await to_thread.run_sync(EdgeTable.concatenate, tables)
     edges = await assign_peers(context.reader, edges, day, names.services, ())

@@ -192,7 +192,7 @@ class Listing:
         whole_days = TimeRange(before.start // DAY_NS * DAY_NS, before.end)
         red = select_red_source(whole_days, self._context.settings.retention, reader.now)
         sql = history_sql(self._subject, red.sql)
-        rows = await reader.rows_until_write(RED_TABLES, sql, **red.parameters, **self._subject.parameters)
+        rows = await reader.cached_rows(RED_TABLES, sql, **red.parameters, **self._subject.parameters)
         return {
             Key(row["key_name"], row["key_kind"]): History(row["spans"], row["first_seen"], row["last_seen"])
             for row in rows

@@ -133,7 +133,7 @@ async def read_service_minutes(context: RequestContext, time_range: TimeRange) -
     first, last = time_range.start // SECOND_NS, time_range.end // SECOND_NS - 1
     if tier is not MINUTE_TIER or time_range.end - time_range.start > _MAX_RANGE or last >= 1 << 32:
         return None
-    rows = await reader.rows_until_write(["red_1m"], VERSIONS_SQL, **_hours(first, last))
+    rows = await reader.cached_rows(["red_1m"], VERSIONS_SQL, **_hours(first, last))
     rows = [row for row in rows if first <= row["start"] <= last]
     if sum(row["services"] for row in rows) > _MAX_ROWS:
         return None

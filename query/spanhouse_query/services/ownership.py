@@ -63,7 +63,7 @@ class Ownership:
 
 async def read_ownership(reader: Reader, since: int) -> dict[str, Ownership]:
     """Return environments and team of each service that sent data since a time in nanoseconds since 1970."""
-    rows = await reader.rows_until_write(["resources"], OWNERSHIP_SQL, since=since // MILLISECOND_NS)
+    rows = await reader.cached_rows(["resources"], OWNERSHIP_SQL, since=since // MILLISECOND_NS)
     return {row["name"]: Ownership(row["environments"], row["team"] or None) for row in rows}
 
 

@@ -37,7 +37,7 @@ async def find_later_periods(reader: Reader, time_range: TimeRange) -> LaterPeri
         return NO_PERIODS
     first, last = (time // MINUTE_NS * MINUTE_NS // SECOND_NS for time in (time_range.start, time_range.end))
     # Most tenants have no long spans, and the embedded engine knows that without a statement.
-    if reader.store.is_embedded and (await reader.rows_until_write(["long_spans"], _LAST_MINUTE))[0]["start"] < last:
+    if reader.store.is_embedded and (await reader.cached_rows(["long_spans"], _LAST_MINUTE))[0]["start"] < last:
         return NO_PERIODS
     minutes = sorted(row["start"] * SECOND_NS for row in await reader.rows(_LATER_MINUTES, first=first, last=last))
     periods: list[TimeRange] = []

@@ -9,54 +9,34 @@ from __future__ import annotations
 import math
 import time
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable, Hashable
+from collections.abc import Awaitable, Callable, Hashable, Sequence
 from dataclasses import dataclass
-from typing import Generic, Protocol, TypeVar
+from typing import Any, TypeVar, cast
 
-import numpy as np
 from spanhouse_runtime.resources import own_resources
+from spanhouse_runtime.units import MINUTE_NS
+from spanhouse_storage import Store
 
 _MAX_BYTES = own_resources().scale(64 << 20, full_memory=2 << 30)
 _BYTES_PER_CHARACTER = 6  # of small values in memory, compared with their text
 ENTRY_OVERHEAD = 1024
 """Bytes that an entry takes in addition to its data."""
 
-
-class Sized(Protocol):
-    """A value that reports its size in memory."""
-
-    @property
-    def nbytes(self) -> int:
-        """Size in bytes."""
-
-
-V = TypeVar("V", bound=Sized)
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
-class CachedValue(Generic[T]):
-    """An array, or a small value that does not report its size."""
-
-    value: T
-
-    @property
-    def nbytes(self) -> int:
-        return self.value.nbytes if isinstance(self.value, np.ndarray) else _BYTES_PER_CHARACTER * len(repr(self.value))
-
-
-@dataclass(frozen=True, slots=True)
 class _Entry:
-    value: Sized
+    value: Any
     version: Hashable
     expiry: float
+    size: int
 
 
 class QueryCache:
     """Cache of query results with a limited size in bytes. The least recently used entries are removed first.
 
-    The key must contain all arguments of the query. The key or the entry's version must change with the stored data.
-    Queries use the cache through a TenantCache.
+    Queries use the cache through a TenantCache. A large value should report its size as `nbytes`.
     """
 
     def __init__(self, max_bytes: int = _MAX_BYTES, clock: Callable[[], float] = time.monotonic) -> None:
@@ -65,27 +45,15 @@ class QueryCache:
         self._bytes = 0
         self._entries: OrderedDict[Hashable, _Entry] = OrderedDict()
 
-    async def get_or_load(
-        self, key: Hashable, value_type: type[V], load: Callable[[], Awaitable[V]], lag: float = 0
-    ) -> V:
-        """Return the cached value of a key. If there is none, call `load` and cache the result."""
-        value = self.get(key, value_type)
-        if value is None:
-            value = await load()
-            self.put(key, value, lag=lag)
-        return value
-
-    def get(self, key: Hashable, value_type: type[V], version: Hashable = None) -> V | None:
-        """Return the cached value of a key, or None if there is no value of this type and version."""
+    def find(self, key: Hashable, version: Hashable = None) -> _Entry | None:
+        """Return the entry of a key, unless it has another version or has expired."""
         entry = self._entries.get(key)
-        if entry is None or not isinstance(entry.value, value_type):
-            return None
-        if entry.version != version or entry.expiry <= self._clock():
+        if entry is None or entry.version != version or entry.expiry <= self._clock():
             return None
         self._entries.move_to_end(key)
-        return entry.value
+        return entry
 
-    def put(self, key: Hashable, value: Sized, version: Hashable = None, lag: float = 0) -> None:
+    def put(self, key: Hashable, value: object, version: Hashable = None, lag: float = 0) -> None:
         """Cache a value instead of the key's earlier one, unless it is larger than the whole cache.
 
         lag: seconds for which a replica may lack the data of a version that another replica has shown. A value that
@@ -96,44 +64,62 @@ class QueryCache:
             return
         now, old = self._clock(), self._entries.pop(key, None)
         if old is not None:
-            self._bytes -= _entry_size(key, old.value)
+            self._bytes -= old.size
         complete_from = old.expiry if old is not None and old.version == version else now + lag
-        self._entries[key] = _Entry(value, version, complete_from if now < complete_from else math.inf)
+        self._entries[key] = _Entry(value, version, complete_from if now < complete_from else math.inf, size)
         self._bytes += size
         while self._bytes > self._max_bytes:
-            oldest_key, oldest = self._entries.popitem(last=False)
-            self._bytes -= _entry_size(oldest_key, oldest.value)
+            _, oldest = self._entries.popitem(last=False)
+            self._bytes -= oldest.size
 
 
 @dataclass(frozen=True, slots=True)
 class TenantCache:
-    """The entries of one tenant in a QueryCache, whose methods it has. It adds the scope to each key, and the lag.
+    """The entries of one tenant in a QueryCache, for one request. Callers must not change cached values.
 
-    scope: the tenant, and whatever else all its entries depend on.
+    A key must contain all arguments of its query. `get` and `put` are for what `read` cannot do: batches, results that
+    build on earlier ones, and results that are cached only if they are complete.
+
+    scope: the tenant, and whatever else all its entries depend on. now: in unix nanoseconds. lag: see `QueryCache.put`.
     """
 
     shared: QueryCache
+    store: Store
     scope: Hashable
+    now: int
     lag: float = 0
 
-    async def get_or_load(self, key: Hashable, value_type: type[V], load: Callable[[], Awaitable[V]]) -> V:
-        return await self.shared.get_or_load((self.scope, key), value_type, load, self.lag)
+    async def read(
+        self, key: Hashable, load: Callable[[], Awaitable[T]], *, tables: Sequence[str] = (), version: Hashable = None
+    ) -> T:
+        """Return the cached result of `load`, or call it. It is always called if the version is unknown.
 
-    async def get_or_read(self, key: Hashable, version: Hashable, read: Callable[[], Awaitable[T]]) -> T:
-        """Return a version of a value that fits into a CachedValue. If it is not cached, call `read`."""
-        cached: CachedValue[T] | None = self.get(key, CachedValue, version)
-        if cached is None:
-            cached = CachedValue(await read())
-            self.put(key, cached, version)
-        return cached.value
+        tables: those that `load` reads. The result then lasts at most until the end of the minute, because rows expire
+        without a write.
+        version: a value that changes with the data. The default is the write count of `tables`, which a server lacks.
+        """
+        if version is None and tables:
+            version = self.store.write_count(*tables)
+        if version is None:
+            return await load()
+        if tables:
+            version = version, self.now // MINUTE_NS
+        if entry := self.shared.find((self.scope, key), version):
+            return cast(T, entry.value)
+        value = await load()
+        self.put(key, value, version)
+        return value
 
-    def get(self, key: Hashable, value_type: type[V], version: Hashable = None) -> V | None:
-        return self.shared.get((self.scope, key), value_type, version)
+    def get(self, key: Hashable, value_type: type[T], version: Hashable = None) -> T | None:
+        """Return the cached value of a key, or None if there is no value of this type and version."""
+        entry = self.shared.find((self.scope, key), version)
+        return entry.value if entry and isinstance(entry.value, value_type) else None
 
-    def put(self, key: Hashable, value: Sized, version: Hashable = None) -> None:
+    def put(self, key: Hashable, value: object, version: Hashable = None) -> None:
         self.shared.put((self.scope, key), value, version, self.lag)
 
 
-def _entry_size(key: Hashable, value: Sized) -> int:
+def _entry_size(key: Hashable, value: Any) -> int:
+    size: int = value.nbytes if hasattr(value, "nbytes") else _BYTES_PER_CHARACTER * len(repr(value))
     # Keys count too: they may contain long names that clients sent.
-    return value.nbytes + ENTRY_OVERHEAD + 4 * len(repr(key))
+    return size + ENTRY_OVERHEAD + 4 * len(repr(key))

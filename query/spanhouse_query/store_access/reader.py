@@ -5,17 +5,19 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from opentelemetry import trace
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import QueryPool, Store
+from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
 from spanhouse_storage.engine import Settings
 
 from spanhouse_query.store_access.damage import DamagedData, summarize_damage
 from spanhouse_query.store_access.free_memory import require_memory
-from spanhouse_query.store_access.query_cache import CachedValue, QueryCache
+from spanhouse_query.store_access.query_cache import QueryCache, TenantCache
 from spanhouse_query.store_access.tiers import TierName
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 from spanhouse_query.tracer import tracer
@@ -153,7 +155,7 @@ class Reader:
     now: time of the request, in nanoseconds since 1970.
     points_start: time before which metric points may be deleted, in milliseconds since 1970.
     spans_start: time before which spans may be deleted, in nanoseconds since 1970.
-    pool: the database clients to use instead of `store.queries`. cache: for `rows_until_write`.
+    pool: the database clients to use instead of `store.queries`. cache: the results of earlier requests.
     time_range: of the request, for `find_damage`.
     """
 
@@ -169,9 +171,9 @@ class Reader:
         cache: QueryCache | None = None,
     ) -> None:
         self.store = store
-        self.deletions = store.deletions  # so that a running request cannot cache deleted data for later ones
+        self._deletions = store.deletions  # so that a running request cannot cache deleted data for later ones
         self._pool = pool
-        self._cache = cache
+        self._cache = cache or QueryCache()
         self.tenant = tenant
         self.now = now
         self.points_start = points_start
@@ -188,6 +190,14 @@ class Reader:
         return self._pool or self.store.queries
 
     @property
+    def cache(self) -> TenantCache:
+        store = self.store
+        lag = MAX_REPLICA_DELAY if store.layout.is_cluster else 0
+        # `promote` changes the engine, and then adds old rows that no version of an entry reflects.
+        scope = self.tenant, store.inserter, store.history_since, self._deletions
+        return TenantCache(self._cache, store, scope, self.now, lag)
+
+    @property
     def size_cutoff(self) -> int:
         """The time before which `max_data_size` has deleted spans and logs, in nanoseconds since 1970, or 0."""
         return self.store.size_cutoff * 10**9
@@ -201,20 +211,9 @@ class Reader:
         """Run a query with bound parameters and return its rows."""
         return await self._rows(sql, {"tenant": self.tenant, **(parameters or {}), **more}, self.tenant)
 
-    async def rows_until_write(self, tables: Sequence[str], sql: str, **parameters: Any) -> list[dict[str, Any]]:
-        """Run a query of some tables, unless its rows are cached and nothing was written to these tables since.
-
-        The caller must not change the rows. On a server the query always runs, because other processes write too.
-        """
-        writes = self.store.write_count(*tables)
-        if writes is None or self._cache is None:
-            return await self.rows(sql, parameters)
-        key = "rows", self.tenant, sql, repr(parameters)
-        cached: CachedValue[list[dict[str, Any]]] | None = self._cache.get(key, CachedValue, writes)
-        if cached is None:
-            cached = CachedValue(await self.rows(sql, parameters))
-            self._cache.put(key, cached, writes)
-        return cached.value
+    async def cached_rows(self, tables: Sequence[str], sql: str, **parameters: Any) -> list[dict[str, Any]]:
+        """Run a query of some tables through `TenantCache.read`, with the statement as the key."""
+        return await self.cache.read((sql, repr(parameters)), partial(self.rows, sql, parameters), tables=tables)
 
     async def few_rows(self, sql: str, parameters: Mapping[str, Any]) -> list[dict[str, Any]]:
         """Run a query like `rows`, with the settings SMALL_READ."""
@@ -265,15 +264,19 @@ class Reader:
         resources: the table with the senders of this data.
         """
         if resources not in self._newest:
-            (row,) = await self.rows_until_write([resources], _NEWEST_SQL % resources)
+            (row,) = await self.cached_rows([resources], _NEWEST_SQL % resources)
             self._newest[resources] = int(row["newest"])
         return self._newest[resources]
 
     async def fetch_node_names(self) -> NodeNames:
         """Return the names of all services and databases. The query also fetches the time that `freshness` returns."""
-        (row,) = await self.rows(_NODE_NAMES_SQL)
-        self._newest.setdefault("resources", int(row["newest"]))
-        return NodeNames(frozenset(row["services"]), frozenset(row["databases"]))
+
+        async def load() -> NodeNames:
+            (row,) = await self.rows(_NODE_NAMES_SQL)
+            self._newest.setdefault("resources", int(row["newest"]))
+            return NodeNames(frozenset(row["services"]), frozenset(row["databases"]))
+
+        return await self.cache.read("node names", load, tables=["red_1d", "database_names"])
 
     async def meta(
         self, *, truncated: bool = False, tiers: Sequence[TierName] = (), resources: str = "resources", **others: Any

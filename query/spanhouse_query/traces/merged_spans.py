@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import dataclass
+from functools import partial
 from operator import attrgetter
 
 from anyio import to_thread
@@ -20,12 +20,6 @@ MAX_MERGED_SPANS = 10_000
 """Merging needs all spans in memory, so more spans are returned as they are stored."""
 
 SHARED_IDS_SQL = f"SELECT {HAS_SHARED_IDS} AS has_shared_ids FROM %s PREWHERE %s"
-
-
-@dataclass(frozen=True, slots=True)
-class _CachedCheck:
-    has_shared_ids: bool
-    nbytes: int
 
 
 async def read_spans(
@@ -44,15 +38,10 @@ async def needs_merging(context: RequestContext, extent: TraceExtent) -> bool:
     """Return whether the spans of some traces can only be read together."""
     if not 1 < extent.spans <= MAX_MERGED_SPANS:
         return False
-    key = "shared ids", *extent.sizes.items()
-    check = context.cache.get(key, _CachedCheck)
-    if check is None:
-        (row,) = await context.reader.rows(
-            extent.with_copies(SHARED_IDS_SQL % (extent.table, extent.where)), extent.parameters
-        )
-        check = _CachedCheck(bool(row["has_shared_ids"]), 200 * len(key))
-        context.cache.put(key, check)
-    return check.has_shared_ids
+    sql = extent.with_copies(SHARED_IDS_SQL % (extent.table, extent.where))
+    load = partial(context.reader.rows, sql, extent.parameters)
+    (row,) = await context.cache.read(("shared ids", *extent.sizes), load, version=tuple(extent.sizes.values()))
+    return bool(row["has_shared_ids"])
 
 
 def _is_in_range(span: StoredSpan, span_range: SpanRange) -> bool:

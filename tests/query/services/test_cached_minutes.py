@@ -108,4 +108,4 @@ def test_refresh_reuses_the_owners_of_services(service, tenant, monkeypatch):
     for _ in range(4):
         service.get(SERVICES, {"from": "now-10m", "compare": "true"}, tenant=tenant)
 
-    assert len([key for key in keys if OWNERSHIP_SQL in key]) <= 2  # a minute may end meanwhile
+    assert 1 <= len([key for _, key in keys if key[0] == OWNERSHIP_SQL]) <= 2  # a minute may end meanwhile

@@ -1,14 +1,20 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from types import SimpleNamespace
 
 import pytest
 from spanhouse_query.store_access.query_cache import ENTRY_OVERHEAD, QueryCache, TenantCache
+from spanhouse_runtime.units import SECOND_NS
 
 
 @dataclass
 class Value:
     nbytes: int
+
+
+def of_tenant(cache, *, writes=None, second=0, lag=0):
+    return TenantCache(cache, SimpleNamespace(write_count=lambda *_: writes), "tenant", second * SECOND_NS, lag)
 
 
 async def loaded_keys(cache, keys, size=100_000):
@@ -20,7 +26,7 @@ async def loaded_keys(cache, keys, size=100_000):
             loaded.append(key)
             return Value(size)
 
-        assert (await cache.get_or_load(key, Value, load)).nbytes == size
+        assert (await of_tenant(cache).read(key, load, version=1)).nbytes == size
     return loaded
 
 
@@ -51,8 +57,40 @@ async def test_empty_values_are_evicted_too():
     assert await loaded_keys(cache, [0, 99], size=0) == [0]
 
 
+@pytest.mark.anyio
+@pytest.mark.parametrize(
+    ("arguments", "writes", "expected"),
+    [
+        ({"tables": ["spans"]}, [0, 0, 1, 1], [0, 59, 60]),
+        ({"tables": ["spans"]}, [None] * 4, [0, 30, 59, 60]),
+        ({"tables": ["spans"], "version": 0}, [0, 1, None, None], [0, 60]),
+        ({"version": 0}, [0, 1, 2, 3], [0]),
+        ({}, [0] * 4, [0, 30, 59, 60]),
+    ],
+    ids=["write counts", "server", "version of tables", "only a version", "unknown version"],
+)
+async def test_read_loads_when_the_data_may_have_changed(arguments, writes, expected):
+    cache, loads = QueryCache(), []
+    for second, count in zip([0, 30, 59, 60], writes, strict=True):
+
+        async def load(second=second):
+            loads.append(second)
+
+        await of_tenant(cache, writes=count, second=second).read("key", load, **arguments)
+
+    assert loads == expected
+
+
+def test_size_of_a_plain_value_is_estimated():
+    cache = of_tenant(QueryCache(20_000))
+    cache.put("short", ["name"])
+    cache.put("long", ["name" * 5000])
+
+    assert (cache.get("short", list), cache.get("long", list)) == (["name"], None)
+
+
 def test_value_of_another_version_is_not_returned():
-    cache = QueryCache()
+    cache = of_tenant(QueryCache())
     cache.put("key", Value(1), version=1)
 
     assert (cache.get("key", Value, 1), cache.get("key", Value, 2)) == (Value(1), None)
@@ -60,7 +98,7 @@ def test_value_of_another_version_is_not_returned():
 
 def test_value_that_a_lagging_replica_may_have_returned_is_loaded_once_more():
     now = 0
-    cache, loads = TenantCache(QueryCache(clock=lambda: now), "tenant", lag=30), []
+    cache, loads = of_tenant(QueryCache(clock=lambda: now), lag=30), []
     for now, version in [(0, 1), (29, 1), (30, 1), (999, 1), (1000, 2), (2000, 3), (2029, 3), (2030, 3), (9999, 3)]:
         if cache.get("key", Value, version) is None:
             loads.append(now)

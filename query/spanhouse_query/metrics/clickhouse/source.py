@@ -21,7 +21,7 @@ from spanhouse_query.metrics.series.metric import CatalogueEntry, Metric
 from spanhouse_query.metrics.series.raw_samples import split_histogram_series, split_series
 from spanhouse_query.metrics.series.selector import Selector
 from spanhouse_query.metrics.series.source import Exemplar, Grouping, RawSeries, Selection, Series, WindowQuery
-from spanhouse_query.store_access.query_cache import QueryCache, TenantCache
+from spanhouse_query.store_access.query_cache import TenantCache
 from spanhouse_query.store_access.reader import Reader
 
 _MAX_SERIES = 1_000_000
@@ -56,7 +56,7 @@ class StoredMetrics:
     async def select(self, selector: Selector, start: int, end: int) -> Selection:
         seen_from = start - MAX_CLOCK_SKEW
         versions = await self._read_versions(selector, seen_from) if self._parts is None else {}
-        cache = self._cache or TenantCache(QueryCache(), self._reader.tenant)
+        cache = self._cache or self._reader.cache
         search = SeriesSearch(self._reader, cache, seen_from, _MAX_SERIES, versions)
         return await select_series(search, selector, self._parts or list(named_parts(versions)))
 

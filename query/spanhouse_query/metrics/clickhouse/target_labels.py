@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE
 from spanhouse_query.store_access.query_cache import TenantCache
@@ -65,15 +64,6 @@ def replica_labels(resource: Mapping[str, str], replicated_jobs: frozenset[str])
     return {"instance": instance} if instance else {}
 
 
-@dataclass(frozen=True, slots=True)
-class _Jobs:
-    names: frozenset[str]
-
-    @property
-    def nbytes(self) -> int:
-        return sum(map(len, self.names)) + 100 * len(self.names)
-
-
 async def find_replicated_jobs(reader: Reader, cache: TenantCache) -> frozenset[str]:
     """Return the jobs that have ever had several active processes without an instance ID at the same time.
 
@@ -81,11 +71,10 @@ async def find_replicated_jobs(reader: Reader, cache: TenantCache) -> frozenset[
     of a query, so that all selectors of an expression have the same labels.
     """
 
-    async def read() -> _Jobs:
-        return _Jobs(frozenset(row["job"] for row in await reader.rows(_REPLICATED_JOBS)))
+    async def load() -> frozenset[str]:
+        return frozenset(row["job"] for row in await reader.rows(_REPLICATED_JOBS))
 
-    key = "replicated jobs", reader.now // _CACHE_NANOSECONDS
-    return (await cache.get_or_load(key, _Jobs, read)).names
+    return await cache.read("replicated jobs", load, version=reader.now // _CACHE_NANOSECONDS)
 
 
 def _job(resource: Mapping[str, str]) -> str:

@@ -123,7 +123,7 @@ async def rolled_up_until(reader: Reader, window: int, after: int, until: int) -
         "after": max(after, reader.points_start + _NOT_REPEATED),
         "until": until,
     }
-    (row,) = await reader.rows_until_write(["metric_arrivals", "metric_rolled"], _FIRST_MISSING_WINDOW, **parameters)
+    (row,) = await reader.cached_rows(["metric_arrivals", "metric_rolled"], _FIRST_MISSING_WINDOW, **parameters)
     first: int = row["first"]
     return min(until, max(after, first * 1000 - window)) if first else until
 

@@ -65,7 +65,7 @@ class SpanMetrics:
         for signal in signals:
             table = SEEN_TABLES[signal]
             sql = f"SELECT {_SEEN_COLUMNS[signal]} FROM {table} WHERE tenant = {{tenant:String}}"
-            (row,) = await self._context.reader.rows_until_write([table], sql)
+            (row,) = await self._context.reader.cached_rows([table], sql)
             families = {metric.family: metric for metric in SPAN_METRICS.values() if metric.signal == signal}
             entries += [
                 CatalogueEntry(metric.metric, family, metric.help, 0, row["first"], row["last"])
