@@ -32,7 +32,7 @@ class InProcess:
     def __init__(self, store: Store, settings: Settings, data: DataDirectory | None) -> None:
         self._access = AccessControl(store, access_config(settings))
         operations = Operations(store, QueryConfig(retention=retention(settings)), self._access)
-        endpoints = bind(maintenance_api.ENDPOINTS, Maintenance(settings, store, operations.cache, data))
+        endpoints = bind(maintenance_api.ENDPOINTS, Maintenance(settings, store, data))
         self._app = assemble_app(operations, Process(CollectorRegistry()), endpoints)
 
     def request(

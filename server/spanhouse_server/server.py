@@ -340,7 +340,7 @@ class Server:
         if collector is not None:
             endpoints += bind(test_trace.ENDPOINTS, test_trace.ExampleTraces(collector))
         data = self._data_directory if collector else None
-        maintenance = Maintenance(self._settings, self._store, operations.cache, data, collector)
+        maintenance = Maintenance(self._settings, self._store, data, collector)
         self._stack.push_async_callback(maintenance.stop)
         maintenance.settings_readers.append(self._monitors.reread_checks)
         if self._alerting is not None:

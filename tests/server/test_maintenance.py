@@ -18,7 +18,7 @@ class Result(BaseModel):
 
 @pytest.fixture
 def maintenance():
-    return Maintenance(settings=None, store=None, cache=None)
+    return Maintenance(settings=None, store=None)
 
 
 async def read_events(response):

@@ -16,7 +16,6 @@ from spanhouse_access.errors import Forbidden
 from spanhouse_collector import Collector
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import Problem, conflict, problem_from_error
-from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_storage import DataDirectory, Store, StoreError, StoreUnavailable
 from spanhouse_storage.backup.archive import BackupError
 from starlette.responses import Response, StreamingResponse
@@ -48,13 +47,11 @@ class Maintenance:
         self,
         settings: Settings,
         store: Store,
-        cache: QueryCache,
         data: DataDirectory | None = None,
         collector: Collector | None = None,
     ) -> None:
         self.settings = settings
         self.store = store
-        self.cache = cache
         self.data = data
         self.collector = collector
         self.settings_readers: list[Callable[[], Awaitable[None]]] = []
