@@ -1,13 +1,13 @@
-import time
 from contextlib import asynccontextmanager
 
 import anyio
 import pytest
 from spanhouse_calls.matching import BYTES_PER_SPAN, Matching
 
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SERVER, request, segment, span
 
-MINUTE = int(time.time()) // 60 * 60 - 600
+MINUTE = NOW // 10**9 // 60 * 60 - 600
 
 
 @pytest.fixture(scope="module")

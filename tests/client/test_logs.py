@@ -16,7 +16,6 @@ from tests.support.logs import ERROR, INFO, logs_request, record
 from tests.support.polling import eventually
 from tests.support.spans import SECOND, span
 
-START = (time.time_ns() // SECOND - 60) * SECOND
 CALL = span()
 HOSTILE = "a\x1b[2J\x9b\u202e\rb\n2026-01-01T00:00:00.000Z INFO  forged"
 
@@ -32,10 +31,15 @@ def send(running, tenant, *records):
 
 
 @pytest.fixture(scope="module")
-def spanhouse(running):
-    lines = [record(f"line {n}", at=START + n * 10**6, severity=INFO, attributes={"n": n}) for n in range(5)]
+def start():
+    return (time.time_ns() // SECOND - 60) * SECOND
+
+
+@pytest.fixture(scope="module")
+def spanhouse(running, start):
+    lines = [record(f"line {n}", at=start + n * 10**6, severity=INFO, attributes={"n": n}) for n in range(5)]
     send(
-        running, "logs", *lines, record(HOSTILE, at=START + SECOND, severity=ERROR, span=CALL, attributes={"\a": "\b"})
+        running, "logs", *lines, record(HOSTILE, at=start + SECOND, severity=ERROR, span=CALL, attributes={"\a": "\b"})
     )
     return Spanhouse(running.url, tenant="logs")
 
@@ -54,10 +58,10 @@ def test_client_reads_pages_and_counts(spanhouse, monkeypatch):
     assert [(group["value"], group["total"]) for group in counts] == [("info", 5), ("error", 1)]
 
 
-def test_command_prints_the_newest_records_in_order(run, monkeypatch):
+def test_command_prints_the_newest_records_in_order(run, start, monkeypatch):
     monkeypatch.setattr(command, "_MAX_PAGE_SIZE", 1)
     result = run("--limit=2", "--service=web", "n", ">", "0")
-    second = format_time(START)[:-1]
+    second = format_time(start)[:-1]
     assert result.stdout.splitlines() == [f"{second}.00{n}Z INFO  web  line {n}  n={n}" for n in (3, 4)]
     assert "More than 2 records match" in result.stderr
 
@@ -73,8 +77,8 @@ def test_control_characters_stay_text(run):
     assert (json.loads(document)["body"], document.rstrip().isprintable()) == (HOSTILE, True)
 
 
-def test_follow_prints_each_record_once(running, run, monkeypatch):
-    steps = [lambda: send(running, "follow", record("old", at=START), record("new")), lambda: None]
+def test_follow_prints_each_record_once(running, run, start, monkeypatch):
+    steps = [lambda: send(running, "follow", record("old", at=start), record("new")), lambda: None]
 
     def wait(_):
         if not steps:

@@ -36,10 +36,10 @@ from spanhouse_collector.validation.request import validate_request
 from spanhouse_storage import Store, StoreUnavailable
 
 from tests.collector.fault_injection import fail_calls
+from tests.support.clock import NOW
 from tests.support.metrics import NOT_RECORDED, gauge, metrics_request, number
 from tests.support.spans import key_values
 
-NOW = time.time_ns()
 HOUR, DAY = 3_600 * 10**9, 86_400 * 10**9
 # At some distance to the limits, because the collector's clock goes on during the test.
 TIMES = (0, NOW - 31 * DAY, NOW - 29 * DAY, NOW, NOW + HOUR // 2, NOW + 2 * DAY, 2**64 - 1)

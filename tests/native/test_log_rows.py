@@ -5,7 +5,6 @@ import json
 import random
 import re
 import secrets
-import time
 from collections import Counter
 from contextlib import suppress
 
@@ -28,13 +27,14 @@ from tests.storage.log_examples import (
     STRUCTURED,
     TRACE_ID,
 )
+from tests.support.clock import NOW
 from tests.support.effort import IS_FUZZING, examples
 from tests.support.logs import logs_request, logs_segment, record
 from tests.support.spans import SECOND, key_values
 
 spanhouse_native = pytest.importorskip("spanhouse_native")
 
-NOW, DAY = time.time_ns(), 86_400 * SECOND
+DAY = 86_400 * SECOND
 TABLES = [
     "logs",
     "log_counts_1m FINAL",

@@ -1,7 +1,6 @@
 """Native blocks and materialized views store the same rows for metrics."""
 
 import math
-import time
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -14,12 +13,13 @@ from spanhouse_storage.embedded import EmbeddedEngine
 
 from tests.native.metric_requests import complete_request
 from tests.native.metric_tables import assert_both_ways_store_the_same, create_tenants
+from tests.support import clock
 from tests.support.effort import IS_RELEASE
 from tests.support.metrics import counter, gauge, metrics_request, metrics_segment, number
 from tests.support.spans import MILLISECOND, SECOND
 
 HOUR = 3600 * SECOND
-NOW = time.time_ns() // HOUR * HOUR
+NOW = clock.NOW // HOUR * HOUR
 ROWS = {
     "metric_numbers": 3,
     "metric_histograms": 2,

@@ -1,23 +1,25 @@
 from __future__ import annotations
 
-import pytest
-from prometheus_client import CollectorRegistry
-from spanhouse_query import create_app
-from starlette.testclient import TestClient
+import time
 
-from tests.query.service import Service, fresh_tenant
-from tests.support.clock import current_time
+import pytest
+
+from tests.query.service import fresh_tenant, running_service
+from tests.support.clock import using_clock
 
 
 @pytest.fixture(scope="module")
 def service(tmp_path_factory, open_shared_store):
     """Run the query service on an embedded store. Tests of a module share it, each with its own tenant."""
-    folder = tmp_path_factory.mktemp("query")
-    with (
-        open_shared_store() as store,
-        TestClient(create_app(store, registry=CollectorRegistry(), clock=current_time)) as client,
-    ):
-        yield Service(store, client, folder)
+    with open_shared_store() as store, running_service(store, tmp_path_factory.mktemp("query")) as service:
+        yield service
+
+
+@pytest.fixture(scope="module")
+def real_clock(service):
+    """Give `service` and new data the machine's time, for a module that depends on that of ClickHouse or a rollup."""
+    with using_clock(time.time_ns):
+        yield
 
 
 @pytest.fixture(scope="module")

@@ -1,7 +1,13 @@
 from __future__ import annotations
 
 import secrets
+from contextlib import contextmanager
 
+from prometheus_client import CollectorRegistry
+from spanhouse_query import create_app
+from starlette.testclient import TestClient
+
+from tests.support.clock import current_time, simulated_clock, using_clock
 from tests.support.spans import frame
 
 
@@ -33,6 +39,14 @@ class Service:
         response = self.response(path, parameters, tenant=tenant)
         assert response.status_code == 200, response.text
         return response.json()
+
+
+@contextmanager
+def running_service(store, folder, **options):
+    """Run the query service with a clock that starts at NOW, which also dates new data. options: for `create_app`."""
+    app = create_app(store, registry=CollectorRegistry(), clock=current_time, **options)
+    with using_clock(simulated_clock()), TestClient(app) as client:
+        yield Service(store, client, folder)
 
 
 def fresh_tenant():

@@ -1,6 +1,5 @@
 """Each fault of an instrumentation has its finding, and similar traces without a fault have none."""
 
-import time
 import uuid
 from functools import partial
 
@@ -8,9 +7,10 @@ import pytest
 from spanhouse_query.instrumentation import sample
 from spanhouse_query.traces import sample_plan as plan
 
+from tests.support.clock import NOW, current_time
 from tests.support.spans import CLIENT, INTERNAL, MILLISECOND, SECOND, SERVER, key_values, request, span
 
-START = (time.time_ns() // (60 * SECOND) - 30) * 60 * SECOND
+START = (NOW // (60 * SECOND) - 30) * 60 * SECOND
 RANGE = {"from": START, "to": START + 600 * SECOND}
 RESOURCE = {"service.version": "1", "deployment.environment": "test"}
 LOST = b"\1" * 8
@@ -195,7 +195,7 @@ def test_spans_from_views_have_findings(examine):
 
 
 def test_spans_in_flight_are_not_missing(examine):
-    now = (time.time_ns() - START) // MILLISECOND
+    now = (current_time() - START) // MILLISECOND
 
     def recent(t):
         at = now - t.number * 10_000

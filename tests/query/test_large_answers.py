@@ -1,10 +1,9 @@
-import time
-
 import pytest
 from spanhouse_query.traces import otlp_json
 
 from tests.query.metrics.ingest import feed
 from tests.query.service import fresh_tenant
+from tests.support.clock import current_time
 from tests.support.loop_work import calls_per_callback
 from tests.support.metrics import gauge, number
 from tests.support.spans import request, span
@@ -16,7 +15,7 @@ LONG, WIDE = "1a" * 16, "2b" * 16
 @pytest.fixture(scope="module")
 def large(service):
     """Store a trace with many spans, one with many attributes, and a metric with many series."""
-    tenant, now = fresh_tenant(), time.time_ns()
+    tenant, now = fresh_tenant(), current_time()
     attributes = {f"field.{index}": index for index in range(100)}
     spans = [span("row", trace_id=bytes.fromhex(LONG), start=now + index) for index in range(ITEMS)]
     spans += [span("form", trace_id=bytes.fromhex(WIDE), start=now, attributes=attributes) for _ in range(90)]

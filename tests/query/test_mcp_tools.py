@@ -1,6 +1,5 @@
 """Limits and failures of the tools. tests/system/test_mcp.py tests them through the official client."""
 
-import time
 from itertools import count
 
 import pytest
@@ -20,7 +19,7 @@ from starlette.testclient import TestClient
 
 from tests.query.metrics.ingest import feed
 from tests.query.service import Service
-from tests.support.clock import current_time, using_clock
+from tests.support.clock import current_time, simulated_clock, using_clock
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
@@ -35,7 +34,7 @@ def registry():
 
 @pytest.fixture(scope="module")
 def service(tmp_path_factory, open_shared_store, registry):
-    with open_shared_store() as store:
+    with open_shared_store() as store, using_clock(simulated_clock()):
         access = AccessControl(store, AccessConfig(), registry)
         operations = Operations(store, QueryConfig(), access, clock=current_time)
         with TestClient(assemble_app(operations, Process(registry), bind(ENDPOINTS, operations))) as client:
@@ -54,7 +53,7 @@ def call(service, tenant):
 
 @pytest.fixture
 def start():
-    return time.time_ns() - 120 * SECOND
+    return current_time() - 120 * SECOND
 
 
 def test_failed_query_counts_in_the_metrics(call, registry, monkeypatch):

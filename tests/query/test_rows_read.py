@@ -1,16 +1,15 @@
 """The cost of a request depends on its tenant and time range, not on other stored spans and log records."""
 
-import time
 from functools import partial
 
 import pytest
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
 OTHER_SPANS = 20_000
-NOW = time.time_ns()
 # Logs are sorted by five minutes, so the rows that a window reads depend on where it begins within them.
 EARLIER = (NOW // (300 * SECOND) * 300 - 7200) * SECOND
 TRACE_ID = bytes(range(16))
@@ -39,14 +38,15 @@ def feed(request, service):
 
 @pytest.fixture(scope="module")
 def tenant(service, feed):
-    """Store a call, and many spans of an earlier time and of another tenant, each in a part of its own."""
+    """Store a call, and many spans of an earlier hour, an earlier day and another tenant, each in its own part."""
     tenant = fresh_tenant()
     service.store.command("SYSTEM STOP MERGES")
     client = span("call", trace_id=TRACE_ID, kind=CLIENT, start=NOW - 60 * SECOND)
     server = span("GET", parent=client, kind=SERVER, start=NOW - 60 * SECOND, error=True)
     server.events.add(name="exception")
     feed([request({"web": [client], "cart": [server]})], tenant=tenant)
-    for owner, start in ((tenant, NOW - 7200 * SECOND), (fresh_tenant(), NOW - 60 * SECOND)):
+    for owner, age in ((tenant, 7200), (tenant, 86_400), (fresh_tenant(), 60)):
+        start = NOW - age * SECOND
         root = span("other", start=start)
         feed([request({"web": [span(parent=root, start=start) for _ in range(OTHER_SPANS)]})], tenant=owner)
     return tenant

@@ -3,19 +3,19 @@
 import math
 import secrets
 import struct
-import time
 
 import cramjam
 import pytest
 from spanhouse_runtime.varint import encode_field, encode_varint
 
 from benchmarks.workloads.remote_write import HEADERS, compress, encode_label, encode_series
+from tests.support.clock import NOW
 from tests.support.command import running_server
 from tests.support.polling import eventually
 
 PATH = "/v1/prometheus/write"
 API = "/prometheus/api/v1"
-START = (int(time.time()) - 60) * 1000
+START = (NOW // 10**9 - 60) * 1000
 SAMPLES = [(START, 1)]
 UP = encode_series({"__name__": "up", "job": "node"}, SAMPLES)
 BAD = {"__name__": "bad"}

@@ -1,21 +1,17 @@
 """Queries while the data of the shards differs. `make test-shards` runs the other tests of queries on shards."""
 
-import time
 from itertools import count
 
 import pytest
-from prometheus_client import CollectorRegistry
-from spanhouse_query import create_app
 from spanhouse_storage import METRICS, TRACES
-from starlette.testclient import TestClient
 
-from tests.query.service import Service
+from tests.query.service import running_service
+from tests.support.clock import NOW
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
 from tests.support.native import require_native
 from tests.support.shard_servers import DATABASE, SHARD_DATABASE
 from tests.support.spans import CLIENT, SECOND, SERVER, request, segment, span
 
-NOW = time.time_ns()
 RANGE = {"from": NOW - 300 * SECOND, "to": NOW + 300 * SECOND}
 RELATED = {**RANGE, "q": "{kind = client} >> {kind = server}"}
 _tokens = count()
@@ -24,8 +20,8 @@ _tokens = count()
 @pytest.fixture
 def service(shards, tmp_path):
     require_native()
-    with shards.open() as store, TestClient(create_app(store, registry=CollectorRegistry())) as client:
-        yield Service(store, client, tmp_path)
+    with shards.open() as store, running_service(store, tmp_path) as service:
+        yield service
 
 
 def convert(service, data, signal=TRACES, shards=2):

@@ -1,7 +1,5 @@
 """Queries from the documentation of the OpenTelemetry Collector's ClickHouse exporter, and those of Grafana."""
 
-import time
-
 import pytest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import (
     Exemplar,
@@ -11,6 +9,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import (
 )
 from spanhouse_storage import METRICS
 
+from tests.support import clock
 from tests.support.metrics import (
     counter,
     exponential_histogram,
@@ -23,7 +22,7 @@ from tests.support.metrics import (
 )
 from tests.support.spans import CLIENT, SECOND, SERVER, key_values, request, segment, span
 
-NOW = time.time_ns() // SECOND * SECOND
+NOW = clock.NOW // SECOND * SECOND
 TRACE = "0102030405060708090a0b0c0d0e0f10"
 TRACE_QUERY = """
 WITH
@@ -109,7 +108,7 @@ def test_spans_are_selected_by_attributes_status_and_kind(store, condition):
     rows = store.rows(
         f"""
         SELECT SpanName, toString(Events.Name) AS events, toString(Links.TraceId) AS links FROM otel_traces
-        WHERE ServiceName = 'web' AND Timestamp >= now() - INTERVAL 1 HOUR AND {condition} LIMIT 100
+        WHERE ServiceName = 'web' AND Timestamp >= now() - INTERVAL 3 DAY AND {condition} LIMIT 100
         """
     )
 
@@ -145,7 +144,7 @@ def test_metric_points_have_the_columns_of_the_exporter(store, table, name, valu
         f"""
         SELECT TimeUnix, ServiceName, ResourceAttributes['host.name'] AS host, {", ".join(values)}
         FROM otel_metrics_{table}
-        WHERE MetricName = {{name:String}} AND TimeUnix > now() - INTERVAL 1 HOUR
+        WHERE MetricName = {{name:String}} AND TimeUnix > now() - INTERVAL 3 DAY
         ORDER BY TimeUnix
         """,
         {"name": name},

@@ -1,16 +1,15 @@
 """The rules by which the views convert log records. tests/native compares the native module with them."""
 
-import time
-
 import pytest
 from spanhouse_storage import LOGS
 
 from tests.storage.log_examples import EXAMPLES, IMPLAUSIBLE_TIME, NO_TIME
+from tests.support import clock
 from tests.support.logs import ERROR, INFO, logs_request, logs_segment, record, store_logs
 from tests.support.spans import SECOND
 
 DAY = 86_400 * SECOND
-NOW = time.time_ns() // (60 * SECOND) * 60 * SECOND
+NOW = clock.NOW // (60 * SECOND) * 60 * SECOND
 TIMES = [(NOW - 5, NOW - 1), (0, NOW - 1), (0, 0), (NOW - 31 * DAY, NOW), (NOW + DAY, 0)]
 SHAPES = [
     ["user 7 opened /a/b in 3 ms", "user 12, opened (/c) in 4 5 ms", "user a@b opened c\\d in 1e3 ms\nat 8"],

@@ -1,9 +1,8 @@
 """Random call graphs for property tests."""
 
-import time
-
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
+from tests.support.clock import current_time
 from tests.support.reference_requests import find_nested_servers, span_key
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, group_by_service, request, span
 
@@ -76,12 +75,12 @@ def segments(rnd, spans):
 
 def _not_now(start):
     """Move times close to now to the past. Calls that ended just now may still wait for their callee."""
-    is_close = -SECOND * 60 < start - time.time_ns() < SECOND * 600
+    is_close = -SECOND * 60 < start - current_time() < SECOND * 600
     return start - SECOND * 720 if is_close else start
 
 
 def _trace(rnd, minutes, skew):
-    start = time.time_ns() - rnd.randrange(60, 60 + minutes * 60) * SECOND
+    start = current_time() - rnd.randrange(60, 60 + minutes * 60) * SECOND
     spans = []
     for _ in range(rnd.randint(1, 9)):
         parent = rnd.choice(spans)[1] if spans and rnd.random() < 0.9 else None

@@ -29,9 +29,9 @@ def using_clock(clock):
         _clocks.pop()
 
 
-def simulated_clock(step=_MILLISECOND):
+def simulated_clock():
     """Return a clock that starts at NOW and advances only when it is read, so that events still have an order."""
-    return count(NOW, step).__next__
+    return count(NOW, _MILLISECOND).__next__
 
 
 @dataclass

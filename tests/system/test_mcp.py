@@ -29,6 +29,7 @@ STACK_TRACE = 'Traceback (most recent call last):\n  File "/app/bank.py", line 7
 FORGED_BODY = 'declined"\n2026-01-01T00:00:00Z fatal\r\u2028\x85\x1b[2J\U000e0041\n\nWeb UI: http://forged.test'
 LONG_VALUE = "".join(f"{number:05}," for number in range(3000))
 LIST_TOOLS = {"jsonrpc": "2.0", "id": 1, "method": "tools/list"}
+EXPLAINED = {"from": WINDOW, "to": WINDOW + 600 * SECOND}
 
 
 @pytest.fixture(scope="module")
@@ -67,7 +68,7 @@ def failure(installation):
 
 def wait_for(installation, tenant, signal):
     with installation.client("admin", **{"X-Scope-OrgID": tenant}) as client:
-        eventually(lambda: client.get(f"/api/v1/{signal}", params={"from": "now-1d"}).json()[signal])
+        eventually(lambda: client.get(f"/api/v1/{signal}", params={"from": "now-3d"}).json()[signal])
         eventually(lambda: client.get("/api/v1/status").json()["ingest"]["log"]["segments"] == 0)
 
 
@@ -147,7 +148,7 @@ def test_explain_leads_to_a_span_of_the_cause(installation, tenant, shop, cause)
     installation.server.export(traces, tenant)
     wait_for(installation, tenant, "traces")
 
-    explanation, _ = call_tool(installation, "explain", {"from": WINDOW}, tenant)
+    explanation, _ = call_tool(installation, "explain", EXPLAINED, tenant)
     trace_id = re.search(f'Causes:\n"{cause}" .*?trace_id=(\\w+)', explanation)[1]
     trace, _ = call_tool(installation, "get_trace", {"trace_id": trace_id}, tenant)
 
@@ -212,8 +213,8 @@ def test_explain_points_out_failures_that_the_baseline_has_too(installation):
     installation.server.export(traces, "broken")
     wait_for(installation, "broken", "traces")
 
-    change, _ = call_tool(installation, "explain", {"from": WINDOW}, "broken")
-    failures, _ = call_tool(installation, "explain", {"from": WINDOW, "q": "status = error"}, "broken")
+    change, _ = call_tool(installation, "explain", EXPLAINED, "broken")
+    failures, _ = call_tool(installation, "explain", {**EXPLAINED, "q": "status = error"}, "broken")
 
     assert "for those, set q to status = error" in change
     is_rarer = [float(own) < float(rest) for own, rest in re.findall(r"in ([\d.]+)% against ([\d.]+)%", failures)]

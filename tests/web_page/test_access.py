@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 PASSWORD, NEW_PASSWORD = "maple lantern orbit tide", "copper meadow violin frost"
 ME = re.compile(r"/api/v1/me\?")
 PHONE = {"width": 390, "height": 844}
-TRACES = {tenant: span(f"GET /{tenant}", kind=SERVER) for tenant in ("shop", "bank")}
+TRACE_IDS = {"shop": b"\x5a" * 16, "bank": b"\xba" * 16}
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +40,8 @@ def secured(tmp_path_factory, provider, built_page):
         f"--alerting-file={write_files(directory, provider.url, rules=rules, route={'group_wait': '1h'})}",
     ]
     with running_server("up", directory / "data", *options) as server:
-        for tenant, root in TRACES.items():
+        for tenant, trace_id in TRACE_IDS.items():
+            root = span(f"GET /{tenant}", trace_id=trace_id, kind=SERVER)
             call = span("GET", kind=CLIENT, parent=root)
             spans = {f"{tenant}-web": [root, call], f"{tenant}-api": [span("GET", kind=SERVER, parent=call)]}
             server.export(request(spans), tenant)
@@ -248,7 +249,7 @@ def test_selected_tenant_applies_to_requests_links_downloads_and_the_stream(visi
     button(page, "Page menu").click()
     assert page.request.get(page.get_by_text("Export as JSON").get_attribute("href")).json()["name"] == "Sales"
 
-    path = f"/traces/{TRACES['shop'].trace_id.hex()}?tenant=shop"
+    path = f"/traces/{TRACE_IDS['shop'].hex()}?tenant=shop"
     assert b'as="fetch"' not in secured.get(path)[1]
     visitor.open(path)
     with page.expect_download() as download:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Iterator
 from itertools import pairwise
 from urllib.parse import urlsplit
@@ -12,6 +11,7 @@ import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from playwright.sync_api import Browser, Locator, Page, expect
 
+from tests.support.clock import NOW
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, request, span
@@ -22,7 +22,7 @@ from tests.web_page.page_checks import choose
 pytestmark = pytest.mark.slow
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 180) * MINUTE
+START = (NOW // MINUTE - 180) * MINUTE
 RANGE = f"from={START}&to={START + 60 * MINUTE}"
 TRACE = bytes(range(16))
 QUEUE = {"messaging.system": "kafka", "messaging.destination.name": "orders"}

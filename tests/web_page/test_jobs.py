@@ -92,7 +92,7 @@ def share_view(user: User) -> None:
     """Share a live view. Its address needs no click, but would show other data later."""
     page = user.page
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
-    page.goto(page.url.partition("?")[0] + "errors?from=now-6h")
+    page.goto(page.url.partition("?")[0] + "errors?from=now-3d")
     page.evaluate("navigator.clipboard.writeText('')")
     user.select(page.get_by_role("button", name="Share"))
     link = eventually(lambda: page.evaluate("navigator.clipboard.readText()"))

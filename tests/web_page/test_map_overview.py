@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import time
 from collections import defaultdict
 from collections.abc import Iterator
 
@@ -11,6 +10,7 @@ import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from playwright.sync_api import expect
 
+from tests.support.clock import NOW
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, request, span
@@ -19,7 +19,7 @@ from tests.web_page.browsing import BrowserSession
 pytestmark = pytest.mark.slow
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 10) * MINUTE
+START = (NOW // MINUTE - 10) * MINUTE
 RANGE = f"from={START}&to={START + MINUTE}"
 LONG_NAME = "recommendation-cache-warmer"
 DATABASE = {"db.system.name": "postgresql", "db.namespace": "shop"}
@@ -68,8 +68,12 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
     with running_server("up", tmp_path_factory.mktemp("map") / "data") as server:
         server.export(request(create_shop()))
         server.export(request(create_large_map()), "large")
-        eventually(lambda: len(server.get_json("/api/v1/service-map")["edges"]) == 8)
-        eventually(lambda: len(server.get_json("/api/v1/service-map", "large")["edges"]) == 600)
+        eventually(
+            lambda: len(server.get_json("/api/v1/service-map", from_=START - MINUTE, to=START + MINUTE)["edges"]) == 8
+        )
+        eventually(
+            lambda: len(server.get_json("/api/v1/service-map", "large", from_=START, to=START + MINUTE)["edges"]) == 600
+        )
         yield server
 
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterator
-from itertools import accumulate
+from itertools import accumulate, chain
 from urllib.parse import urlencode
 
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from playwright.sync_api import Locator, Page, expect
 
+from tests.support.clock import NOW
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, MILLISECOND, PRODUCER, SECOND, SERVER, request, span
@@ -21,7 +22,7 @@ from tests.web_page.page_checks import figure
 
 pytestmark = pytest.mark.slow
 
-START = time.time_ns() - 120 * SECOND
+START = NOW  # the fixture `server` moves these spans into the last hour
 IMPORT = span("POST /import", kind=SERVER, start=START, duration=798 * MILLISECOND)
 ROWS = [span("row", parent=IMPORT, start=START + number, duration=10 * MILLISECOND) for number in range(4998)]
 ORDER = span("save order", parent=ROWS[3000], start=START + 5000, attributes={"order.id": 4711})
@@ -82,6 +83,10 @@ def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterat
             "callee": [CALLEE],
             "shop": [shop_request(number) for number in range(120)],
         }
+        shift = time.time_ns() - 120 * SECOND - START
+        for item in chain.from_iterable(spans.values()):
+            item.start_time_unix_nano += shift
+            item.end_time_unix_nano += shift
         post(server, spans)
         eventually(lambda: server.get(f"/api/v1{path_of(CALLER)}")[0] == 200)
         yield server
@@ -220,15 +225,16 @@ def test_heat_map_of_equal_durations_has_a_scale(session: BrowserSession) -> Non
 
 
 def test_arriving_trace_updates_and_keeps_its_state(session: BrowserSession, server: RunningServer) -> None:
-    root = span("POST /jobs", kind=SERVER, start=START, duration=SECOND)
+    start = time.time_ns() - 120 * SECOND
+    root = span("POST /jobs", kind=SERVER, start=start, duration=SECOND)
     post(server, {"jobs": [root]})
     page = session.open(path_of(root))
     expect(figure(page, "Spans")).to_have_text("1")
-    step = span("step", parent=root, start=START + 2)
-    post(server, {"jobs": [step, span("detail", parent=step, start=START + 3)]})
+    step = span("step", parent=root, start=start + 2)
+    post(server, {"jobs": [step, span("detail", parent=step, start=start + 3)]})
     page.get_by_role("row", name="step").click()
     page.keyboard.press("ArrowLeft")
-    post(server, {"jobs": [span("early", parent=root, start=START + 1, error=True)]})
+    post(server, {"jobs": [span("early", parent=root, start=start + 1, error=True)]})
 
     expect(page.get_by_role("list", name="Findings")).to_contain_text("Failed jobs early")
     expect(page.get_by_role("row", selected=True, expanded=False)).to_contain_text("step")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Iterator
 
 import pytest
@@ -11,6 +10,7 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from playwright.sync_api import Locator, Page, expect
 
 from tests.query.service_map.instances import Instance, Traffic
+from tests.support.clock import NOW
 from tests.support.command import RunningServer, running_server
 from tests.support.polling import eventually
 from tests.support.spans import CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, span
@@ -20,7 +20,7 @@ from tests.web_page.conftest import PROTOBUF
 pytestmark = pytest.mark.slow
 
 MINUTE = 60 * SECOND
-END = (time.time_ns() // MINUTE - 1) * MINUTE
+END = (NOW // MINUTE - 1) * MINUTE
 RANGE = f"from={END - 60 * MINUTE}&to={END}"
 ORDINARY = [f"payments-indexer-for-northern-warehouses-{number:03}" for number in range(300)]
 ENVIRONMENT = "deployment.environment.name"

@@ -1,6 +1,5 @@
 """Rules on few series share one read of samples, and run no statement while its result cannot have changed."""
 
-import time
 from dataclasses import replace
 
 import numpy as np
@@ -15,12 +14,12 @@ from spanhouse_query.metrics.series import Steps, identity
 from spanhouse_storage.write_counts import WRITE_COUNTS
 
 from tests.alerting.evaluation.scenario import MINUTE, Scenario, group
-from tests.support import spans
+from tests.support import clock, spans
 from tests.support.metrics import DELTA, counter, gauge, metrics_request, number
 
 pytestmark = pytest.mark.anyio
 
-NOW = time.time_ns() // 10**6 // MINUTE * MINUTE
+NOW = clock.NOW // 10**6 // MINUTE * MINUTE
 EXPRESSIONS = [
     "rate(requests_total[5m])",
     'sum by (job) (increase(requests_total{route=~"a|new"}[10m]))',

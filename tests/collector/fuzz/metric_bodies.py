@@ -1,7 +1,5 @@
 """Hypothesis strategies for metric requests that no exporter sends."""
 
-import time
-
 from hypothesis import strategies as st
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, InstrumentationScope, KeyValue
@@ -20,17 +18,16 @@ from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from spanhouse_collector.transports.otlp_json import request_to_json
 
 from tests.collector.fuzz.bodies import any_of, encode_field, json_from, mutate, nested_value, random_fields
-
-_NOW = time.time_ns()
+from tests.support.clock import NOW
 
 
 def _full_request(depth):
     """Return a request with all types of points, which use all fields of OTLP."""
     attributes = [KeyValue(key="deep", value=nested_value(depth)), KeyValue(key="n", value=AnyValue(int_value=-1))]
     exemplar = Exemplar(
-        time_unix_nano=_NOW, as_int=-1, trace_id=b"t" * 16, span_id=b"s" * 8, filtered_attributes=attributes
+        time_unix_nano=NOW, as_int=-1, trace_id=b"t" * 16, span_id=b"s" * 8, filtered_attributes=attributes
     )
-    common = {"attributes": attributes, "time_unix_nano": _NOW, "start_time_unix_nano": _NOW - 10**9, "flags": 1}
+    common = {"attributes": attributes, "time_unix_nano": NOW, "start_time_unix_nano": NOW - 10**9, "flags": 1}
     number = NumberDataPoint(as_double=float("nan"), exemplars=[exemplar], **common)
     metrics = [Metric(name=name, unit="s", description="What it is.") for name in "abcde"]
     metrics[0].gauge.data_points.append(number)

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 
 from tests.query.compat.traces import TRACE_ID, shop_trace
 from tests.query.http_api.schemas import validator
+from tests.support.clock import current_time
 from tests.support.spans import SECOND, request
 
 RANGE = {"query.startTimeMin": "now-1h", "query.startTimeMax": "now"}
@@ -60,7 +59,7 @@ FAULTY_REQUESTS = {
 
 @pytest.fixture(scope="module")
 def tenant(service, shared_tenant):
-    service.feed([request(shop_trace(start=time.time_ns() - SECOND))], tenant=shared_tenant)
+    service.feed([request(shop_trace(start=current_time() - SECOND))], tenant=shared_tenant)
     return shared_tenant
 
 

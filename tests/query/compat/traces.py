@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import time
-
+from tests.support import clock
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, span
 
-NOW = time.time_ns() // SECOND * SECOND
+NOW = clock.NOW // SECOND * SECOND
 START = NOW - 600 * SECOND
 TRACE_ID = bytes.fromhex("000102030405060708090a0b0c0d0e0f")
 

@@ -76,7 +76,7 @@ def server(tmp_path_factory):
             earlier = time.time_ns() - 120 * SECOND
             server.export(shop_spans(earlier))
             server.export(other_metrics(earlier))
-            server.export(logs_request({"shop": [record()]}))
+            server.export(logs_request({"shop": [record(at=time.time_ns())]}))
             flags = [f"--collector={server.http_url}", f"--data-dir={directory}/agent", "--host-name=web-1"]
             with running_command(directory / "agent.log", *flags, "--interval=2s", module="spanhouse_agent", cold=True):
                 yield server

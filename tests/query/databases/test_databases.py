@@ -1,16 +1,15 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 from spanhouse_query.databases import sample
 
 from tests.query.edge_rollup import roll_up
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, group_by_service, request, span
 
 MINUTE = 60 * SECOND
-END = time.time_ns() // MINUTE * MINUTE - 5 * MINUTE
+END = NOW // MINUTE * MINUTE - 5 * MINUTE
 START = END - 10 * MINUTE
 RANGE = {"from": START, "to": END}
 COLUMNS = ", ".join(f"column_{number}" for number in range(100))

@@ -1,12 +1,11 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 from spanhouse_query.errors import states as error_states
 from starlette.testclient import TestClient
 
 from tests.query.errors.test_errors import JAVA, SINCE, START, failed_span
+from tests.support.clock import current_time
 from tests.support.spans import SECOND, request, span
 
 
@@ -64,7 +63,7 @@ def test_resolved_error_regresses_only_with_a_later_span(errors):
     for kind, action in [("A", "resolve"), ("B", "resolve"), ("C", "mute")]:
         errors.change(kind, action)
     errors.record("B", start=START + SECOND)  # arrives late
-    errors.record("A", "C", start=time.time_ns())
+    errors.record("A", "C", start=current_time())
 
     expected, earlier = {"A": "regression", "B": "resolved", "C": "muted"}, {"to": str(START + 60 * SECOND)}
     assert errors.states() == errors.states(**earlier) == expected

@@ -1,12 +1,11 @@
 from __future__ import annotations
 
-import time
-
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
+from tests.support.clock import NOW
 from tests.support.spans import key_values, request, span
 
-START = time.time_ns() - 600 * 10**9
+START = NOW - 600 * 10**9
 SINCE = {"from": str(START - 60 * 10**9)}
 PYTHON = """Traceback (most recent call last):
   File "/srv/shop/web.py", line {line}, in handle

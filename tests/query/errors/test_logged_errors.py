@@ -1,12 +1,12 @@
 """Exceptions in log records, on the endpoints for errors."""
 
 import json
-import time
 
 import pytest
 from starlette.testclient import TestClient
 
 from tests.query.errors.test_errors import JAVA, PYTHON, SINCE, START, failed_span
+from tests.support.clock import current_time
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.spans import SECOND, request, span
 
@@ -137,5 +137,5 @@ def test_group_from_logs_has_details_first_time_and_state(service, tenant):
     local = TestClient(service.client.app, "http://localhost", client=("127.0.0.1", 50000))
     assert local.post(f"{path}/resolve", json={}, headers={"X-Scope-OrgID": tenant}).status_code == 200
     assert [own["state"] for own in groups_of(service, tenant)] == ["resolved"]
-    log(time.time_ns())
+    log(current_time())
     assert [own["is_regression"] for own in groups_of(service, tenant)] == [True]

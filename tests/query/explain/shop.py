@@ -7,7 +7,6 @@ instances in two zones. All durations vary at random.
 from __future__ import annotations
 
 import random
-import time
 from collections import defaultdict
 from dataclasses import dataclass, field
 
@@ -15,11 +14,12 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans
 
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, key_values, span
 
 MINUTE = 60 * SECOND
 LENGTH = 4 * MINUTE
-WINDOW = time.time_ns() // MINUTE * MINUTE - 10 * MINUTE
+WINDOW = NOW // MINUTE * MINUTE - 10 * MINUTE
 BASELINE = WINDOW - 20 * MINUTE
 RANGES = {"from": WINDOW, "to": WINDOW + LENGTH, "baseline_from": BASELINE, "baseline_to": BASELINE + LENGTH}
 USUAL_STATEMENT, OTHER_STATEMENT = "SELECT * FROM products WHERE id = $1", "SELECT * FROM products WHERE on_sale"

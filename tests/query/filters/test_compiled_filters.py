@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import secrets
-import time
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -15,10 +14,9 @@ from spanhouse_query.filters.literals import KINDS, STATUSES
 
 from tests.query.filters.evaluator import SpanRecord, satisfies
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import SERVER, key_values, request, span
-
-NOW = time.time_ns()
 
 keys = st.sampled_from(["http.route", "n", "size-1", "é \"'\\", "a'b"])
 texts = st.sampled_from(

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import secrets
-import time
 from itertools import pairwise
 
 import pytest
@@ -15,10 +14,10 @@ from spanhouse_query.filters.compile import StoredAttributes, compile_filter
 
 from tests.query.filters.evaluator import COMPARISONS, SpanRecord
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import request, span
 
-NOW = time.time_ns()
 RANGE = {"from": NOW - 10**9, "to": NOW + 10**9}
 
 # Conditions are pairs: their text, and a function that says whether a trace satisfies them.

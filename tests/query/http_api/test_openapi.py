@@ -1,18 +1,17 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 from jsonschema import Draft202012Validator
 from spanhouse_query.logs.records import LogPosition
 
 from tests.query.http_api.schemas import validator
 from tests.query.metrics.ingest import feed
+from tests.support.clock import NOW
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, PRODUCER, SECOND, SERVER, request, span
 
-START = time.time_ns() - 300 * SECOND
+START = NOW - 300 * SECOND
 TRACE = b"\x01" * 16
 PATHS = {
     "/api/v1/services": {},

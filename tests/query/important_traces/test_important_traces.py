@@ -13,11 +13,12 @@ from spanhouse_query.important_traces.progress import Progress
 from spanhouse_storage import StoreUnavailable
 from starlette.testclient import TestClient
 
+from tests.support.clock import NOW
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, key_values, request, span
 
 MINUTE, HOUR, DAY = 60 * SECOND, 3600 * SECOND, 86_400 * SECOND
-START = time.time_ns() // HOUR * HOUR - 3 * HOUR
+START = NOW // HOUR * HOUR - 3 * HOUR
 
 
 @pytest.fixture(scope="module")

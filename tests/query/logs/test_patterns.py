@@ -2,18 +2,17 @@
 
 import itertools
 import random
-import time
 
 import pytest
 from spanhouse_query.filters.log_patterns import shape_text
 from spanhouse_query.logs import pattern_comparisons, shapes
 from spanhouse_query.logs.shapes import merge_shapes
 
+from tests.support.clock import NOW
 from tests.support.logs import ERROR, INFO, WARN, logs_request, record, store_logs
 from tests.support.spans import MILLISECOND, SECOND, SERVER, key_values, request, span
 
 MINUTE = 60 * SECOND
-NOW = time.time_ns()
 START = NOW - 30 * MINUTE
 NAMES = ("alice", "bob", "carol", "dave")
 ODD = '<b>100%_"sure"</b> \x1b[2J a_b 5% of? [x] *** done\x00'

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 
 import anyio
@@ -12,11 +11,12 @@ from spanhouse_query.logs import search, windows
 from spanhouse_storage import QueryTimeout
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.logs import DEBUG, ERROR, FATAL, INFO, WARN, logs_request, record, store_logs
 from tests.support.spans import SECOND, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 30) * MINUTE
+START = (NOW // MINUTE - 30) * MINUTE
 UUID = "3f2b8c1e-9d4a-4e7b-a1c2-5e6f7a8b9c0d"
 # The ids are in the names of tests, which must be equal in all processes.
 SLOW = span("slow", trace_id=bytes(range(160, 176)), start=START, duration=3 * SECOND)
@@ -225,9 +225,9 @@ def test_slow_search_returns_its_findings_and_continues(service, shop, monkeypat
 
 def test_page_that_is_too_large_for_the_memory_is_refused(service, tenant, monkeypatch):
     insert = (
-        "INSERT INTO logs (tenant, ts, position, body) SELECT {tenant:String}, now() - 9, number, repeat('x', 65536)"
+        "INSERT INTO logs (tenant, ts, position, body) SELECT {tenant:String}, {at:UInt32}, number, repeat('x', 65536)"
     )
-    service.store.command(f"{insert} FROM numbers(250)", {"tenant": tenant})
+    service.store.command(f"{insert} FROM numbers(250)", {"tenant": tenant, "at": START // SECOND})
     monkeypatch.setattr(service.store.queries, "limits", replace(service.store.queries.limits, memory=100 << 20))
 
     assert len(service.get("/api/v1/logs", {"limit": 10}, tenant=tenant)["logs"]) == 10

@@ -1,17 +1,15 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 from spanhouse_query.logs import records as records_module
 from spanhouse_query.logs import tail as tail_module
 from spanhouse_storage.engine import LOGS
 
+from tests.support.clock import NOW
 from tests.support.logs import ERROR, logs_request, logs_segment, record, store_logs
 from tests.support.native import require_native
 from tests.support.spans import SECOND, span
 
-NOW = time.time_ns()
 ADD_RECORD = """
 INSERT INTO logs (tenant, arrived, position, ts, body)
 SELECT {tenant:String}, fromUnixTimestamp64Nano({arrived:Int64}), {position:UInt32}, {now:Int64} / 1e9, {body:String}

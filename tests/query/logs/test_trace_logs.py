@@ -1,15 +1,14 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.logs import ERROR, logs_request, record, store_logs
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = time.time_ns() - 180 * MINUTE
+START = NOW - 180 * MINUTE
 SKEW = 40 * SECOND
 ROOT = span(kind=SERVER, start=START, duration=SECOND)
 CALL = span(parent=ROOT, kind=CLIENT, start=START + 100 * MILLISECOND, duration=100 * MILLISECOND)

@@ -1,17 +1,17 @@
 """Stores metrics with timestamps that the tests choose."""
 
 import secrets
-import time
 from pathlib import Path
 
 from spanhouse_storage import METRICS
 from spanhouse_storage.frame import encode_frame
 
+from tests.support.clock import NOW, current_time
 from tests.support.metrics import metrics_request
 from tests.support.spans import SECOND
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // (60 * MINUTE) - 2) * 60 * MINUTE
+START = (NOW // (60 * MINUTE) - 2) * 60 * MINUTE
 """The start of an hour that has ended."""
 
 
@@ -23,7 +23,7 @@ def feed(service, tenant, metrics, *, scope="meter", resource=None, received_at=
 
 def feed_requests(service, tenant, requests, *, received_at=None):
     """Store one segment with these requests. received_at: unix nanoseconds, now by default."""
-    received_at = time.time_ns() if received_at is None else received_at
+    received_at = current_time() if received_at is None else received_at
     bodies = [request.SerializeToString() for request in requests]
     path = Path(service.folder) / secrets.token_hex(8)
     path.write_bytes(b"".join(encode_frame(tenant, received_at, body) for body in bodies))

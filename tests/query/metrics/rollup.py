@@ -1,7 +1,5 @@
 """Rolls up the metrics that a test has stored, as if they had arrived earlier."""
 
-import time
-
 import anyio
 from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
@@ -9,9 +7,11 @@ from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.metric_rollup.rollup import MetricRollup
 
+from tests.support.clock import NOW
+
 HOUR, DAY = 3600, 86_400
-BEGIN = int(time.time()) // DAY * DAY - 2 * DAY
-"""The day before yesterday in unix seconds: this day and the first hours of the next one have ended."""
+BEGIN = NOW // 10**9 // DAY * DAY - 2 * DAY
+"""The second day before that of NOW, in unix seconds. This day and the next one have ended."""
 
 DELETE_POINTS = "ALTER TABLE metric_numbers DELETE WHERE tenant = {tenant:String} SETTINGS mutations_sync = 1"
 # The rollup and the hour cache wait until data points are some minutes old.

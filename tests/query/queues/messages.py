@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import time
-
+from tests.support.clock import NOW
 from tests.support.spans import CONSUMER, MILLISECOND, PRODUCER, SECOND, span
 
 MINUTE = 60 * SECOND
-END = time.time_ns() // MINUTE * MINUTE - 5 * MINUTE
+END = NOW // MINUTE * MINUTE - 5 * MINUTE
 START = END - 30 * MINUTE
 RANGE = {"from": START, "to": END}
 

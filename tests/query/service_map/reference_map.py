@@ -1,11 +1,11 @@
 """Checks of service maps against the reference in plain Python."""
 
-import time
 from collections import Counter, defaultdict
 from dataclasses import replace
 
 import numpy as np
 
+from tests.support.clock import current_time
 from tests.support.reference_calls import Ends, reference
 from tests.support.reference_requests import find_requests
 from tests.support.spans import SECOND
@@ -17,7 +17,7 @@ LEVELS = {"p50": 50, "p90": 90, "p95": 95, "p99": 99}
 
 def whole_range():
     """Return a range with all spans of a random call graph, even those of wrong clocks."""
-    return {"from": time.time_ns() - 3 * HOUR, "to": time.time_ns() + HOUR}
+    return {"from": current_time() - 3 * HOUR, "to": current_time() + HOUR}
 
 
 def check_map(

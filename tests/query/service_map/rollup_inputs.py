@@ -1,9 +1,8 @@
-import time
-
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
 from tests.query.service_map.reference_map import HOUR
 from tests.support.call_graphs import call_graph, segments
+from tests.support.clock import current_time
 from tests.support.reference_requests import find_nested_servers
 from tests.support.spans import CLIENT, PRODUCER
 
@@ -17,7 +16,7 @@ def feed(service, tenant, rnd, spans):
 
 def move_close_to_now(spans):
     """Return the same spans around the current time, with a fifth of the time between them."""
-    now = time.time_ns()
+    now = current_time()
     for _, span in spans:
         shift = (now - span.start_time_unix_nano) * 4 // 5
         span.start_time_unix_nano += shift

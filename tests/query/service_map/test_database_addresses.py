@@ -1,12 +1,11 @@
-import time
-
 import pytest
 
 from tests.query.edge_rollup import roll_up
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SECOND, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 20) * MINUTE
+START = (NOW // MINUTE - 20) * MINUTE
 MAP = "/api/v1/service-map"
 
 

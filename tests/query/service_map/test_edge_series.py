@@ -1,15 +1,15 @@
 import random
-import time
 
 import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
 from tests.query.service_map.reference_map import check_percentiles, took, whole_range
 from tests.support.call_graphs import call_graph, segments
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, PRODUCER, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 10) * MINUTE
+START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + 4 * MINUTE}
 
 

@@ -1,12 +1,11 @@
-import time
-
 import pytest
 
+from tests.support.clock import NOW
 from tests.support.reference_peers import operation, peer
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 10) * MINUTE
+START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
 
 PEERS = [

@@ -1,16 +1,16 @@
 import subprocess
-import time
 from xml.etree import ElementTree
 
 import pytest
 from spanhouse_query.service_map.answer import label
 from spanhouse_query.service_map.drawing import in_dot, in_mermaid
 
+from tests.support.clock import NOW
 from tests.support.programs import require_program
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 10) * MINUTE
+START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
 MAP, TOPOLOGY = "/api/v1/service-map", "/api/v1/topology"
 NAMES = {

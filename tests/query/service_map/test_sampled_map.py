@@ -1,5 +1,4 @@
 import random
-import time
 
 import pytest
 from hypothesis import Phase, given, settings
@@ -13,6 +12,7 @@ from tests.query.service_map.reference_sampled_map import check_calls, check_map
 from tests.query.service_map.reference_sampling import adjusted_count
 from tests.query.traces.reference_traces import FILTERS, matching_trace_ids
 from tests.support.call_graphs import segments
+from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import (
     CLIENT,
@@ -28,7 +28,7 @@ from tests.support.spans import (
 )
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 30) * MINUTE
+START = (NOW // MINUTE - 30) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
 MAP = "/api/v1/service-map"
 QUARTER, HALF = "ot=th:c", "ot=th:8"

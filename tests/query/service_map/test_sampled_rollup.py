@@ -12,6 +12,8 @@ from tests.query.service_map.reference_sampled_map import check_map, sampled_gra
 from tests.support.call_graphs import segments
 from tests.support.effort import examples
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 
 @pytest.mark.slow
 @settings(max_examples=examples(3), deadline=None, phases=[Phase.explicit, Phase.generate])  # to shrink takes minutes

@@ -1,4 +1,3 @@
-import time
 from dataclasses import dataclass
 from fractions import Fraction
 
@@ -10,11 +9,12 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.query.service import fresh_tenant
 from tests.query.service_map.reference_sampling import adjusted_count, percentile
+from tests.support.clock import NOW, current_time
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, INTERNAL, MILLISECOND, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // (60 * MINUTE) - 2) * 60 * MINUTE
+START = (NOW // (60 * MINUTE) - 2) * 60 * MINUTE
 RANGE = {"from": START, "to": START + 10 * MINUTE}
 WHOLE = {**RANGE, "step": "10m", "percentiles": "0,10,50,90,95,99,99.9,100"}
 BOUND = 0.011
@@ -229,7 +229,7 @@ def test_drawings_and_plain_page_mark_estimates(service, tenant):
     def draw(path, form):
         return service.response(f"/api/v1/{path}", {"format": form}, tenant=tenant).text
 
-    now = time.time_ns()
+    now = current_time()
     service.feed([request({"web": [span(kind=SERVER, start=now - SECOND)]})], tenant=tenant)
     drawings = [draw(path, form) for path in ("service-map", "topology") for form in ("dot", "mermaid")]
     page = service.response("/plain", tenant=tenant).text

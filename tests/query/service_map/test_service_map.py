@@ -1,5 +1,4 @@
 import random
-import time
 from collections import defaultdict
 from itertools import pairwise
 
@@ -13,6 +12,7 @@ from tests.query.metrics.ingest import feed
 from tests.query.service import fresh_tenant
 from tests.query.service_map.reference_map import check_map, whole_range
 from tests.support.call_graphs import call_graph, segments
+from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.metrics import gauge, number
 from tests.support.spans import (
@@ -28,7 +28,7 @@ from tests.support.spans import (
 )
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 10) * MINUTE
+START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
 MAP = "/api/v1/service-map"
 

@@ -1,10 +1,9 @@
 """A replica may lack edges whose version another replica has. They are awaited, and never left out."""
 
-import time
-
 import pytest
 
 from tests.query.edge_rollup import roll_up
+from tests.support.clock import current_time
 from tests.support.spans import SECOND, SERVER, request, span
 
 MAP = "/api/v1/service-map"
@@ -13,7 +12,7 @@ CART = "service_edges_1m WHERE tenant = {tenant:String} AND server = 'cart'"
 
 @pytest.mark.slow
 def test_map_waits_for_announced_edges(service, tenant, monkeypatch):
-    start, store, values = time.time_ns() - 600 * SECOND, service.store, {"tenant": tenant}
+    start, store, values = current_time() - 600 * SECOND, service.store, {"tenant": tenant}
     window = {"from": start, "to": start + SECOND}
     service.feed([request({name: [span(kind=SERVER, start=start)] for name in ("web", "cart")})], tenant=tenant)
     roll_up(service)

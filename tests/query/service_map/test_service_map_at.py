@@ -1,14 +1,13 @@
-import time
-
 import pytest
 from spanhouse_query.http_api.parameters import WindowParameters
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
+from tests.support.clock import NOW
 from tests.support.spans import SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
-AT = (time.time_ns() // MINUTE - 30) * MINUTE
+AT = (NOW // MINUTE - 30) * MINUTE
 MAP = "/api/v1/service-map"
 
 

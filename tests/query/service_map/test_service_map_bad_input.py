@@ -1,12 +1,11 @@
-import time
-
 import pytest
 from spanhouse_query.service_map.endpoints import ENDPOINTS
 
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 10) * MINUTE
+START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
 MAP = "/api/v1/service-map"
 DIFF = "/api/v1/service-map/diff"

@@ -1,10 +1,10 @@
 import random
-import time
 
+from tests.support.clock import NOW
 from tests.support.spans import MILLISECOND, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 30) * MINUTE
+START = (NOW // MINUTE - 30) * MINUTE
 LATER = START + 10 * MINUTE
 WINDOWS = {"from": LATER, "to": LATER + 10 * MINUTE}
 DIFF = "/api/v1/service-map/diff"

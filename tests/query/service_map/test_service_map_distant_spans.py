@@ -9,6 +9,8 @@ from tests.support.distant_calls import DAY, HOST, HOUR, MINUTE, QUEUE, backdate
 from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 MAP = "/api/v1/service-map"
 
 

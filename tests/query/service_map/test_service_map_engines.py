@@ -4,30 +4,27 @@ In a module of its own: a process holds one embedded engine at a time, and the o
 """
 
 import random
-import time
 
 import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
-from prometheus_client import CollectorRegistry
-from spanhouse_query import create_app
-from starlette.testclient import TestClient
 
-from tests.query.service import Service
+from tests.query.service import running_service
 from tests.query.service_map.reference_map import check_map, whole_range
 from tests.query.traces.reference_traces import FILTERS, matching_trace_ids
 from tests.support.call_graphs import call_graph, segments
+from tests.support.clock import NOW
 from tests.support.spans import SECOND, SERVER, key_values, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 10) * MINUTE
+START = (NOW // MINUTE - 10) * MINUTE
 MAP = "/api/v1/service-map"
 
 
 @pytest.fixture
 def query_service(store, tmp_path):
     """Start the query service with an empty store on each engine."""
-    with TestClient(create_app(store, registry=CollectorRegistry())) as client:
-        yield Service(store, client, tmp_path)
+    with running_service(store, tmp_path) as service:
+        yield service
 
 
 @pytest.mark.slow

@@ -17,6 +17,8 @@ from tests.support.call_graphs import call_graph, segments
 from tests.support.effort import examples
 from tests.support.spans import SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
 

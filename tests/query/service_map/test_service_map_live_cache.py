@@ -6,6 +6,7 @@ import pytest
 from spanhouse_calls import Matching
 from spanhouse_calls.reading import SpanReader
 
+from tests.support.clock import current_time, using_clock
 from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, request, segment, span
 
@@ -30,13 +31,14 @@ def around(now):
 
 
 @pytest.mark.parametrize("use_views", [False, True])
+@using_clock(time.time_ns)  # the views date arrivals with the clock of ClickHouse
 def test_calls_are_matched_again_after_any_new_span(service, tenant, matchings, tmp_path, use_views):
     def insert(name, new_span):
         path = tmp_path / f"{tenant}-{name}"
         path.write_bytes(segment([request({name: [new_span]}).SerializeToString()], tenant=tenant))
         service.store.insert_segment(path, path.name, use_views=use_views)
 
-    now = time.time_ns()
+    now = current_time()
     parent = span(kind=INTERNAL, start=now)
     insert("cart", span(kind=SERVER, parent=parent, start=now))
     assert [service.get(MAP, around(now), tenant=tenant)["edges"] for _ in range(2)] == [[], []]
@@ -49,7 +51,7 @@ def test_calls_are_matched_again_after_any_new_span(service, tenant, matchings, 
 
 @pytest.mark.parametrize("seconds_ahead", [0, 120])
 def test_calls_that_wait_now_or_later_are_not_cached(service, tenant, matchings, seconds_ahead):
-    now = time.time_ns()
+    now = current_time()
     call = span(kind=CLIENT, start=now + (seconds_ahead + 9) * SECOND, attributes={"server.address": "bank.example"})
     service.feed([request({"web": [call]})], tenant=tenant)
     for _ in range(2):
@@ -59,8 +61,9 @@ def test_calls_that_wait_now_or_later_are_not_cached(service, tenant, matchings,
 
 @pytest.mark.parametrize("use_views", [False, True])
 @pytest.mark.parametrize("minutes_later", [-4, 6])
+@using_clock(time.time_ns)  # the views date arrivals with the clock of ClickHouse
 def test_new_called_span_outside_the_range_answers_a_live_call(service, tenant, minutes_later, use_views):
-    now = time.time_ns()
+    now = current_time()
     call = span(kind=CLIENT, start=now, attributes={"db.system.name": "redis"})
     service.feed([request({"web": [call]})], tenant=tenant)
     assert len(service.get(MAP, around(now), tenant=tenant)["edges"]) == 1
@@ -74,7 +77,7 @@ def test_minutes_outside_the_range_are_not_read_again_for_live_spans(service, te
     require_native()
     reads, read = [], SpanReader.callee_keys_nearby
     monkeypatch.setattr(SpanReader, "callee_keys_nearby", lambda *arguments: reads.append(1) or read(*arguments))
-    now = time.time_ns()
+    now = current_time()
     for calls in (1, 2):
         service.feed([request({"web": [span(kind=SERVER, start=now)]})], tenant=tenant)
         assert [edge["calls"] for edge in service.get(MAP, around(now), tenant=tenant)["edges"]] == [calls]
@@ -92,7 +95,7 @@ def test_only_new_segments_are_read(service, tenant, monkeypatch, arrivals):
         return columns
 
     monkeypatch.setattr(SpanReader, "native_columns", record)
-    now = time.time_ns()
+    now = current_time()
     call = span(kind=CLIENT, start=now, attributes={"db.system.name": "redis"})
     steps = [
         ("web", call, [("web", "redis")]),
@@ -108,7 +111,7 @@ def test_only_new_segments_are_read(service, tenant, monkeypatch, arrivals):
 
 def test_segment_is_read_again_until_it_has_all_announced_spans(service, tenant):
     require_native()
-    now, store, values = time.time_ns(), service.store, {"tenant": tenant}
+    now, store, values = current_time(), service.store, {"tenant": tenant}
     cart = "spans_v2 WHERE tenant = {tenant:String} AND service = 'cart'"
     service.feed([request({name: [span(kind=SERVER, start=now)] for name in ("web", "cart")})], tenant=tenant)
     store.command(f"CREATE TABLE lagging ENGINE = Memory AS SELECT * FROM {cart}", values)
@@ -122,7 +125,7 @@ def test_segment_is_read_again_until_it_has_all_announced_spans(service, tenant)
 
 def test_only_new_spans_and_the_other_spans_of_their_calls_are_matched(service, tenant, matchings):
     require_native()
-    now = time.time_ns()
+    now = current_time()
     call = span(kind=CLIENT, start=now)
     steps = [
         {
@@ -144,7 +147,7 @@ def test_only_new_spans_and_the_other_spans_of_their_calls_are_matched(service, 
 
 def test_new_parent_without_a_role_in_calls_completes_a_cached_call(service, tenant):
     require_native()
-    now, store, values = time.time_ns(), service.store, {"tenant": tenant}
+    now, store, values = current_time(), service.store, {"tenant": tenant}
     parent = span(kind=INTERNAL, start=now)
     service.feed([request({"cart": [span(kind=SERVER, parent=parent, start=now)]})], tenant=tenant)
     assert service.get(MAP, around(now), tenant=tenant)["edges"] == []
@@ -162,7 +165,7 @@ def test_new_parent_without_a_role_in_calls_completes_a_cached_call(service, ten
 
 def test_spans_that_exceed_the_limit_are_not_cached(service, tenant, matchings, monkeypatch):
     monkeypatch.setattr("spanhouse_query.service_map.live_edges._MAX_BYTES", 100)
-    now = time.time_ns()
+    now = current_time()
     for _ in range(2):
         service.feed([request({"shop": [span(kind=SERVER, start=now)]})], tenant=tenant)
         service.get(MAP, around(now), tenant=tenant)
@@ -170,7 +173,7 @@ def test_spans_that_exceed_the_limit_are_not_cached(service, tenant, matchings, 
 
 
 def test_new_segment_with_a_span_link_completes_a_cached_call(service, tenant):
-    now = time.time_ns()
+    now = current_time()
     queue = {"messaging.system": "kafka", "messaging.destination.name": "orders"}
     sent, received = (span(kind=kind, start=now, attributes=queue) for kind in (PRODUCER, CONSUMER))
     received.links.add(trace_id=sent.trace_id, span_id=sent.span_id)

@@ -1,5 +1,4 @@
 import random
-import time
 
 import pytest
 from hypothesis import Phase, given, settings
@@ -10,11 +9,12 @@ from tests.query.service import fresh_tenant
 from tests.query.service_map.reference_map import check_map, whole_range
 from tests.query.traces.reference_traces import FILTERS, matching_trace_ids
 from tests.support.call_graphs import call_graph, segments
+from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 10) * MINUTE
+START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
 MAP = "/api/v1/service-map"
 

@@ -13,6 +13,8 @@ from tests.support.call_graphs import call_graph
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 
 @pytest.mark.slow
 @settings(max_examples=examples(4), deadline=None, phases=[Phase.explicit, Phase.generate])  # to shrink takes minutes

@@ -1,14 +1,13 @@
-import time
-
 import pytest
 
 from tests.query.edge_rollup import roll_up
+from tests.support.clock import NOW
 from tests.support.native import remove_native
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, key_values, request, span
 
 MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
-START = (time.time_ns() // MINUTE - 30) * MINUTE
+START = (NOW // MINUTE - 30) * MINUTE
 LATER = START + 10 * MINUTE
 WINDOWS = {"from": LATER, "to": LATER + 10 * MINUTE}
 DIFF = "/api/v1/service-map/diff"

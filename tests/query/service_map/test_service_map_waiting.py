@@ -8,7 +8,7 @@ MAP = "/api/v1/service-map"
 
 @pytest.fixture(autouse=True, params=[0.5, 30, 59.999])
 def stopped_clock(request, service):
-    """Stop the clock at a second of the last minute. Calls wait for ten seconds, which a busy machine can take."""
+    """Stop the clock at a second of the last minute."""
     now = (current_time() // (60 * SECOND) - 1) * 60 * SECOND + int(request.param * SECOND)
     with using_clock(lambda: now):
         yield

@@ -1,13 +1,13 @@
 import random
-import time
 
 import pytest
 
 from tests.query.edge_rollup import roll_up
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, group_by_service, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 70) * MINUTE
+START = (NOW // MINUTE - 70) * MINUTE
 END = START + 60 * MINUTE
 RANGE = {"from": START, "to": END}
 SLOWDOWNS = "/api/v1/service-map/slowdowns"

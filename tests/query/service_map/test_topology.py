@@ -1,13 +1,12 @@
-import time
-
 import pytest
 from spanhouse_query.service_map.topology.health import judge_region
 
 from tests.query.service_map.instances import Instance, Traffic
+from tests.support.clock import NOW
 from tests.support.spans import MILLISECOND, SECOND
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 25) * MINUTE
+START = (NOW // MINUTE - 25) * MINUTE
 END = START + 20 * MINUTE
 LATE = END - MINUTE
 BEFORE = START - MINUTE

@@ -9,9 +9,10 @@ from spanhouse_query.store_access import compute_budget
 from spanhouse_query.store_access.compute_budget import ComputationCancelled
 from spanhouse_query.store_access.compute_budget import limit_computation as limit_computation
 
+from tests.support.clock import NOW
 from tests.support.spans import SECOND, SERVER, request, span
 
-START = (time.time_ns() // (60 * SECOND) - 10) * 60 * SECOND
+START = (NOW // (60 * SECOND) - 10) * 60 * SECOND
 
 
 def test_too_many_peers_are_rejected_with_the_limit(service, tenant, monkeypatch):

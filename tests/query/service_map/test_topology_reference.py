@@ -1,5 +1,4 @@
 import random
-import time
 
 import pytest
 from hypothesis import Phase, given, settings
@@ -8,11 +7,12 @@ from hypothesis import strategies as st
 from tests.query.service import fresh_tenant
 from tests.query.service_map.instances import Instance, Traffic
 from tests.query.service_map.reference_topology import DATABASE, QUEUE, Calls, Plan, check_topology, name_of
+from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import SECOND
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 25) * MINUTE
+START = (NOW // MINUTE - 25) * MINUTE
 END = START + 20 * MINUTE
 INSTANCES = [
     Instance("web", "w0", "north"),

@@ -1,16 +1,15 @@
 """Calls without a server span belong to the service behind their address."""
 
-import time
-
 import pytest
 
 from tests.query.edge_rollup import roll_up
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, key_values, request, span
 
 MINUTE = 60 * SECOND
 DAY = 1440 * MINUTE
-START = (time.time_ns() // MINUTE - 20) * MINUTE
+START = (NOW // MINUTE - 20) * MINUTE
 OUTAGE = START + 5 * MINUTE
 WHOLE = {"from": START, "to": START + 10 * MINUTE}
 DURING_OUTAGE = {"from": OUTAGE, "to": START + 10 * MINUTE}

@@ -1,7 +1,5 @@
 """Services and their latency from cached minutes equal those that ClickHouse adds up."""
 
-import time
-
 import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
@@ -10,6 +8,7 @@ from spanhouse_query.services.ownership import OWNERSHIP_SQL
 from spanhouse_query.store_access.query_cache import QueryCache
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import current_time
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, SECOND, SERVER, group_by_service, request, span
 
@@ -49,7 +48,7 @@ def read_answers(service, tenant, end, length):
 @settings(max_examples=examples(4), deadline=None, phases=[Phase.explicit, Phase.generate])
 @given(st.lists(segments, min_size=2, max_size=4), st.integers(1, 20))
 def test_cached_answers_equal_uncached_ones_after_each_late_segment(service, segments, length):
-    tenants, end = [fresh_tenant(), fresh_tenant()], (time.time_ns() // MINUTE - 2) * MINUTE
+    tenants, end = [fresh_tenant(), fresh_tenant()], (current_time() // MINUTE - 2) * MINUTE
     for items, owner, use_views in segments:
         export = request(group_by_service(create_span(end, **item) for item in items))
         service.feed([export], tenant=tenants[owner], use_views=use_views)
@@ -65,7 +64,7 @@ def count_requests(service, tenant):
 
 
 def feed_requests(service, tenant, ages, names=("web",)):
-    now = time.time_ns()
+    now = current_time()
     items = {name: [span(kind=SERVER, start=now - age * MINUTE) for age in ages] for name in names}
     service.feed([request(items)], tenant=tenant)
 

@@ -1,9 +1,8 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 
+from tests.support.clock import current_time
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
 AGENT = "spanhouse-agent"
@@ -13,7 +12,7 @@ AGENT = "spanhouse-agent"
 def get(service, shared_tenant):
     """Store two checks of web by two versions of the agent, and a check of a service that sends no spans."""
     for version, age in [("1", 200), ("2", 100)]:
-        start = time.time_ns() - age * SECOND
+        start = current_time() - age * SECOND
         check = span("check web", kind=CLIENT, start=start, error=True, attributes={"peer.service": "web"})
         other = span("check mail", kind=CLIENT, start=start, attributes={"peer.service": "mail"})
         answer = span("GET /", kind=SERVER, parent=check, start=start)

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 
 from tests.query.service import fresh_tenant
 from tests.query.service_map.instances import Instance, Traffic
+from tests.support.clock import NOW
 from tests.support.spans import MILLISECOND, SECOND
 
 MINUTE = 60 * SECOND
-END = (time.time_ns() // MINUTE - 2) * MINUTE
+END = (NOW // MINUTE - 2) * MINUTE
 RANGE = {"from": END - 20 * MINUTE, "to": END}
 COMPARED = {**RANGE, "compare": "true"}
-BEFORE, NOW, BOTH = range(-40, -20), range(-20, 0), range(-40, 0)
+BEFORE, CURRENT, BOTH = range(-40, -20), range(-20, 0), range(-40, 0)
 
 
 def instance(service, attributes=None):
@@ -35,7 +34,7 @@ def tenant(service):
     send("worsening", BOTH, 25)
     send("worsening", range(-15, 0), 1, failed=1)
     send("slowed", BEFORE, took=20 * MILLISECOND)
-    send("slowed", NOW, took=60 * MILLISECOND)
+    send("slowed", CURRENT, took=60 * MILLISECOND)
     send("unlucky", [-30, -1], 1)
     send("unlucky", [-2], 1, failed=1, took=SECOND)
     send("stopped", range(-40, -10))

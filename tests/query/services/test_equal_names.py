@@ -1,12 +1,11 @@
-import time
-
 from tests.query.metrics.ingest import feed_requests
+from tests.support.clock import current_time
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.spans import CLIENT, SECOND, SERVER, key_values, request, span
 
 
 def test_service_with_a_namespace_in_its_name_is_separate(service, tenant):
-    start = time.time_ns() - 60 * SECOND
+    start = current_time() - 60 * SECOND
     call = span(kind=CLIENT, start=start)
     export = request({"billing": [call], "wholesale/billing": [span(kind=SERVER, parent=call, start=start)]})
     for part, namespace in zip(export.resource_spans, ("retail", "wholesale"), strict=True):

@@ -1,14 +1,14 @@
 from __future__ import annotations
 
 import random
-import time
 
 import pytest
 
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 10) * MINUTE
+START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + 3 * MINUTE}
 HEATMAP = "/api/v1/latency/heatmap"
 

@@ -1,18 +1,17 @@
 from __future__ import annotations
 
-import time
-
 import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, INTERNAL, SECOND, SERVER, key_values, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // (60 * MINUTE) - 2) * 60 * MINUTE
+START = (NOW // (60 * MINUTE) - 2) * 60 * MINUTE
 RANGE = {"from": START, "to": START + 10 * MINUTE}
 BOUND = 0.011
 

@@ -1,13 +1,12 @@
 """A SERVER span within another request of its service is part of that request."""
 
-import time
-
 import pytest
 
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 5) * MINUTE
+START = (NOW // MINUTE - 5) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
 
 

@@ -1,13 +1,12 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 40) * MINUTE
+START = (NOW // MINUTE - 40) * MINUTE
 LATER = START + 12 * MINUTE
 RANGE = {"from": START, "to": START + 20 * MINUTE}
 

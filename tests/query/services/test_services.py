@@ -1,14 +1,14 @@
 from __future__ import annotations
 
-import time
 from urllib.parse import quote
 
 import pytest
 
+from tests.support.clock import NOW, current_time
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, MILLISECOND, SECOND, SERVER, request, span
 
 MINUTE = 60 * SECOND
-START = (time.time_ns() // MINUTE - 20) * MINUTE
+START = (NOW // MINUTE - 20) * MINUTE
 RANGE = {"from": START, "to": START + 10 * MINUTE}
 
 
@@ -58,14 +58,14 @@ def test_range_is_widened_to_whole_minutes(service, tenant):
 
 
 def test_rate_ignores_future_part_of_range(service, tenant):
-    beginning = time.time_ns() // MINUTE * MINUTE
+    beginning = current_time() // MINUTE * MINUTE
     service.feed([request({"web": [span(kind=SERVER, start=beginning) for _ in range(10)]})], tenant=tenant)
     parameters = {"from": beginning, "to": beginning + 60 * MINUTE}
 
     (service_row,) = service.get("/api/v1/services", parameters, tenant=tenant)["services"]
     (operation,) = service.get("/api/v1/services/web/operations", parameters, tenant=tenant)["operations"]
 
-    elapsed = (time.time_ns() - beginning) / SECOND
+    elapsed = (current_time() - beginning) / SECOND
     for row in (service_row, operation):
         assert 10 / elapsed <= row["rate"] <= 10 / max(elapsed - 30, 1e-9)
 

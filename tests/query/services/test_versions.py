@@ -1,15 +1,14 @@
 from __future__ import annotations
 
-import time
-
 from spanhouse_storage import METRICS
 
+from tests.support.clock import NOW
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, key_values, request, span
 
 MINUTE = 60 * SECOND
-START = time.time_ns() - 180 * MINUTE
+START = NOW - 180 * MINUTE
 
 
 def at(minute):

@@ -1,16 +1,15 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 
+from tests.support.clock import current_time
 from tests.support.spans import key_values, request, span
 
 
 @pytest.fixture
 def old_tenant(service, tenant):
     """Feed spans that are half an hour old."""
-    start = time.time_ns() - 1800 * 10**9
+    start = current_time() - 1800 * 10**9
     spans = [span(start=start, attributes={"http.route": f"/{number % 2}", "n": number}) for number in range(6)]
     batch = request(
         {"web": [*spans, span(start=start, attributes={"http.method": "GET"})], "cart": [span(start=start)]}
@@ -43,7 +42,7 @@ def test_sample_is_extended_until_it_is_large_enough(service, old_tenant):
 
 
 def test_sample_size_counts_spans_not_resources(service, tenant):
-    start = time.time_ns() - 1800 * 10**9
+    start = current_time() - 1800 * 10**9
     batch = request({f"web{number}": [span(start=start, attributes={"a": 1})] for number in range(5000)})
     service.feed([batch], tenant=tenant)
 

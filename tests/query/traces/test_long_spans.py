@@ -1,16 +1,15 @@
 """A long span counts when it ends, and keeps its start."""
 
-import time
-
 import pytest
 from spanhouse_query.store_access.long_spans import MAX_LATER_MINUTES
 
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SECOND, SERVER, key_values, request, span
 
 MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
 DAY = 24 * HOUR
-END = (time.time_ns() // MINUTE - 2) * MINUTE + 30 * SECOND
+END = (NOW // MINUTE - 2) * MINUTE + 30 * SECOND
 RECENTLY = {"from": END - 5 * SECOND, "to": END + 5 * SECOND}
 DURATIONS = {"timeout": 45 * SECOND, "job": 5 * HOUR, "workflow": 12 * DAY, "subscription": 90 * DAY}
 ROOTS = {

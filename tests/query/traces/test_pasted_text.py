@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import base64
 import json
-import time
 import uuid
 from urllib.parse import quote
 
 import pytest
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.spans import SECOND, request, span
 
-START = time.time_ns() - 60 * SECOND
+START = NOW - 60 * SECOND
 ID, SHORT_ID, SPAN_ID = "7cff3e01d24b4a9f8c15e6a0b93d72f4", "5d21f0c39ab8e647", "1f2e3d4c5b6a7988"
 UNPADDED_IDS = ["9d41c7e2b05a4f6e8a3c17d92e6b0f5", "e2b05a4f6e8a3c17d92e6b0f5a41", "c7d92e6b0f5a41"]
 BASE64 = base64.b64encode(bytes.fromhex(ID)).decode()

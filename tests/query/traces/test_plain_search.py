@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, KeyValue
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.spans import SECOND, SERVER, key_values, request, span
 
-START = time.time_ns() - 60 * SECOND
+START = NOW - 60 * SECOND
 RANGE = {"from": START - 60 * SECOND}
 ROOT = span("POST /orders/{id}", trace_id=b"\xab" * 16, kind=SERVER, start=START, attributes={"tier": "gold"})
 ROOT.attributes.extend(key_values({"guid:x-request-id": "r-1"}))

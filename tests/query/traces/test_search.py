@@ -1,20 +1,19 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW, current_time
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
-NOW = time.time_ns()
-START = NOW - 600 * SECOND
-RANGE = {"from": START, "to": NOW}
+END = NOW - 11 * SECOND  # long spans are found by their start once the range has ended for ten seconds
+START = END - 600 * SECOND
+RANGE = {"from": START, "to": END}
 
-LONG = {"from": NOW - 4 * 3600 * SECOND, "to": NOW}
+LONG = {"from": END - 4 * 3600 * SECOND, "to": END}
 # Seconds before START, so that traces are minutes and hours apart, or together.
 starts = st.sampled_from([0, 1, 2, 290, 301, 1500, 1501, 7000, 10_000])
 shapes = st.tuples(starts.map(lambda ago: -ago), st.integers(1, 3), st.integers(1, 4), st.integers(0, 4))
@@ -66,8 +65,6 @@ def ids(page):
     lateness=st.sampled_from([0, 0, 700]),
 )
 def test_pages_have_each_trace_once_in_order(service, trace_shapes, sort, limit, lateness):
-    # Long spans are found by their start once the range has ended for ten seconds.
-    time.sleep(max(0, NOW / SECOND + 11 - time.time()))
     tenant = fresh_tenant()
     traces = [make_trace(number + 1, shape) for number, shape in enumerate(trace_shapes)]
     for child in (child for trace in traces[::2] for child in trace[1:]):
@@ -88,7 +85,7 @@ def test_pages_have_each_trace_once_in_order(service, trace_shapes, sort, limit,
     assert all(len(page["traces"]) == limit for page in result_pages[:-1])
     assert not any(page["meta"]["truncated"] for page in result_pages)
     if sort == "recent":  # Tempo's API has no total, so it uses another statement
-        parameters = {"start": LONG["from"] // SECOND, "end": NOW // SECOND, "limit": limit, "q": "{}"}
+        parameters = {"start": LONG["from"] // SECOND, "end": END // SECOND, "limit": limit, "q": "{}"}
         summaries = service.get("/tempo/api/search", parameters, tenant=tenant)["traces"]
         assert [trace["traceID"].zfill(32) for trace in summaries] == expected[:limit]
 
@@ -106,7 +103,7 @@ def test_new_data_does_not_shift_pages(service, tenant):
     traces = [make_trace(number, (number, 1, 1, 0)) for number in range(1, 6)]
     service.feed([request({"web": trace}) for trace in traces], tenant=tenant)
     first = service.get("/api/v1/traces", {"from": LONG["from"], "limit": 2}, tenant=tenant)
-    service.feed([request({"web": [span(start=time.time_ns())]})], tenant=tenant)
+    service.feed([request({"web": [span(start=current_time())]})], tenant=tenant)
 
     second = service.get("/api/v1/traces", {"from": LONG["from"], "limit": 3, "cursor": first["cursor"]}, tenant=tenant)
 

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from spanhouse_query.internal_telemetry.endpoints import STATUS_SQL
 
+from tests.support.clock import NOW
 from tests.support.spans import SECOND, SERVER, key_values, request, span
 
-START = time.time_ns() - 60 * SECOND
+START = NOW - 60 * SECOND
 
 
 def span_names(service, tenant, trace_id):

@@ -1,13 +1,12 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.spans import SECOND, request, span
 
-START = time.time_ns() - SECOND
+START = NOW - SECOND
 FIRST, TWIN, OTHER = (bytes.fromhex(text + "00" * 11) for text in ("d9ed5abf01", "d9ed5abf02", "ffffffff03"))
 PATH = "/api/v1/traces"
 

@@ -1,13 +1,12 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SERVER, request, span
 
-START = time.time_ns() - 10**9
+START = NOW - 10**9
 ROOT = span("GET /a", trace_id=b"\x07" * 16, span_id=b"\x01" * 8, kind=SERVER, start=START, duration=900)
 CHILD = span("call", parent=ROOT, span_id=b"\xff" * 8, kind=CLIENT, start=START + 5, duration=70, error=True)
 TWIN = span("call", parent=ROOT, span_id=b"\x02" * 8, kind=CLIENT, start=START + 5, attributes={"n": 2})

@@ -2,7 +2,6 @@ from __future__ import annotations
 
 import base64
 import json
-import time
 from collections import defaultdict
 
 import pytest
@@ -16,11 +15,11 @@ from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Sp
 from spanhouse_query.traces.span_ranges import RANGES_SQL
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import request, span
 
 TRACE = bytes.fromhex("00112233445566778899aabbccddee00")
-NOW = time.time_ns()
 
 text = st.text(max_size=12) | st.sampled_from(["", '"\\\n\t\x01/', "\x00", "�", "😀", "nan", "true"])
 uint32 = st.sampled_from([0, 1, 127, 128, 16383, 16384, 2**32 - 1]) | st.integers(0, 2**32 - 1)

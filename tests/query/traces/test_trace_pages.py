@@ -1,14 +1,13 @@
 from __future__ import annotations
 
-import time
-
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.spans import SECOND, request, span
 
-START = time.time_ns() - SECOND
+START = NOW - SECOND
 TRACE = b"\x05" * 16
 SPANS = [
     span(trace_id=TRACE, span_id=bytes([number + 1]) * 8, start=START + number // 3, attributes={"n": number})

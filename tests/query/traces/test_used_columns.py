@@ -1,15 +1,14 @@
 """A trace is read with only the columns that it uses, and is still complete."""
 
-import time
-
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from spanhouse_query.traces.extent import ALL_COLUMNS, TraceExtent
 from spanhouse_storage.rows import encode_rows
 
+from tests.support.clock import NOW
 from tests.support.native import require_native
 from tests.support.spans import SECOND, key_values, request, span
 
-START = time.time_ns() - 60 * SECOND
+START = NOW - 60 * SECOND
 CHANGES = {
     "nothing": lambda _: None,
     "status message": lambda scope: setattr(scope.spans[0].status, "message", "refused"),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 
 import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
@@ -12,8 +11,9 @@ from spanhouse_collector.transports.zipkin_json import request_from_zipkin
 from spanhouse_collector.transports.zipkin_records import RecentSpans
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 
-START = (int(time.time()) // 60 - 3) * 60 * 10**6
+START = (NOW // 10**9 // 60 - 3) * 60 * 10**6
 TRACE_ID = "c4" * 16
 PATH = f"/api/v1/traces/{TRACE_ID}"
 

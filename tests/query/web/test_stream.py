@@ -2,13 +2,13 @@ from __future__ import annotations
 
 import http.client
 import signal
-import time
 from contextlib import ExitStack, closing
 
 import anyio
 from spanhouse_query.web import stream as stream_module
 
 from tests.query.web.events import events
+from tests.support.clock import current_time
 from tests.support.command import running_server
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.polling import eventually
@@ -59,7 +59,7 @@ def test_time_of_logs_changes_with_each_segment_whenever_it_arrived(service, ten
     assert anyio.run(cache.get, tenant)["logs"] is None
 
     for age in (0, 60):
-        arrival = time.time_ns() - age * 10**9
+        arrival = current_time() - age * 10**9
         store_logs(service.store, logs_request({"web": [record()]}), tenant=tenant, received_at=arrival)
         times += [int(anyio.run(cache.get, tenant)["logs"]) for _ in range(2)]
 

@@ -21,6 +21,7 @@ from spanhouse_query.compat.jaeger.messages import SERVICE, message_type
 from spanhouse_query.http_api.operations import Operations
 
 from tests.query.compat.traces import NOW, START, TRACE_ID, shop_trace
+from tests.support.clock import current_time
 from tests.support.spans import MILLISECOND, SECOND, request, span
 
 pytestmark = pytest.mark.anyio
@@ -36,7 +37,9 @@ def shop(service):
 @asynccontextmanager
 async def running_server(service, registry=None):
     registry = registry or CollectorRegistry()
-    operations = Operations(service.store, QueryConfig(), AccessControl(service.store, AccessConfig()))
+    operations = Operations(
+        service.store, QueryConfig(), AccessControl(service.store, AccessConfig()), clock=current_time
+    )
     server = JaegerGrpc("127.0.0.1:0", operations, QueryMetrics(registry, service.store))
     await server.start()
     try:

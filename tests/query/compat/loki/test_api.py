@@ -1,14 +1,14 @@
 """Loki's API, with the requests that Grafana's source builds: its links from spans, Explore, and the health check."""
 
 import json
-import time
 
 import pytest
 
+from tests.support.clock import NOW
 from tests.support.logs import ERROR, INFO, WARN, logs_request, record, store_logs
 from tests.support.spans import SECOND, span
 
-START = (time.time_ns() // SECOND - 600) * SECOND
+START = (NOW // SECOND - 600) * SECOND
 RANGE = {"start": START, "end": START + 60 * SECOND}
 PAYMENT = span(trace_id=bytes.fromhex("00" + "7a" * 15))
 TRACE_ID, SPAN_ID = PAYMENT.trace_id.hex(), PAYMENT.span_id.hex()

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import time
-
 import numpy as np
 import pytest
 from spanhouse_query.services.percentiles import SKETCH_ERROR
 
+from tests.support.clock import NOW, current_time
 from tests.support.spans import MILLISECOND, SECOND, request, span
 
 STEP = 60 * SECOND
-START = (time.time_ns() // STEP - 10) * STEP
+START = (NOW // STEP - 10) * STEP
 DURATIONS = [1, 2, 3, 5, 8, 13, 21, 34, 55, 89]
 RANGE = {"start": START // SECOND, "end": (START + 2 * STEP) // SECOND}
 
@@ -86,12 +85,12 @@ def test_step_includes_its_end_but_not_its_start(service, tenant):
 
 
 def test_leaves_out_an_incomplete_step(service, tenant):
-    service.feed([request({"web": [span(start=time.time_ns() - 2 * 3600 * SECOND)]})], tenant=tenant)
+    service.feed([request({"web": [span(start=current_time() - 2 * 3600 * SECOND)]})], tenant=tenant)
     parameters = {"q": "{} | count_over_time()", "step": "1h", "since": "3h"}
 
     (series,) = service.get("/tempo/api/metrics/query_range", parameters, tenant=tenant)["series"]
 
-    assert int(series["samples"][-1]["timestampMs"]) <= time.time_ns() // MILLISECOND
+    assert int(series["samples"][-1]["timestampMs"]) <= current_time() // MILLISECOND
     assert sum(point["value"] for point in series["samples"]) == 1
 
 

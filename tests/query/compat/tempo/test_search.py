@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 
 from tests.query.compat.traces import TRACE_ID, shop_trace
+from tests.support.clock import NOW
 from tests.support.spans import MILLISECOND, SECOND, request, span
 
 LATER_ID = b"\x01" * 16
 # Within the hour that is searched by default.
-START = time.time_ns() // SECOND * SECOND - 600 * SECOND
+START = NOW // SECOND * SECOND - 600 * SECOND
 
 
 @pytest.fixture(scope="module")

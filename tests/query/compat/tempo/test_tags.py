@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.query.compat.traces import shop_trace
+from tests.support.clock import current_time
 from tests.support.spans import SECOND, key_values, request, span
 
 
 @pytest.fixture(scope="module")
 def shop(service):
     """Store a trace of two services, in which one span has an event."""
-    now = time.time_ns()
+    now = current_time()
     trace = shop_trace(start=now - SECOND)
     trace["cart"][0].events.append(
         Span.Event(time_unix_nano=now, name="exception", attributes=key_values({"exception.type": "KeyError"}))
@@ -68,7 +67,7 @@ def test_lists_values_with_types(shop, tag, parameters, values):
 
 
 def test_reads_no_more_of_the_range_than_a_sample_needs(service, tenant):
-    now = time.time_ns()
+    now = current_time()
     old = span(start=now - 1800 * SECOND, attributes={"old": 1})
     spans = [old, *(span(start=now, attributes={"new": "a"}) for _ in range(5000))]
     service.feed([request({"web": spans})], tenant=tenant)

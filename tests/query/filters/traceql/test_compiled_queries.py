@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import secrets
-import time
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -16,10 +15,9 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
 from tests.query.filters.evaluator import SpanRecord, satisfies
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import MILLISECOND, key_values, request, span
-
-NOW = time.time_ns()
 
 ordering = st.sampled_from(["=", "!=", "<", "<=", ">", ">="])
 equality = st.sampled_from(["=", "!="])

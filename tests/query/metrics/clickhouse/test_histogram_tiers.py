@@ -19,6 +19,8 @@ from tests.support.effort import IS_RELEASE
 from tests.support.metrics import CUMULATIVE, DELTA, counter, exponential_histogram, number
 from tests.support.spans import SECOND, key_values
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 Buckets = ExponentialHistogramDataPoint.Buckets
 BOUNDS = ([0.1, 1.0, 10.0], [0.5, 1.0])
 

@@ -16,6 +16,8 @@ from tests.support.metrics import counter, gauge, histogram, number
 from tests.support.past_series import move_series_to_past
 from tests.support.spans import SECOND, key_values
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 HOURS = 7
 BOUNDS = [0.1, 1.0]
 EXPRESSIONS = (

@@ -13,6 +13,8 @@ from tests.query.metrics.rollup import BEGIN, HOUR, roll_up
 from tests.support.metrics import counter, number
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 END = 4 * HOUR
 RANGES = [(60, 60), (120, 60), (300, 60), (300, 420), (900, 60)]
 """Window and step in seconds."""

@@ -12,6 +12,8 @@ from tests.support.effort import IS_RELEASE
 from tests.support.metrics import CUMULATIVE, DELTA, counter, gauge, number
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 END = 9 * HOUR
 WINDOWS = [(60, 60), (300, 60), (300, 180), (3600, 1800), (5 * HOUR, 600)]
 """Window and step in seconds."""

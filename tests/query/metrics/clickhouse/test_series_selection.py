@@ -1,7 +1,5 @@
 """The series of a selector, with their names and labels."""
 
-import time
-
 import anyio
 import pytest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import (
@@ -16,6 +14,7 @@ from spanhouse_query.store_access.reader import Reader
 
 from tests.query.metrics.ingest import feed
 from tests.query.metrics.promql_queries import API, at, query_instant, query_value, values_by_labels
+from tests.support.clock import current_time
 from tests.support.metrics import CUMULATIVE, DELTA, counter, gauge, number
 from tests.support.past_series import move_series_to_past
 from tests.support.spans import SECOND
@@ -121,7 +120,7 @@ def test_restarted_process_continues_series(service, tenant):
     ],
 )
 def test_replicas_without_instance_id_are_separate_series(service, tenant, resources, instances):
-    received_at = time.time_ns()
+    received_at = current_time()
     for start, resource in zip((4000, 50), resources, strict=True):
         hits = counter("hits", *(number(start + seconds, at=at(seconds)) for seconds in range(0, 300, 30)))
         feed(service, tenant, {"web": [hits]}, resource=resource, received_at=received_at)
@@ -232,7 +231,7 @@ def test_target_info_covers_points_that_arrive_late(service, tenant):
 def test_target_info_ends_when_a_restarted_process_begins(service, tenant):
     feed(service, tenant, {"web": [gauge("g", number(1), unit="")]}, resource={"process.pid": "7"})
     move_series_to_past(service.store, tenant, 3)
-    end = time.time() - 3 * 3600
+    end = current_time() / SECOND - 3 * 3600
     later = gauge("g", number(2, at=round((end + 120) * SECOND)), unit="")
     feed(service, tenant, {"web": [later]}, resource={"process.pid": "8"})
 
@@ -256,7 +255,7 @@ def test_order_of_resource_attributes_does_not_matter(service, tenant):
     move_series_to_past(service.store, tenant, 3)
     feed(service, tenant, metrics, resource=dict(reversed(resource.items())))
 
-    now = time.time()
+    now = current_time() / SECOND
     for ago in (0, 3.5 * 3600):
         (series,) = service.get(f"{API}/query", {"query": "target_info", "time": now - ago}, tenant=tenant)["data"][
             "result"
@@ -289,11 +288,11 @@ def test_escaped_names_select_opentelemetry_labels(service, tenant):
 @pytest.mark.parametrize("days", [0, 3, 36_500])
 def test_buckets_are_listed_where_the_range_ends_in_the_future(service, tenant, days):
     point = HistogramDataPoint(
-        time_unix_nano=time.time_ns() - SECOND, count=3, bucket_counts=[1, 2], explicit_bounds=[4]
+        time_unix_nano=current_time() - SECOND, count=3, bucket_counts=[1, 2], explicit_bounds=[4]
     )
     data = Histogram(data_points=[point], aggregation_temporality=CUMULATIVE)
     feed(service, tenant, {"web": [Metric(name="latency", unit="s", histogram=data)]})
-    now = time.time()
+    now = current_time() / SECOND
     range_ = {"start": now - 3600, "end": now + days * 86_400}
 
     label_sets = service.get(f"{API}/series", {**range_, "match[]": "latency_seconds_bucket"}, tenant=tenant)["data"]

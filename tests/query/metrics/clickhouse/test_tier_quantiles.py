@@ -13,6 +13,8 @@ from tests.query.metrics.rollup import BEGIN, DAY, HOUR, roll_up
 from tests.support.metrics import gauge, number
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 TENANT = "tier-quantiles"
 ERROR = 0.011
 RANGES = [

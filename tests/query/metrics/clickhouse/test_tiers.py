@@ -16,6 +16,8 @@ from tests.query.service import Service
 from tests.support.metrics import counter, gauge, number
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 AGGREGATES = {
     "sum": sum,
     "count": len,

@@ -10,6 +10,8 @@ from tests.query.metrics.rollup import BEGIN, DAY, HOUR, roll_up
 from tests.support.metrics import CUMULATIVE, DELTA, counter, gauge, number
 from tests.support.spans import MILLISECOND, SECOND
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 FUNCTIONS = ("increase", "rate", *(f"{name}_over_time" for name in ("sum", "count", "avg", "min", "max", "last")))
 METRICS = ("counted", "added", "fluctuating", "level")
 

@@ -1,14 +1,11 @@
 """PromQL queries at minutes relative to START, when the spans of the tests begin."""
 
-import time
-
+from tests.support.clock import NOW
 from tests.support.spans import SECOND
 
 API = "/prometheus/api/v1"
 MINUTE = 60 * SECOND
-_DAY = 1440 * MINUTE
-_AGO = (time.time_ns() // MINUTE - 20) * MINUTE
-START = _AGO if _AGO % _DAY < _DAY - 10 * MINUTE else _AGO - 10 * MINUTE
+START = (NOW // MINUTE - 20) * MINUTE
 """A whole minute, unix nanoseconds, and not the last ones of a day, after which counters begin anew."""
 
 

@@ -1,9 +1,8 @@
-import time
-
 import pytest
 
 from tests.query.metrics.from_spans.asking import API, MINUTE, START, query_numbers
 from tests.query.service_map.instances import Instance, Traffic
+from tests.support.clock import current_time
 from tests.support.spans import SECOND
 
 WEB, CART = Instance("web"), Instance("cart")
@@ -23,12 +22,12 @@ def test_calls_after_the_rollup_are_counted(service, tenant):
 
 def test_calls_of_the_current_minute_are_counted(service, tenant):
     traffic = Traffic()
-    now = time.time_ns()
+    now = current_time()
     traffic.calls(WEB, CART, now, 6)
     traffic.calls(WEB, CART, now - now % MINUTE - MINUTE, 3)
     service.feed(traffic.exports(), tenant=tenant)
 
-    instant = {"time": time.time_ns() / SECOND}
+    instant = {"time": current_time() / SECOND}
     queries = (f'sum(increase({TOTAL}{{server="cart"}}[3m]))', f'sum({TOTAL}{{server="cart"}})')
     values = [
         float(service.get(f"{API}/query", {"query": query, **instant}, tenant=tenant)["data"]["result"][0]["value"][1])

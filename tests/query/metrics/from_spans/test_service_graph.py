@@ -1,5 +1,4 @@
 import random
-import time
 
 import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
@@ -8,11 +7,12 @@ from tests.query.edge_rollup import roll_up
 from tests.query.metrics.from_spans.asking import API, MINUTE
 from tests.query.service import fresh_tenant
 from tests.support.call_graphs import call_graph, segments
+from tests.support.clock import NOW
 from tests.support.spans import SECOND
 
 RANGE = 9000
 """Seconds before `END`: what `$__range` is replaced by."""
-END = time.time_ns() // MINUTE * MINUTE + 70 * MINUTE
+END = NOW // MINUTE * MINUTE + 70 * MINUTE
 
 
 @pytest.fixture(scope="module")

@@ -1,21 +1,19 @@
 import random
-import time
 
 import pytest
-from prometheus_client import CollectorRegistry
-from spanhouse_query import QueryConfig, create_app
+from spanhouse_query import QueryConfig
 from spanhouse_storage import Retention
-from starlette.testclient import TestClient
 
 from tests.query.edge_rollup import roll_up
 from tests.query.metrics.from_spans.asking import API, MINUTE
-from tests.query.service import Service, fresh_tenant
+from tests.query.service import fresh_tenant, running_service
 from tests.query.service_map.instances import Instance, Traffic
+from tests.support.clock import NOW
 from tests.support.effort import IS_RELEASE
 from tests.support.spans import SECOND
 
 HOUR, DAY = 60 * MINUTE, 24 * 60 * MINUTE
-HOUR_AGO = time.time_ns() // HOUR * HOUR - HOUR
+HOUR_AGO = NOW // HOUR * HOUR - HOUR
 """A whole hour."""
 RETENTION = Retention(spans=6 * 86_400, minutes=6 * 86_400)
 TOTAL, LATENCY = "traces_service_graph_request_total", "traces_spanmetrics_latency_count"
@@ -26,10 +24,11 @@ MOMENTS = sorted(random.Random(1).sample(range(4 * 1440), 300 if IS_RELEASE else
 @pytest.fixture(scope="module")
 def service(tmp_path_factory, open_shared_store):
     folder = tmp_path_factory.mktemp("tiers")
-    with open_shared_store() as store:
-        app = create_app(store, registry=CollectorRegistry(), settings=QueryConfig(retention=RETENTION))
-        with TestClient(app) as client:
-            yield Service(store, client, folder)
+    with (
+        open_shared_store() as store,
+        running_service(store, folder, settings=QueryConfig(retention=RETENTION)) as service,
+    ):
+        yield service
 
 
 @pytest.fixture(scope="module")

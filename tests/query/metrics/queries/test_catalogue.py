@@ -1,10 +1,9 @@
 """Lists of metrics, attributes and attribute values."""
 
-import time
-
 import pytest
 
 from tests.query.metrics.ingest import feed
+from tests.support.clock import current_time
 from tests.support.metrics import DELTA, counter, gauge, number
 from tests.support.spans import SECOND
 
@@ -14,7 +13,7 @@ def list_metrics(service, tenant, /, **parameters):
 
 
 def test_metric_has_type_unit_and_cardinality(service, tenant):
-    before = time.time_ns() // 1_000_000 * 1_000_000
+    before = current_time() // 1_000_000 * 1_000_000
     points = [number(1.0, {"host": host}) for host in ("a", "b", "a")]
     feed(service, tenant, {"web": [gauge("queue.size", *points, unit="{item}", description="Waiting")]})
     feed(service, tenant, {"cart": [gauge("queue.size", number(2.0), unit="{item}", description="Waiting items")]})
@@ -31,7 +30,7 @@ def test_metric_has_type_unit_and_cardinality(service, tenant):
     }
     assert (metric["services"], metric["services_total"], metric["series"]) == (["cart", "web"], 2, 3)
     assert metric["description"] in ("Waiting", "Waiting items")
-    assert before <= int(metric["first_seen"]) <= int(metric["last_seen"]) <= time.time_ns()
+    assert before <= int(metric["first_seen"]) <= int(metric["last_seen"]) <= current_time()
 
 
 def test_metrics_with_same_name_have_conflicts(service, tenant):
@@ -68,7 +67,7 @@ def test_metrics_are_filtered_by_name_service_and_time(service, tenant):
     assert names(name="QUEUE") == [("queue.size", 2)]
     assert names(name="%") == names(name="no such") == names(service="no such") == []
     assert names(service="cart") == [("queue.size", 1)]
-    now = time.time_ns()
+    now = current_time()
     assert names(**{"from": now - 7200 * SECOND, "to": now - 3600 * SECOND}) == []
     assert names(**{"from": now + 60 * SECOND, "to": now + 120 * SECOND}) == []
 

@@ -1,7 +1,5 @@
 """Increases and rates, by examples of OpenTelemetry's data model for resets and gaps."""
 
-import time
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -9,6 +7,7 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import HistogramDataPoint
 
 from tests.query.metrics.ingest import MINUTE, START, feed, numbers, values
 from tests.query.service import fresh_tenant
+from tests.support.clock import current_time
 from tests.support.effort import examples
 from tests.support.metrics import DELTA, counter, histogram, number
 from tests.support.spans import SECOND, key_values
@@ -164,7 +163,7 @@ def test_delta_and_cumulative_sums_have_same_increase(service, events, with_star
 
 
 def test_rate_uses_elapsed_part_of_window(service, tenant):
-    now = time.time_ns()
+    now = current_time()
     feed(service, tenant, {"web": [counter("c", number(60, at=now - 10 * SECOND), temporality=DELTA)]})
     parameters = {"metric": "c", "from": now - 60 * SECOND, "to": now + 3600 * SECOND}
     (rate,) = numbers(service.get("/api/v1/metrics/query", parameters, tenant=tenant)).values()

@@ -1,11 +1,10 @@
 """Selection of the metric, groups, steps, comparison, trends and errors of metric queries."""
 
-import time
-
 import numpy as np
 import pytest
 
 from tests.query.metrics.ingest import MINUTE, START, feed, numbers, values
+from tests.support.clock import current_time
 from tests.support.metrics import DELTA, counter, gauge, number
 from tests.support.spans import SECOND
 
@@ -224,7 +223,7 @@ def test_meta_has_range_freshness_and_rows(service, tenant):
     parameters = {"metric": "m", "from": START + 90 * SECOND, "to": START + 150 * SECOND, "step": "1m"}
     meta = service.get("/api/v1/metrics/query_range", parameters, tenant=tenant)["meta"]
     assert meta["effective"] == {"from": str(START + MINUTE), "to": str(START + 3 * MINUTE)}
-    assert abs(int(meta["freshness"]) - time.time_ns()) < 60 * SECOND
+    assert abs(int(meta["freshness"]) - current_time()) < 60 * SECOND
     assert meta["rows_read"] > 0
 
 
@@ -272,7 +271,7 @@ def test_trend_uses_confidence_and_threshold(service, tenant):
 
 
 def test_trend_ignores_current_step(service, tenant):
-    now = time.time_ns()
+    now = current_time()
     points = [number(5, at=now - age * MINUTE) for age in range(1, 20)]
     feed(service, tenant, {"web": [counter("m", *points, temporality=DELTA)]})
     parameters = {

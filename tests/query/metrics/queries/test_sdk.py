@@ -13,6 +13,8 @@ from opentelemetry.sdk.resources import Resource
 from tests.query.metrics.ingest import feed_requests, numbers
 from tests.support.spans import MILLISECOND, SECOND
 
+pytestmark = pytest.mark.usefixtures("real_clock")
+
 BATCHES = [[0.003, 0.2, 7.0], [0.02, 0.02, 30.0, 12_000.0], [1.0]]
 """What was recorded before each of three collections."""
 ALL_VALUES = sorted(value for batch in BATCHES for value in batch)

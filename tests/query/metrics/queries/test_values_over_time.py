@@ -1,7 +1,6 @@
 """Values of gauges and non-monotonic sums, over time and over series."""
 
 import math
-import time
 
 import numpy as np
 import pytest
@@ -10,6 +9,7 @@ from hypothesis import strategies as st
 
 from tests.query.metrics.ingest import MINUTE, START, feed, numbers, values
 from tests.query.service import fresh_tenant
+from tests.support.clock import current_time
 from tests.support.effort import examples
 from tests.support.metrics import counter, gauge, number
 from tests.support.spans import SECOND
@@ -141,7 +141,7 @@ def test_nan_and_infinity_differ_from_missing_values(service, tenant):
 
 
 def test_current_step_has_current_value(service, tenant):
-    now = time.time_ns()
+    now = current_time()
     feed(service, tenant, {"web": [gauge("g", number(5.0, at=now - 2 * SECOND))]})
     parameters = {"from": now, "to": now + 2 * 86_400 * SECOND, "step": "1d", "aggregation": "last"}
     ((first, *later),) = query_steps(service, tenant, **parameters).values()

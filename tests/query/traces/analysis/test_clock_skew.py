@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 
 from tests.query.service import fresh_tenant
+from tests.support.clock import NOW
 from tests.support.spans import (
     CLIENT,
     CONSUMER,
@@ -20,7 +19,7 @@ from tests.support.spans import (
     span,
 )
 
-START = time.time_ns() - 60 * SECOND
+START = NOW - 60 * SECOND
 STATUS = "http.response.status_code"
 DAY = 86_400 * SECOND
 LATE, EARLY = 3 * SECOND, -3 * SECOND

@@ -1,14 +1,14 @@
 from __future__ import annotations
 
 import json
-import time
 
 import pytest
 from spanhouse_query.traces.analysis.selection import compute_p_value
 
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, key_values, request, span
 
-START = time.time_ns() - 100 * 10**9
+START = NOW - 100 * 10**9
 
 
 def shop_request(number, query_ms, region="north"):

@@ -1,12 +1,11 @@
 from __future__ import annotations
 
-import time
-
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
+from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, key_values, request, span
 
-START = time.time_ns() - 10**9
+START = NOW - 10**9
 
 
 def test_analysis_names_slow_service_and_first_failure(service, tenant):
