@@ -11,6 +11,7 @@ from tests.support.metrics import gauge, metrics_request, metrics_segment, numbe
 from tests.support.native import require_native
 from tests.support.shard_servers import DATABASE, SHARD_DATABASE
 from tests.support.spans import CLIENT, SECOND, SERVER, request, segment, span
+from tests.support.stores import LIMITS
 
 RANGE = {"from": NOW - 300 * SECOND, "to": NOW + 300 * SECOND}
 RELATED = {**RANGE, "q": "{kind = client} >> {kind = server}"}
@@ -20,7 +21,7 @@ _tokens = count()
 @pytest.fixture
 def service(shards, tmp_path):
     require_native()
-    with shards.open() as store, running_service(store, tmp_path) as service:
+    with shards.open(limits=LIMITS) as store, running_service(store, tmp_path) as service:
         yield service
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit, urlunsplit
 
-from spanhouse_storage import ServerConfig, Store, StoreConfig
+from spanhouse_storage import QueryLimits, ServerConfig, Store, StoreConfig
 from spanhouse_storage.cluster.placement import is_sharded
 from spanhouse_storage.server import ServerEngine, receive_timeout
 from spanhouse_storage.sql import identifier
@@ -18,6 +18,7 @@ from spanhouse_storage.tables import PLACEMENTS
 
 from tests.support.clickhouse import ClickHouse
 from tests.support.shard_servers import ShardServers
+from tests.support.stores import LIMITS
 
 _CHANGE = re.compile(
     r"\s*(?:DELETE FROM|(?:ALTER|OPTIMIZE|TRUNCATE) TABLE|SYSTEM (?:STOP|START) MERGES) "
@@ -53,11 +54,11 @@ class ClusterStores:
         return cls(replace(server.config(parts.path.strip("/")), is_replicated=True, quorum=2))
 
     @contextmanager
-    def open(self, _: Path, **config: Any) -> Iterator[Store]:
+    def open(self, _: Path, limits: QueryLimits = LIMITS, **config: Any) -> Iterator[Store]:
         """Delete all data, and open a store. config: more values of StoreConfig."""
         if self._servers is not None:
             self._servers.reset()
-        store_config = StoreConfig(engine=self._config, **config)
+        store_config = StoreConfig(engine=self._config, limits=limits, **config)
         engine = _Engine(self._config, receive_timeout(store_config.limits), self._servers)
         engine.require_database(create=False)
         with closing(Store(engine, store_config)) as store:

@@ -36,8 +36,9 @@ FREE_PORTS = ("--otlp-grpc=127.0.0.1:0", "--otlp-http=127.0.0.1:0", "--http=127.
 # Tests wait until their data is stored. With much data, the many inserts of short segments cost more than waiting.
 SEGMENT_AGE = "--segment-age=200ms"
 LONG_SEGMENT_AGE = "--segment-age=1s"
-# A loaded machine may need longer than the default of five seconds.
+# A loaded machine may need longer than the defaults of five and ten seconds.
 SHUTDOWN_TIMEOUT = "--shutdown-timeout=60s"
+QUERY_TIMEOUT = "--query-timeout=2m"
 # An environment variable for tests that wait for spans of the server itself. The default is five seconds.
 FAST_SPAN_EXPORT = {"OTEL_BSP_SCHEDULE_DELAY": "100"}
 
@@ -169,7 +170,8 @@ def running_server(
     if not cold and not data_dir.exists():
         copy_schema(data_dir / "engine", retention=True)
     log = data_dir.with_name(f"{data_dir.name}-{time.monotonic_ns()}.log")
-    options = [f"--data-dir={data_dir}", SEGMENT_AGE, SHUTDOWN_TIMEOUT, *FREE_PORTS, *arguments]
+    timeouts = [SHUTDOWN_TIMEOUT, QUERY_TIMEOUT] if command == "up" else [SHUTDOWN_TIMEOUT]
+    options = [f"--data-dir={data_dir}", SEGMENT_AGE, *timeouts, *FREE_PORTS, *arguments]
     with running_command(log, command, *options, cold=cold, module=module, **environment) as process:
         yield RunningServer(process, data_dir, log, eventually(lambda: _read_addresses(process, data_dir, log)))
     with suppress(OSError):

@@ -8,11 +8,13 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
-from spanhouse_storage import EmbeddedConfig, Store, StoreConfig, open_store
+from spanhouse_storage import EmbeddedConfig, QueryLimits, Store, StoreConfig, open_store
 from spanhouse_storage.embedded import EmbeddedEngine
 
 from tests.support.schema import copy_schema
 
+# On a busy machine, a query may need longer than the default of ten seconds.
+LIMITS = QueryLimits(seconds=120)
 _TABLES_WITH_ROWS = "SELECT DISTINCT table FROM system.parts WHERE database = currentDatabase() AND active AND rows > 0"
 
 
@@ -82,5 +84,5 @@ def truncate_tables(store: Store) -> None:
         store.command(f"TRUNCATE TABLE {table}")
 
 
-def _open(path: Path, **config: Any) -> Store:
-    return open_store(StoreConfig(engine=EmbeddedConfig(path=path), **config))
+def _open(path: Path, limits: QueryLimits = LIMITS, **config: Any) -> Store:
+    return open_store(StoreConfig(engine=EmbeddedConfig(path=path), limits=limits, **config))

@@ -34,7 +34,7 @@ EXPLAINED = {"from": WINDOW, "to": WINDOW + 600 * SECOND}
 
 @pytest.fixture(scope="module")
 def installation(tmp_path_factory):
-    flags = ("--access=required", "--metrics-segment-age=200ms", "--query-timeout=2m")
+    flags = ("--access=required", "--metrics-segment-age=200ms")
     with running_installation(tmp_path_factory.mktemp("mcp") / "data", *flags) as installation:
         yield installation
 

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import socket
 import sys
+from dataclasses import replace
 
 import httpx2
 import pytest
@@ -22,6 +23,7 @@ from spanhouse_storage.errors import query_error
 
 from tests.query.http_api.live_server import serving
 from tests.support.polling import eventually
+from tests.support.stores import LIMITS
 
 SLOW = "SELECT sum(sipHash64(number)) AS n FROM numbers(100000000000)"
 LARGE = "SELECT length(groupArray(number)) AS n FROM numbers(100000000)"
@@ -48,7 +50,7 @@ def query_endpoint(name, sql):
 
 @pytest.fixture
 def limits():
-    return QueryLimits(seconds=2, memory=50_000_000)
+    return replace(LIMITS, memory=50_000_000)
 
 
 @pytest.fixture
@@ -89,6 +91,7 @@ def test_disconnect_cancels_query(store, registry, url):
     assert httpx2.get(f"{url}/readyz", timeout=None).status_code == 200
 
 
+@pytest.mark.parametrize("limits", [QueryLimits(seconds=2)], ids=["two seconds"])
 def test_slow_query_times_out(registry, url):
     response = httpx2.get(f"{url}/slow", timeout=None)
 

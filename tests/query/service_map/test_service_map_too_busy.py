@@ -1,14 +1,15 @@
 import time
+from dataclasses import replace
 
 import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_query import create_app
-from spanhouse_storage import QueryLimits
 from starlette.testclient import TestClient
 
 from tests.query.edge_rollup import roll_up
 from tests.query.service import Service
 from tests.support.spans import SECOND, SERVER, request, span
+from tests.support.stores import LIMITS
 
 MINUTE = 60 * SECOND
 MAP = "/api/v1/service-map"
@@ -21,7 +22,7 @@ MEMORY = 48 << 20
 def service(tmp_path_factory, open_shared_store):
     folder = tmp_path_factory.mktemp("busy")
     with (
-        open_shared_store(limits=QueryLimits(memory=MEMORY)) as store,
+        open_shared_store(limits=replace(LIMITS, memory=MEMORY)) as store,
         TestClient(create_app(store, registry=CollectorRegistry())) as client,
     ):
         yield Service(store, client, folder)
