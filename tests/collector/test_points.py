@@ -42,12 +42,16 @@ from tests.support.spans import key_values
 
 HOUR, DAY = 3_600 * 10**9, 86_400 * 10**9
 # At some distance to the limits, because the collector's clock goes on during the test.
-TIMES = (0, NOW - 31 * DAY, NOW - 29 * DAY, NOW, NOW + HOUR // 2, NOW + 2 * DAY, 2**64 - 1)
 VALUES = ({"as_double": nan}, {"as_double": -inf}, {"as_int": 0}, {"as_int": -(2**63)}, {})
 BUCKETS = ([], [0], [1, 5], [2**63, 2**63], [2**64 - 1, 1, 1])
 BOUNDS = ([], [1.0], [nan], [1.0, 2.0], [-inf, inf], [2.0, 1.0], [1.0, 1.0], [1.0, nan])
 
-times, flags = st.sampled_from(TIMES), st.sampled_from([0, 0, NOT_RECORDED])
+
+def times_around(now):
+    return (0, now - 31 * DAY, now - 29 * DAY, now, now + HOUR // 2, now + 2 * DAY, 2**64 - 1)
+
+
+times, flags = st.sampled_from(times_around(NOW)), st.sampled_from([0, 0, NOT_RECORDED])
 buckets, bounds = st.sampled_from(BUCKETS), st.sampled_from(BOUNDS)
 
 
@@ -106,10 +110,10 @@ def points_of(request):
                     yield metric, point
 
 
-def is_valid(metric, point):
+def is_valid(metric, point, now):
     """Apply the rules of docs/reference/ingest.md."""
     assert isinstance(point, NumberDataPoint | HistogramDataPoint | ExponentialHistogramDataPoint)
-    if not metric.name or not NOW - TRUSTED_PAST <= point.time_unix_nano <= NOW + TRUSTED_FUTURE:
+    if not metric.name or not now - TRUSTED_PAST <= point.time_unix_nano <= now + TRUSTED_FUTURE:
         return False
     if point.flags & NOT_RECORDED:
         return True
@@ -128,7 +132,7 @@ def is_valid(metric, point):
 
 @given(requests())
 def test_rejected_points_are_counted_exactly(request):
-    validity = [is_valid(metric, point) for metric, point in points_of(request)]
+    validity = [is_valid(metric, point, NOW) for metric, point in points_of(request)]
     result = validate_request(METRICS, request.SerializeToString(), 100, Arrival(NOW)).total
     assert (result.items, result.rejected) == (len(validity), validity.count(False))
     assert bool(result.message) == (False in validity)
@@ -147,12 +151,12 @@ async def export(running, body, **headers):
     return ExportMetricsServiceResponse.FromString(response.content)
 
 
-def request_with_all_kinds_of_points():
+def request_with_all_kinds_of_points(now):
     """Return a request with valid and invalid points of all kinds, each with another attribute `i`."""
     request = ExportMetricsServiceRequest()
     metrics = request.resource_metrics.add().scope_metrics.add().metrics
     indexes = iter(range(10**6))
-    for name, point_time, flags in product(("a", ""), TIMES, (0, NOT_RECORDED)):
+    for name, point_time, flags in product(("a", ""), times_around(now), (0, NOT_RECORDED)):
 
         def common_fields(point_time=point_time, flags=flags):
             return {"time_unix_nano": point_time, "flags": flags, "attributes": key_values({"i": next(indexes)})}
@@ -187,8 +191,11 @@ SELECT arraySort(groupUniqArray(toUInt32(attributes['i']))) AS indexes FROM metr
 @pytest.mark.slow
 @pytest.mark.anyio
 async def test_exactly_the_valid_points_are_stored(start):
-    request = request_with_all_kinds_of_points()
-    validity = {point.attributes[0].value.int_value: is_valid(metric, point) for metric, point in points_of(request)}
+    now = time.time_ns()
+    request = request_with_all_kinds_of_points(now)
+    validity = {
+        point.attributes[0].value.int_value: is_valid(metric, point, now) for metric, point in points_of(request)
+    }
     async with start(metrics_segment_age=0.1) as running:
         partial_success = (await export(running, request.SerializeToString(), x_scope_orgid="rule")).partial_success
         await running.wait_for_empty_log()
