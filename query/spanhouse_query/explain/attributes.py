@@ -52,8 +52,9 @@ async def separate(context: RequestContext, forest: Forest, finding: Finding, pl
         unaffected = finding.unaffected
     if not len(finding.affected) or not len(unaffected):
         return Separation([])
-    most = _SPANS_IN_SMALL_STORE if sum(plan.rows for plan in plans) <= _SMALL_STORE else _SPANS
-    affected, unaffected = (_choose(forest, spans, most) for spans in (finding.affected, unaffected))
+    limit = _SPANS_IN_SMALL_STORE if sum(plan.rows for plan in plans) <= _SMALL_STORE else _SPANS
+    affected = _choose(forest, finding.affected, limit)
+    unaffected = _choose(forest, unaffected, limit)
     spans = np.concatenate([affected, unaffected])
     keys = np.where(forest.in_window[spans], ~forest.spans.key[spans], forest.spans.key[spans]).tolist()
     periods = " OR ".join(plan.reach_sql for plan in plans if plan.slices)
@@ -64,33 +65,36 @@ async def separate(context: RequestContext, forest: Forest, finding: Finding, pl
     selected = SpanFilter(f"{_KEY} IN {{affected:Array(UInt64)}}", {"affected": keys[: len(affected)]})
     comparison = await compare_attributes(context, compared, selected, (len(affected), len(unaffected)), _FIELDS)
     attributes = sorted(filter(_separates, comparison.attributes), key=_rank)[:_MAX_ATTRIBUTES]
-    # Ids of instances and clients change with any restart between the ranges.
-    named = (own for own in attributes if is_within_window or own.attribute in _OF_RELEASES)
-    best = next((own for own in named if own.selected_share >= _MIN_SHARE_IN_SENTENCE), None)
-    return Separation(attributes, _write_phrase(best, forest.service_of(affected[0]), finding.node) if best else "")
+    for difference in attributes:
+        # Ids of instances and clients change with any restart between the ranges.
+        is_comparable = is_within_window or difference.attribute in _OF_RELEASES
+        if is_comparable and difference.selected_share >= _MIN_SHARE_IN_SENTENCE:
+            return Separation(attributes, _write_phrase(difference, forest.service_of(affected[0]), finding.node))
+    return Separation(attributes)
 
 
-def _choose(forest: Forest, spans: Integers, most: int) -> Integers:
+def _choose(forest: Forest, spans: Integers, limit: int) -> Integers:
     """Return random spans, one of each trace."""
-    return spans[np.unique(forest.trace[spans], return_index=True)[1]][:most]
+    return spans[np.unique(forest.trace[spans], return_index=True)[1]][:limit]
 
 
-def _separates(own: AttributeDifference) -> bool:
-    is_result = not _of_resource(own) and _RESULT.search(own.attribute)
-    return own.significant and own.selected_share - own.rest_share >= _MIN_DIFFERENCE and not is_result
+def _separates(difference: AttributeDifference) -> bool:
+    is_result = not _of_resource(difference) and _RESULT.search(difference.attribute)
+    lead = difference.selected_share - difference.rest_share
+    return difference.significant and lead >= _MIN_DIFFERENCE and not is_result
 
 
-def _rank(own: AttributeDifference) -> tuple[float, int, bool]:
-    preference = _PREFERRED.index(own.attribute) if own.attribute in _PREFERRED else len(_PREFERRED)
-    return -round(own.selected_share - own.rest_share, 1), preference, _of_resource(own)
+def _rank(difference: AttributeDifference) -> tuple[float, int, bool]:
+    preference = _PREFERRED.index(difference.attribute) if difference.attribute in _PREFERRED else len(_PREFERRED)
+    return -round(difference.selected_share - difference.rest_share, 1), preference, _of_resource(difference)
 
 
-def _of_resource(own: AttributeDifference) -> bool:
-    return own.attribute.startswith("resource.")
+def _of_resource(difference: AttributeDifference) -> bool:
+    return difference.attribute.startswith("resource.")
 
 
-def _write_phrase(own: AttributeDifference, service: str, node: str) -> str:
-    name = own.attribute.removeprefix("resource.").strip('"')
+def _write_phrase(difference: AttributeDifference, service: str, node: str) -> str:
+    name = difference.attribute.removeprefix("resource.").strip('"')
     owner = f" of {shown(service)}" if service != node else ""
-    amount = "all" if own.selected_share == 1 else "most"
-    return f"; {amount} affected spans{owner} have {shown(name)} = {shown(own.value)}"
+    amount = "all" if difference.selected_share == 1 else "most"
+    return f"; {amount} affected spans{owner} have {shown(name)} = {shown(difference.value)}"

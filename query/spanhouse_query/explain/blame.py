@@ -16,8 +16,9 @@ class Blame:
         self._times = times
         self._calls: defaultdict[str, list[Part]] = defaultdict(list)
         for part in times:
-            for node in {part.service, part.target} if part.target else ():
-                self._calls[node].append(part)
+            if part.target:
+                for node in {part.service, part.target}:
+                    self._calls[node].append(part)
 
     def choose(self, part: Part) -> tuple[str, str]:
         """Return the node that a slow part belongs to, and the other end of the call, if there is one.

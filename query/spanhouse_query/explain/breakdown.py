@@ -44,12 +44,12 @@ def select_tails(forest: Forest, percentile: float) -> Flags:
 
 def divide_latency(parts: Parts, requests: tuple[Integers, Integers], percentile: float | None) -> LatencyChange:
     """Divide the change of the mean or of a percentile into the time per call of each part, and the number of calls."""
-    (before, times_before, calls_before), (after, times_after, calls_after) = (
-        _measure(parts, own, percentile) for own in requests
-    )
+    before, times_before, calls_before = _measure(parts, requests[0], percentile)
+    after, times_after, calls_after = _measure(parts, requests[1], percentile)
     is_common = (calls_before > 0) & (calls_after > 0)
-    slower = np.where(is_common, times_after - calls_after * times_before / np.maximum(calls_before, 1e-300), 0)
-    self_ns, gap_ns, peer_ns = map(round, np.bincount(parts.types, slower, len(PART_TYPES)).tolist())
+    expected_times = calls_after * times_before / np.maximum(calls_before, 1e-300)
+    added_times = np.where(is_common, times_after - expected_times, 0)
+    self_ns, gap_ns, peer_ns = map(round, np.bincount(parts.types, added_times, len(PART_TYPES)).tolist())
     return LatencyChange(
         percentile=percentile,
         before_ns=round(before),
@@ -64,24 +64,27 @@ def divide_latency(parts: Parts, requests: tuple[Integers, Integers], percentile
 def find_mix_change(forest: Forest, requests: tuple[Integers, Integers], latency: LatencyChange) -> MixChange | None:
     """Return how the latency changes if each operation takes as long as before, but has its share of the window."""
     operations = int(forest.operation.max()) + 1
-    counts = [forest.spans.count[own] / forest.spans.count[own].sum() for own in requests]
-    before, after = (np.bincount(forest.operation[own], n, operations) for own, n in zip(requests, counts, strict=True))
+    baseline, window = requests
+    counts = forest.spans.count
+    before = np.bincount(forest.operation[baseline], counts[baseline] / counts[baseline].sum(), operations)
+    after = np.bincount(forest.operation[window], counts[window] / counts[window].sum(), operations)
     # A new operation has no usual duration, so its own requests stand for it.
-    new = requests[1][before[forest.operation[requests[1]]] == 0]
-    rows = np.concatenate([requests[0], new])
+    is_new = before[forest.operation[window]] == 0
+    rows = np.concatenate([baseline, window[is_new]])
     rows = rows[np.argsort(forest.spans.duration[rows], kind="stable")]
     operation, durations = forest.operation[rows], forest.spans.duration[rows].astype(np.float64)
-    within = forest.spans.count[rows] / np.bincount(operation, forest.spans.count[rows], operations)[operation]
-    added = _summarize(durations, within * after[operation], latency.percentile) - latency.before_ns
+    share_of_operation = counts[rows] / np.bincount(operation, counts[rows], operations)[operation]
+    added = _summarize(durations, share_of_operation * after[operation], latency.percentile) - latency.before_ns
     change = latency.after_ns - latency.before_ns
-    if added * change <= 0 or abs(added) < max(
-        _MIN_MIX_OF_LATENCY * latency.before_ns, _MIN_MIX_OF_CHANGE * abs(change)
-    ):
+    min_added = max(_MIN_MIX_OF_LATENCY * latency.before_ns, _MIN_MIX_OF_CHANGE * abs(change))
+    if added * change <= 0 or abs(added) < min_added:
         return None
-    means = np.bincount(operation, within * durations, operations)
-    main = int(np.argmax(np.sign(added) * (after - before) * (means - before @ means)))
-    stored = [(int((forest.operation[own] == main).sum()), len(own)) for own in requests]
-    if abs(share_z(*stored[0], *stored[1])) < MIN_Z:
+    means = np.bincount(operation, share_of_operation * durations, operations)
+    contributions = np.sign(added) * (after - before) * (means - before @ means)
+    main = int(np.argmax(contributions))
+    stored_before = int((forest.operation[baseline] == main).sum())
+    stored_after = int((forest.operation[window] == main).sum())
+    if abs(share_z(stored_before, len(baseline), stored_after, len(window))) < MIN_Z:
         return None
     span = int(np.argmax(forest.operation == main))
     service, name = forest.service_of(span), forest.name_of(span)
@@ -95,7 +98,7 @@ def find_mix_change(forest: Forest, requests: tuple[Integers, Integers], latency
 
 def compare_errors(forest: Forest, requests: tuple[Integers, Integers]) -> ErrorChange:
     counts = forest.spans.count
-    before, after = (counts[own] @ forest.spans.error[own] / max(counts[own].sum(), 1e-9) for own in requests)
+    before, after = (counts[rows] @ forest.spans.error[rows] / max(counts[rows].sum(), 1e-9) for rows in requests)
     failed_traces = forest.count_traces(forest.spans.error & forest.in_window & forest.is_sampled)
     return ErrorChange(before=before, after=after, failed_traces=failed_traces)
 
@@ -104,11 +107,14 @@ def has_worsened(
     forest: Forest, requests: tuple[Integers, Integers], latency: LatencyChange, mix: MixChange | None
 ) -> bool:
     """Return whether requests fail twice as often, or take a fifth longer for another reason than their mix."""
-    before, after = ((int(forest.spans.error[own].sum()), len(own)) for own in requests)
-    if share_z(*before, *after) >= MIN_Z and has_doubled(before[0] / before[1], after[0] / after[1]):
+    baseline, window = requests
+    failed_before, failed_after = (int(forest.spans.error[rows].sum()) for rows in requests)
+    z = share_z(failed_before, len(baseline), failed_after, len(window))
+    if z >= MIN_Z and has_doubled(failed_before / len(baseline), failed_after / len(window)):
         return True
-    is_slower = latency.after_ns >= _WORSE_LATENCY * (latency.before_ns + max(0, mix.added_ns if mix else 0))
-    return is_slower and rise_z(*(forest.spans.duration[own].astype(np.float64) for own in requests)) >= MIN_Z
+    expected_ns = latency.before_ns + max(0, mix.added_ns if mix else 0)
+    durations = (forest.spans.duration[rows].astype(np.float64) for rows in requests)
+    return latency.after_ns >= _WORSE_LATENCY * expected_ns and rise_z(*durations) >= MIN_Z
 
 
 def _measure(parts: Parts, requests: Integers, percentile: float | None) -> tuple[float, Floats, Floats]:
@@ -118,15 +124,17 @@ def _measure(parts: Parts, requests: Integers, percentile: float | None) -> tupl
     """
     forest = parts.forest
     durations, counts = forest.spans.duration[requests].astype(np.float64), forest.spans.count[requests]
-    duration, scales = _summarize(durations, counts, percentile), np.ones(len(requests))
+    duration = _summarize(durations, counts, percentile)
+    scales = np.ones(len(requests))
     if percentile is not None:
         first = int(np.searchsorted(durations, duration))
         tail = slice(first, first + max(_MIN_TAIL, (len(requests) - first) // 2))
-        requests, counts, scales = requests[tail], counts[tail], duration / np.maximum(durations[tail], 1)
+        requests, counts = requests[tail], counts[tail]
+        scales = duration / np.maximum(durations[tail], 1)
     shares, time_shares = np.zeros((2, len(forest.parent)))
     shares[requests] = counts / counts.sum()
     time_shares[requests] = shares[requests] * scales
-    times = np.bincount(parts.of_span, time_shares[forest.request] * forest.weight * forest.own, len(parts))
+    times = np.bincount(parts.of_span, time_shares[forest.request] * forest.weight * forest.own_time, len(parts))
     calls = np.bincount(parts.of_span, shares[forest.request], len(parts))
     return duration, times.astype(np.float64), calls.astype(np.float64)
 

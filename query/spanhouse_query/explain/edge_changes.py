@@ -34,10 +34,12 @@ def find_edge_changes(before: Edges, after: Edges) -> Iterator[Finding]:
         added_time[key.client] += now.calls * max(0, now.mean("client_ns") - usual.mean("client_ns"))
         added_errors[key.client] += max(0, now.errors - now.calls * usual.errors / usual.calls)
     calls = {key: _call_part(key) for key in pairs if key.client_type == "service"}
-    blame = Blame({part: (pairs[key][0].mean(own), pairs[key][1].mean(own)) for key, (part, own) in calls.items()})
+    times = {part: (before[key].mean(latency), after[key].mean(latency)) for key, (part, latency) in calls.items()}
+    blame = Blame(times)
     for key, (usual, now) in pairs.items():
         if key in calls:
-            yield from _find_slowdown(*calls[key], usual, now, *blame.choose(calls[key][0]))
+            part, latency = calls[key]
+            yield from _find_slowdown(part, latency, usual, now, *blame.choose(part))
         if now.calls * (now.mean("server_ns") - usual.mean("server_ns")) >= 2 * added_time[key.server]:
             yield from _find_slowdown(Part("self", key.server), "server_ns", usual, now, key.server)
         ratios = usual.errors / usual.calls, now.errors / now.calls
@@ -68,4 +70,5 @@ def _find_slowdown(
     share = added / max(1, usual.mean("client_ns"), usual.mean("server_ns"))
     if share >= MIN_ADDED_SHARE and (z := usual.slowdown_z(now, latency)):
         fields = describe_slowdown(part, usual.mean(latency), now.mean(latency))
-        yield Finding(node, Evidence(**fields, z=z, added_ns=round(added)), rate_slowdown(z, share)[0], False, other)
+        score, _ = rate_slowdown(z, share)
+        yield Finding(node, Evidence(**fields, z=z, added_ns=round(added)), score, is_strong=False, other=other)

@@ -46,12 +46,14 @@ Edges: TypeAlias = Mapping[EdgeKey, EdgeTotals]
 
 def summarize_edges(table: EdgeTable) -> Edges:
     """Return the totals of the busiest edges. table: one row for each edge."""
-    table = table[table.counts["stored"] >= np.sort(table.counts["stored"])[-_MAX_EDGES:][:1].sum()]
+    greatest_counts = np.sort(table.counts["stored"])[-_MAX_EDGES:]
+    table = table[table.counts["stored"] >= min(greatest_counts, default=0)]
     all_durations = {name: _expand(table.latencies[name]) for name in LATENCIES}
-    edges, messages = {}, count_messages(table)
+    messages = count_messages(table)
+    edges = {}
     for row, key in enumerate(table.edges()):
-        durations = {name: own[row] for name, own in all_durations.items() if row in own}
-        means = {name: float(np.minimum(own, own[-2 - len(own) // 50]).mean()) for name, own in durations.items()}
+        durations = {name: by_row[row] for name, by_row in all_durations.items() if row in by_row}
+        means = {name: _capped_mean(quantiles) for name, quantiles in durations.items()}
         stored, errors = (float(table.counts[name][row]) for name in ("stored", "errors"))
         example = table.exemplars["last"].trace_id[row].tobytes().hex()
         edges[key] = EdgeTotals(stored, float(messages[row]), errors, durations, means, example)
@@ -64,13 +66,21 @@ def compare_shares(before: float, stored_before: float, after: float, stored_aft
     return share_z(before * sizes[0], sizes[0], after * sizes[1], sizes[1])
 
 
+def _capped_mean(durations: Floats) -> float:
+    """Return the mean of sorted durations. The highest 2 %, at least one, are lowered to the next one."""
+    cap = durations[-2 - len(durations) // 50]
+    return float(np.minimum(durations, cap).mean())
+
+
 def _expand(sketches: Sketches) -> dict[int, Floats]:
     order = np.lexsort((sketches.bucket, sketches.row))
     values, weights = bucket_midpoints(sketches.bucket[order]), sketches.weight[order]
     starts = np.searchsorted(sketches.row[order], np.arange(len(sketches.n) + 1))
     durations = {}
     for row in np.flatnonzero(sketches.n >= 2).tolist():
-        own, size = slice(starts[row], starts[row + 1]), min(sketches.n[row], _MAX_CALLS)
-        totals = np.cumsum(weights[own])
-        durations[row] = values[own][np.searchsorted(totals, (np.arange(size) + 0.5) / size * totals[-1])]
+        buckets = slice(starts[row], starts[row + 1])
+        size = min(sketches.n[row], _MAX_CALLS)
+        levels = (np.arange(size) + 0.5) / size
+        totals = np.cumsum(weights[buckets])
+        durations[row] = values[buckets][np.searchsorted(totals, levels * totals[-1])]
     return durations

@@ -63,9 +63,15 @@ def _invalid(parameter: str, message: str) -> PydanticCustomError:
 
 
 async def explain_change(context: RequestContext, parameters: ExplainParameters) -> Explanation:
-    services, own = frozenset(parameters.service), parameters
-    question = Question(own.range, own.baseline, services, own.operation, own.percentile, own.limit)
-    answer = explain_with_any_baseline if own.baseline_from is None else explain
+    question = Question(
+        window=parameters.range,
+        baseline=parameters.baseline,
+        services=frozenset(parameters.service),
+        operation=parameters.operation,
+        percentile=parameters.percentile,
+        limit=parameters.limit,
+    )
+    answer = explain_with_any_baseline if parameters.baseline_from is None else explain
     return await within_deadline(answer(context, question))
 
 

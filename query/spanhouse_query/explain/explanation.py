@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import chain
 
 from anyio import to_thread
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
@@ -43,11 +44,13 @@ _MAX_LIVE_SPANS_PER_SECOND = 2000
 
 async def explain(context: RequestContext, question: Question) -> Explanation:
     """Compare the traces of both ranges, or their rollups if the spans of one are deleted."""
-    reader, settled = context.reader, context.reader.now - _SPAN_DELAY
+    reader = context.reader
+    settled = reader.now - _SPAN_DELAY
     kept_from = context.spans_missing_before(min(question.baseline.start, question.window.start))
     if kept_from and min(question.baseline.end, question.window.end) <= kept_from:
         return await _explain_rollups(context, question, kept_from)
-    baseline, window = (_clip(own, kept_from or 0, settled) for own in (question.baseline, question.window))
+    baseline = _clip(question.baseline, kept_from or 0, settled)
+    window = _clip(question.window, kept_from or 0, settled)
     question = replace(question, baseline=baseline, window=window)
     before, after, changes = await compare_traces(context, question, settled)
     suspects: list[Suspect] = []
@@ -74,8 +77,8 @@ async def explain(context: RequestContext, question: Question) -> Explanation:
         latency=changes.latency if changes else None,
         mix=changes.mix if changes else None,
         errors=changes.errors if changes else None,
-        baseline=_describe_range(baseline, before.traces, before.kept),
-        window=_describe_range(window, after.traces, after.kept),
+        baseline=_describe_range(baseline, before.traces, before.share),
+        window=_describe_range(window, after.traces, after.share),
         meta=await reader.meta(truncated=len(suspects) > question.limit, kept_from=kept_from),
     )
 
@@ -89,11 +92,13 @@ async def _explain_rollups(context: RequestContext, question: Question, kept_fro
 
     baseline, window = _align(context, question)
     before, after = await read(baseline), await read(window)
-    findings = (finding for find in (find_edge_changes, find_lagging_queues) for finding in find(before, after))
+    findings = chain(find_edge_changes(before, after), find_lagging_queues(before, after))
     suspects = await to_thread.run_sync(rank, findings)
     causes = describe_causes(suspects, question.limit)
-    calls = min(sum(own.stored for own in edges.values()) for edges in (before, after))
-    verdict: Verdict = "unclear" if suspects else "no_change" if calls >= TRACES_FOR_NO_CHANGE else "no_data"
+    calls = min(sum(totals.stored for totals in edges.values()) for edges in (before, after))
+    verdict: Verdict = "unclear"
+    if not suspects:
+        verdict = "no_change" if calls >= TRACES_FOR_NO_CHANGE else "no_data"
     return Explanation(
         verdict=verdict,
         summary=summarize_rollups(verdict, causes),
@@ -111,30 +116,33 @@ async def _find_queues(
     context: RequestContext, question: Question, changes: Changes, *, is_heavy: bool
 ) -> list[Finding]:
     """Return the lagging queues of the examined requests."""
-    ranges = _align(context, question)
-    # A minute that is partly outside of a range would bring in other messages.
-    for index, own in enumerate((question.baseline, question.window)):
-        end = ranges[index].end if own.end >= context.reader.now - _SPAN_DELAY else own.end // MINUTE_NS * MINUTE_NS
-        inner = _clip(ranges[index], -(-own.start // MINUTE_NS) * MINUTE_NS, end)
-        ranges[index] = inner if inner.start < inner.end else ranges[index]
+    now = context.reader.now
+    ranges = []
+    for exact, aligned in zip((question.baseline, question.window), _align(context, question), strict=True):
+        # A minute that is partly outside of a range would bring in other messages.
+        start = -(-exact.start // MINUTE_NS) * MINUTE_NS
+        end = aligned.end if exact.end >= now - _SPAN_DELAY else exact.end // MINUTE_NS * MINUTE_NS
+        inner = _clip(aligned, start, end)
+        ranges.append(inner if inner.start < inner.end else aligned)
     if is_heavy:
-        ranges = [_clip(own, 0, (context.reader.now - _LIVE_TIME) // MINUTE_NS * MINUTE_NS) for own in ranges]
-    if any(own.start >= own.end for own in ranges):
+        rollups_end = (now - _LIVE_TIME) // MINUTE_NS * MINUTE_NS
+        ranges = [_clip(time_range, 0, rollups_end) for time_range in ranges]
+    if any(time_range.start >= time_range.end for time_range in ranges):
         return []
-    before, after = [(await read_totals(context, own, None)).table for own in ranges]
+    before, after = [(await read_totals(context, time_range, None)).table for time_range in ranges]
     lags = await to_thread.run_sync(lambda: list(find_lagging_queues(summarize_edges(before), summarize_edges(after))))
     # A lag is a consequence if another node slows down the requests of its consumer.
     forest = changes.forest
-    slowed = {
-        consumer
-        for own in changes.findings
-        if own.is_strong and (consumer := forest.service_of(forest.request[own.affected[0]])) != own.node
-    }
-    return [
-        replace(lag, score=CONSEQUENCE**2 * lag.score) if lag.node in slowed else lag
-        for lag in lags
-        if not question.services or not (question.queues_of or forest.nodes).isdisjoint((lag.node, lag.evidence.peer))
-    ]
+    slowed_consumers = set()
+    for finding in changes.findings:
+        if finding.is_strong:
+            consumer = forest.service_of(forest.request[finding.affected[0]])
+            if consumer != finding.node:
+                slowed_consumers.add(consumer)
+    if question.services:
+        nodes = question.queues_of or forest.nodes
+        lags = [lag for lag in lags if lag.node in nodes or lag.evidence.peer in nodes]
+    return [replace(lag, score=CONSEQUENCE**2 * lag.score) if lag.node in slowed_consumers else lag for lag in lags]
 
 
 async def _add_attributes(
@@ -146,7 +154,8 @@ async def _add_attributes(
 ) -> None:
     """Give the first causes the attributes of their strongest own finding with spans."""
     for suspect, cause in zip(suspects[:_CAUSES_WITH_ATTRIBUTES], causes, strict=False):
-        finding = next((own for own in suspect.findings if len(own.affected) and own.node == suspect.node), None)
+        with_spans = (finding for finding in suspect.findings if len(finding.affected) and finding.node == suspect.node)
+        finding = next(with_spans, None)
         separation = await separate(context, forest, finding, plans) if finding else Separation([])
         cause.attributes = separation.attributes
         if finding is suspect.findings[0]:
@@ -162,10 +171,13 @@ def _clip(time_range: TimeRange, start: int, end: int) -> TimeRange:
 def _align(context: RequestContext, question: Question) -> list[TimeRange]:
     """Widen baseline and window to the periods of rollups. A period that both touch belongs to the window."""
     now, retention = context.reader.now, context.settings.retention
-    baseline, window = (align_window(own, now, retention) for own in (question.baseline, question.window))
-    is_earlier = question.baseline.start < question.window.start
-    return [_clip(baseline, 0, window.start) if is_earlier else _clip(baseline, window.end, baseline.end), window]
+    baseline = align_window(question.baseline, now, retention)
+    window = align_window(question.window, now, retention)
+    if question.baseline.start < question.window.start:
+        return [_clip(baseline, 0, window.start), window]
+    return [_clip(baseline, window.end, baseline.end), window]
 
 
-def _describe_range(time_range: TimeRange, traces: int, kept: float) -> ExaminedRange:
-    return ExaminedRange(**format_range(time_range).model_dump(by_alias=True), traces=traces, kept=float(f"{kept:.3g}"))
+def _describe_range(time_range: TimeRange, traces: int, share: float) -> ExaminedRange:
+    bounds = format_range(time_range).model_dump(by_alias=True)
+    return ExaminedRange(**bounds, traces=traces, kept=float(f"{share:.3g}"))

@@ -43,16 +43,19 @@ def find_failures(forest: Forest, *, has_baseline: bool = True) -> Iterator[Find
     has_peer = forest.calls_peer & (spans.peer_type > 0)
     called = np.where(has_peer, spans.peer, spans.service[forest.step])
     node = np.where(has_peer | is_late, called, spans.service).astype(np.int64)
-    rises = {node[own.origins[0]]: own for own in _find_rises(forest, node, is_origin, has_baseline=has_baseline)}
+    rises = {node[rise.origins[0]]: rise for rise in _find_rises(forest, node, is_origin, has_baseline=has_baseline)}
     # The usual failures of other operations can hide those of one.
-    is_own = is_origin & (node == spans.service)
-    for rise in _find_rises(forest, forest.operation, is_own, has_baseline=has_baseline):
-        if forest.common_name[rise.origins[0]] and rise.z >= rises.get(node[rise.origins[0]], rise).z:
-            rises[node[rise.origins[0]]] = rise._replace(is_operation=True)
+    is_local = is_origin & (node == spans.service)
+    for rise in _find_rises(forest, forest.operation, is_local, has_baseline=has_baseline):
+        origin = rise.origins[0]
+        if forest.common_name[origin] and rise.z >= rises.get(node[origin], rise).z:
+            rises[node[origin]] = rise._replace(is_operation=True)
     for index, rise in sorted(rises.items(), key=lambda item: -item[1].z)[:_MAX_FINDINGS]:
         affected, name = rise.origins, forest.names[index]
         evidence = _describe(forest, name, rise)
-        is_alike = np.isin(forest.operation, forest.operation[affected]) & ((called == index) | (not evidence.caller))
+        is_alike = np.isin(forest.operation, forest.operation[affected])
+        if evidence.caller:
+            is_alike &= called == index
         unaffected = np.flatnonzero(is_alike & ~forest.has_failure)
         evidence.baseline_examples = forest.trace_ids(unaffected[~forest.in_window[unaffected]])
         if evidence.callee:
@@ -65,9 +68,10 @@ def find_failures(forest: Forest, *, has_baseline: bool = True) -> Iterator[Find
 def select_causes_of_failures(forest: Forest, findings: Sequence[Finding]) -> list[Finding]:
     """Return the findings of the nodes at which failures begin, and of those that were at work when a call failed."""
     is_late = forest.is_below(forest.is_origin)
-    nodes = {own.node for own in findings if own.evidence.type == "errors"}
-    nodes.update(own.node for own in findings if nodes and 2 * is_late[own.affected].sum() > len(own.affected))
-    return [own for own in findings if own.node in nodes]
+    nodes = {finding.node for finding in findings if finding.evidence.type == "errors"}
+    if nodes:
+        nodes |= {finding.node for finding in findings if 2 * is_late[finding.affected].sum() > len(finding.affected)}
+    return [finding for finding in findings if finding.node in nodes]
 
 
 def _find_rises(forest: Forest, group: Integers, is_origin: Flags, *, has_baseline: bool) -> Iterator[_Rise]:

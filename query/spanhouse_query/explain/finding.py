@@ -66,10 +66,10 @@ def format_share(share: float) -> str:
 
 def filter_of(forest: Forest, spans: Integers, *conditions: str) -> str:
     """Return a filter for the services and operations of some spans, with further conditions."""
-    services, names = (np.unique(column[spans]).tolist() for column in (forest.spans.service, forest.spans.name))
-    lists = {"service": services, "operation": names}
-    parts = (is_among(name, map(forest.names.__getitem__, indexes)) for name, indexes in lists.items())
-    return " and ".join(filter(None, (*parts, *conditions)))
+    services = [forest.names[index] for index in np.unique(forest.spans.service[spans]).tolist()]
+    operations = [forest.names[index] for index in np.unique(forest.spans.name[spans]).tolist()]
+    parts = [is_among("service", services), is_among("operation", operations), *conditions]
+    return " and ".join(filter(None, parts))
 
 
 def is_among(field_name: str, values: Iterable[str]) -> str:

@@ -27,7 +27,7 @@ class Forest:
     trace and range. parent: index of the parent, -1 for a request. request: index of the span's request.
     is_main: whether the span is a request that a client waits for, unlike a consumer or a span whose parent is lost.
     has_orphan: whether the span's trace has a root, and also a span whose parent is missing.
-    own: duration without children. weight: own times, multiplied by this, add up to the duration of their request.
+    own_time: duration without children. weight: own times, multiplied by this, add up to their request's duration.
     """
 
     spans: Spans
@@ -39,7 +39,7 @@ class Forest:
     is_main: Flags
     has_orphan: Flags
     is_leaf: Flags
-    own: Floats
+    own_time: Floats
     weight: Floats
 
     @cached_property
@@ -64,7 +64,8 @@ class Forest:
         spans, child = self.spans, np.flatnonzero(self.parent >= 0)
         child = child[spans.kind[self.parent[child]] == Kind.CLIENT]
         callee = np.full(len(spans), -1)
-        for is_called in (spans.service[child] != spans.service[self.parent[child]], spans.kind[child] == Kind.SERVER):
+        is_remote = spans.service[child] != spans.service[self.parent[child]]
+        for is_called in (is_remote, spans.kind[child] == Kind.SERVER):
             callee[self.parent[child[is_called]]] = child[is_called]
         return callee
 
@@ -83,10 +84,10 @@ class Forest:
         """Whether a span has failed. This leaves out operations that fail harmlessly in most traces of the baseline."""
         error, operations = self.spans.error, int(self.operation.max()) + 1
         is_harmless = error & ~error[self.request]
-        harmless, traces = (
-            self.count_by_range(self.operation, flags, operations)[0][:, 0] for flags in (is_harmless, ~self.in_window)
-        )
-        return np.asarray(error & (2 * harmless <= traces)[self.operation])
+        harmless, _ = self.count_by_range(self.operation, is_harmless, operations)
+        traces, _ = self.count_by_range(self.operation, ~self.in_window, operations)
+        is_unusual = 2 * harmless[:, 0] <= traces[:, 0]
+        return np.asarray(error & is_unusual[self.operation])
 
     @cached_property
     def has_failure(self) -> Flags:
@@ -184,18 +185,21 @@ def build_forest(before: Sample, after: Sample, names: Sequence[str], question: 
     spans, in_window, is_complete = spans[rows], in_window[rows], is_complete[rows]
 
     parent = _find_parents(spans)
-    roots, orphans = (spans.trace[(parent < 0) & ((spans.parent_key != 0) == has_key)] for has_key in (False, True))
-    has_orphan = np.isin(spans.trace, np.intersect1d(roots, orphans))
+    is_root = (parent < 0) & (spans.parent_key == 0)
+    is_orphan = (parent < 0) & (spans.parent_key != 0)
+    has_orphan = np.isin(spans.trace, np.intersect1d(spans.trace[is_root], spans.trace[is_orphan]))
     is_candidate = spans.is_selected if question.services else spans.is_selected & (parent < 0)
-    is_covered = np.append(_has_ancestor(parent, is_candidate), False)
-    is_outermost = is_candidate & ~is_covered[:-1]
+    is_covered = _has_ancestor(parent, is_candidate)
+    is_outermost = is_candidate & ~is_covered
+    is_lost = is_orphan & (spans.kind != Kind.SERVER)
     # Nobody waits for a consumer, so its spans are a request of their own.
     is_consumer = (spans.kind == Kind.CONSUMER) & (spans.parent_key != 0)
-    is_detached = is_consumer & (is_covered[:-1] if question.services else spans.is_selected)
-    is_lost = (parent < 0) & (spans.parent_key != 0) & (spans.kind != Kind.SERVER)
-    is_main = (
-        is_outermost & ~is_lost & ~is_detached if not question.services else is_outermost & (~is_lost | is_consumer)
-    )
+    if question.services:
+        is_detached = is_consumer & is_covered
+        is_main = is_outermost & (~is_lost | is_consumer)
+    else:
+        is_detached = is_consumer & spans.is_selected
+        is_main = is_outermost & ~is_lost & ~is_detached
     is_request = is_outermost | is_detached
     parent = np.where(is_request | is_consumer, -1, parent)
 
@@ -205,19 +209,19 @@ def build_forest(before: Sample, after: Sample, names: Sequence[str], question: 
     index[rows] = np.arange(len(rows))
     spans, parent = spans[rows], index[parent[rows]]
     is_leaf = np.bincount(parent[parent >= 0], minlength=len(rows)) == 0
-    own, factor = measure_own_times(spans, parent, is_leaf)
+    own_time, factor = measure_own_times(spans, parent, is_leaf)
     request, weight = _climb(parent, factor)
     trace = np.unique(spans.trace, return_inverse=True)[1]
     flags = is_main[rows], has_orphan[rows], is_leaf
-    return Forest(spans, names, in_window[rows], trace, parent, request, *flags, own, weight)
+    return Forest(spans, names, in_window[rows], trace, parent, request, *flags, own_time, weight)
 
 
 def _starts_in_reach(sample: Sample) -> Flags:
     """Return for each span whether all its time was read. A very long one may have children that were not."""
     start, end = sample.spans.start, sample.spans.start + sample.spans.duration
     is_read = np.zeros(len(start), bool)
-    for own in sample.plan.slices:
-        is_read |= (start >= own.reach.start) & (end <= own.reach.end)
+    for slice_ in sample.plan.slices:
+        is_read |= (start >= slice_.reach.start) & (end <= slice_.reach.end)
     return is_read
 
 
@@ -238,7 +242,8 @@ def _has_ancestor(parent: Integers, flags: Flags) -> Flags:
 
 def _climb(parent: Integers, factor: Floats) -> tuple[Integers, Floats]:
     """Return the top of each span's tree, and the product of the factors on the way. Each round doubles the step."""
-    top, product = np.where(parent >= 0, parent, np.arange(len(parent))), np.where(parent >= 0, factor, 1)
+    top = np.where(parent >= 0, parent, np.arange(len(parent)))
+    product = np.where(parent >= 0, factor, 1)
     for _ in range(len(parent).bit_length()):
         if (parent[top] < 0).all():
             break

@@ -15,7 +15,7 @@ from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.finding import Finding, filter_of, format_share, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.log_sample import LoggedSpans, Message
-from spanhouse_query.explain.statistics import LIKELY_Z, MIN_Z, Members, share_z
+from spanhouse_query.explain.statistics import LIKELY_Z, Members, select_significant, share_z
 from spanhouse_query.filters.formatting import format_value
 from spanhouse_query.store_access.compute_budget import check_deadline
 
@@ -55,28 +55,33 @@ def find_log_changes(forest: Forest, logged: LoggedSpans, findings: Sequence[Fin
     A change is a consequence if another node changed deeper or earlier in most of its traces. Then it has no score,
     and only a warning or error is kept, as a description of that node's change. findings: the changes of the spans.
     """
+    # Without any record in the baseline, logs may just have been turned on.
+    has_baseline = not forest.in_window[logged.span].all()
     changes = sorted(_find_changes(forest, logged), key=lambda change: (-change.score, -change.z, change.message))
     warnings = [change for change in changes if change.is_warning]
     # Other findings come last, because a call that logs its own timeout has changed through its callee.
-    strong = sorted((own for own in findings if own.is_strong), key=lambda own: own.score)
+    strong = sorted((finding for finding in findings if finding.is_strong), key=lambda finding: finding.score)
+    first_of_all = _find_first_nodes(forest, [*changes, *strong])
     # A line with new wording must not hide an error that follows it.
-    first_nodes = _find_first_nodes(forest, [*changes, *strong]), _find_first_nodes(forest, [*warnings, *strong])
+    first_of_warnings = _find_first_nodes(forest, [*warnings, *strong])
     strongest: dict[tuple[str, bool], Finding] = {}
-    # Without any record in the baseline, logs may just have been turned on.
-    for change in () if forest.in_window[logged.span].all() else changes:
+    for change in changes if has_baseline else ():
         traces = np.unique(forest.trace[change.affected])
-        is_first = np.mean(first_nodes[change.is_warning][traces] == change.node) >= _MOST
+        first_nodes = first_of_warnings if change.is_warning else first_of_all
+        is_first = np.mean(first_nodes[traces] == change.node) >= _MOST
         if is_first and (change.node, change.is_warning) not in strongest:
             # A logged failure or delay is one event, so it counts once.
-            alike = (own for own in findings if own.node == change.node and _has_most(forest, own, traces))
-            score = max(0, change.score - max((own.score for own in alike), default=0))
+            of_node = (finding for finding in findings if finding.node == change.node)
+            counted_score = max((finding.score for finding in of_node if _has_most(forest, finding, traces)), default=0)
+            score = max(0, change.score - counted_score)
             is_strong = change.is_warning and change.z >= LIKELY_Z
             strongest[change.node, change.is_warning] = Finding(
                 change.node, _describe(forest, change), score, is_strong, "", change.affected, change.unaffected
             )
-    suspects = {own.node for own in strong}
+    suspects = {finding.node for finding in strong}
     for change in sorted(warnings, key=lambda change: change.node not in suspects):
-        ((origin, _),) = Counter(first_nodes[True][np.unique(forest.trace[change.affected])]).most_common(1)
+        traces = np.unique(forest.trace[change.affected])
+        origin, _ = Counter(first_of_warnings[traces]).most_common(1)[0]
         node = origin if origin in suspects else change.node
         if node in suspects and (node, True) not in strongest:
             strongest[node, True] = Finding(node, _describe(forest, change), 0, is_strong=False)
@@ -103,7 +108,8 @@ def _find_changes(forest: Forest, logged: LoggedSpans) -> Iterator[_Change]:
     Only warnings and errors are compared in spans with a failure, because it explains why other lines are missing.
     """
     is_warning = np.array([message.severity in _WARNINGS for message in logged.messages])
-    is_covered, service = _is_covered(forest, logged.span), forest.spans.service
+    is_covered = _is_covered(forest, logged.span)
+    service = forest.spans.service
     # A service that logs little but warnings can be silent for a whole range.
     ordinary = np.unique(logged.span[~is_warning[logged.message]])
     is_quiet = np.bincount(service[ordinary], minlength=len(forest.names))[service] < _MIN_ORDINARY_SPANS
@@ -114,25 +120,32 @@ def _find_changes(forest: Forest, logged: LoggedSpans) -> Iterator[_Change]:
         group, first = group_rows(forest.operation[span], message)
         operation = forest.operation[span[first]]
         hits, weights = forest.count_spans_by_range(span, group, len(first))
-        traces, totals = (
-            own[operation] for own in forest.count_by_range(forest.operation, is_counted, len(forest.spans))
-        )
+        traces, totals = forest.count_by_range(forest.operation, is_counted, len(forest.spans))
+        traces, totals = traces[operation], totals[operation]
         before, after = (weights / np.maximum(totals, 1e-9)).T
         has_risen = (after >= _MIN_FACTOR * before) & (hits[:, 1] >= _MIN_TRACES)
         is_usual = (before >= _MOST) & (not of_warnings)
         has_fallen = is_usual & (before >= _MIN_FACTOR * after) & (traces[:, 1] - hits[:, 1] >= _MIN_TRACES)
-        candidates = np.flatnonzero(has_risen | has_fallen).tolist()
-        tests = {own: abs(share_z(hits[own, 0], traces[own, 0], hits[own, 1], traces[own, 1])) for own in candidates}
+        z_scores = {
+            index: abs(share_z(hits[index, 0], traces[index, 0], hits[index, 1], traces[index, 1]))
+            for index in np.flatnonzero(has_risen | has_fallen).tolist()
+        }
         with_message = Members(span, group)
-        for index in sorted((own for own in tests if tests[own] >= MIN_Z), key=lambda own: -tests[own])[:_MAX_CHANGES]:
+        for index in select_significant(z_scores, _MAX_CHANGES):
             check_deadline()
             spans = np.flatnonzero(is_counted & (forest.operation == operation[index]))
             has_message = np.isin(forest.trace[spans], forest.trace[with_message[index]])
             affected = with_message[index] if has_risen[index] else spans[~has_message]
             unaffected = spans[~has_message] if has_risen[index] else with_message[index]
-            node, own = forest.service_of(spans[0]), logged.messages[message[first[index]]]
-            shares = float(before[index]), float(after[index])
-            yield _Change(node, own, tests[index], *shares, affected[forest.in_window[affected]], unaffected)
+            yield _Change(
+                node=forest.service_of(spans[0]),
+                message=logged.messages[message[first[index]]],
+                z=z_scores[index],
+                before=float(before[index]),
+                after=float(after[index]),
+                affected=affected[forest.in_window[affected]],
+                unaffected=unaffected,
+            )
 
 
 def _is_covered(forest: Forest, logged: Integers) -> Flags:
@@ -140,8 +153,10 @@ def _is_covered(forest: Forest, logged: Integers) -> Flags:
 
     Outside of this time, logs may not have been sent yet, or be deleted.
     """
-    start, cell = forest.spans.start, 2 * forest.spans.service.astype(np.int64) + forest.in_window
-    first, last = np.full(cell.max() + 1, start.max() + 1), np.full(cell.max() + 1, -1)
+    start = forest.spans.start
+    cell = 2 * forest.spans.service.astype(np.int64) + forest.in_window
+    first = np.full(cell.max() + 1, start.max() + 1)
+    last = np.full(cell.max() + 1, -1)
     np.minimum.at(first, cell[logged], start[logged])
     np.maximum.at(last, cell[logged], start[logged])
     return np.asarray((first[cell] <= start) & (start <= last[cell]))

@@ -45,10 +45,11 @@ class LoggedSpans(NamedTuple):
 
 async def read_logged_spans(reader: Reader, forest: Forest, plans: Sequence[Plan]) -> LoggedSpans | None:
     """Return the messages of the spans, or None if they have none. plans: of the baseline and the window."""
-    reaches = [own.reach.align(MINUTE_NS) for plan in plans for own in plan.slices]
-    extent = TimeRange(min(own.start for own in reaches), max(own.end for own in reaches))
+    reaches = [slice_.reach.align(MINUTE_NS) for plan in plans for slice_ in plan.slices]
+    extent = TimeRange(min(reach.start for reach in reaches), max(reach.end for reach in reaches))
     minutes = await reader.few_rows(_MINUTES_SQL, range_parameters(extent))
-    if not (periods := [condition for plan in plans if (condition := _choose_periods(plan, minutes))]):
+    periods = [condition for plan in plans if (condition := _choose_periods(plan, minutes))]
+    if not periods:
         return None
     bind = Bindings("traces")
     traces = np.unique(np.where(forest.in_window, ~forest.spans.trace, forest.spans.trace)).tolist()
@@ -65,10 +66,11 @@ async def read_logged_spans(reader: Reader, forest: Forest, plans: Sequence[Plan
 
 def _choose_periods(plan: Plan, minutes: Sequence[Mapping[str, int]]) -> str:
     """Return the SQL condition for the records to read, or none. minutes: their counts, the latest first."""
+    reaches = [slice_.reach for slice_ in plan.slices]
     starts, total = [], 0
     for minute in minutes:
         start = minute["start"] * SECOND_NS
-        if total <= MAX_RECORDS and any(own.reach.start - MINUTE_NS < start < own.reach.end for own in plan.slices):
+        if total <= MAX_RECORDS and any(reach.start - MINUTE_NS < start < reach.end for reach in reaches):
             starts.append(minute["start"])
             total += minute["stored"]
     if not starts:
@@ -79,7 +81,8 @@ def _choose_periods(plan: Plan, minutes: Sequence[Mapping[str, int]]) -> str:
 
 def _match_spans(forest: Forest, shapes: Sequence[Shape]) -> LoggedSpans:
     """Find the spans of the records. A record with only a trace id belongs to the first span of its service."""
-    spans, services = forest.spans, {name: index for index, name in enumerate(forest.names)}
+    spans = forest.spans
+    services = {name: index for index, name in enumerate(forest.names)}
     key, trace = (np.where(forest.in_window, ~column, column) for column in (spans.key, spans.trace))
     by_start = np.argsort(spans.start, kind="stable")
     keys, first = np.unique(np.concatenate([key, (trace + spans.service)[by_start]]), return_index=True)
@@ -91,9 +94,10 @@ def _match_spans(forest: Forest, shapes: Sequence[Shape]) -> LoggedSpans:
         logged.append(np.concatenate([np.array(shape["spans"], np.uint64), of_traces]))
         message = Message(shape["service"], severity_name(shape["severity"]), shape["pattern"])
         numbers.append(messages.setdefault(message, len(messages)))
-    all_logged, number = np.concatenate(logged), np.repeat(numbers, [len(own) for own in logged])
+    all_logged = np.concatenate(logged)
+    number = np.repeat(numbers, [len(shape_keys) for shape_keys in logged])
     position = np.searchsorted(keys[:-1], all_logged)
-    is_found = keys[position] == all_logged
-    span, number = span_of_key[position[is_found]], number[is_found]
+    has_span = keys[position] == all_logged
+    span, number = span_of_key[position[has_span]], number[has_span]
     rows = group_rows(span, number)[1]
     return LoggedSpans(list(messages), span[rows], number[rows])

@@ -42,15 +42,15 @@ class OperationTotals:
 
     @property
     def spans(self) -> int:
-        return sum(own.stored for own in self.totals.values())
+        return sum(operation.stored for operation in self.totals.values())
 
     @property
     def longest_request(self) -> int:
-        return max((own.longest for own in self.totals.values() if own.is_request), default=0)
+        return max((operation.longest for operation in self.totals.values() if operation.is_request), default=0)
 
     @property
     def has_consumers(self) -> bool:
-        return any(own.consumes for own in self.totals.values())
+        return any(operation.consumes for operation in self.totals.values())
 
 
 async def read_totals(context: RequestContext, time_range: TimeRange, question: Question) -> OperationTotals:
@@ -66,11 +66,14 @@ def choose_boosts(before: OperationTotals, after: OperationTotals) -> dict[int, 
 
     A uniform sample has too few of them. Together they get about as many traces as all other operations.
     """
-    traces = max((own.stored for own in after.totals.values() if own.is_request), default=0)
-    sizes = before.spans, after.spans
-    pairs = {key: (before.totals.get(key, _Totals()), after.totals.get(key, _Totals())) for key in after.totals}
-    rare = [key for key, (_, now) in pairs.items() if _MIN_SPANS <= now.stored < traces / 4]
-    changes = {key: change for key in rare if (change := _rate_change(*pairs[key], *sizes)) > 0}
+    traces = max((operation.stored for operation in after.totals.values() if operation.is_request), default=0)
+    spans_before, spans_after = before.spans, after.spans
+    changes = {}
+    for key, now in after.totals.items():
+        usual = before.totals.get(key, _Totals())
+        is_rare = _MIN_SPANS <= now.stored < traces / 4
+        if is_rare and (change := _rate_change(usual, now, spans_before, spans_after)) > 0:
+            changes[key] = change
     keys = sorted(changes, key=lambda key: -changes[key])[:_MAX_BOOSTED]
     # The operations of a changed path are mostly in the same traces.
     return {key: max(1, traces / after.totals[key].stored / math.sqrt(len(keys))) for key in keys}

@@ -21,7 +21,8 @@ def measure_own_times(spans: Spans, parent: Integers, is_leaf: Flags) -> tuple[F
     Among parallel children, the parent waits for the one that ends last. So the own time of a span and the weighted
     durations of its children add up to its duration.
     """
-    duration, child = spans.duration.astype(np.float64), np.flatnonzero(parent >= 0)
+    duration = spans.duration.astype(np.float64)
+    child = np.flatnonzero(parent >= 0)
     above = parent[child]
     low = (spans.start[child] - spans.start[above]).astype(np.float64)
     # The clock of another process may be wrong, so a called span is moved into its caller.

@@ -46,7 +46,8 @@ class Parts:
         return len(self.example)
 
     def describe(self, number: int) -> Part:
-        forest, span, type_ = self.forest, self.example[number], PART_TYPES[self.types[number]]
+        forest, span = self.forest, self.example[number]
+        type_ = PART_TYPES[self.types[number]]
         service = forest.service_of(span)
         if type_ == "gap":
             return Part(type_, service, target=forest.service_of(forest.callee[span]))

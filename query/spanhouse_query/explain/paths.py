@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 from spanhouse_calls.groups import Integers, group_rows
 
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.finding import CONSEQUENCE, Finding, filter_of, format_share, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.slow_parts import describe_step
-from spanhouse_query.explain.statistics import LIKELY_Z, MIN_Z, Members, share_z
+from spanhouse_query.explain.statistics import LIKELY_Z, Members, select_significant, share_z
 
 _MIN_TRACES = 5
 _MIN_FACTOR = 2
@@ -43,21 +44,25 @@ class _Shapes:
         step = group_rows(forest.spans.service, forest.common_name)[0][forest.step]
         child = child[group_rows(forest.parent[child], step[child])[1]]
         hashes = np.zeros(len(step), np.int64)
-        np.add.at(hashes, forest.parent[child], np.random.default_rng(0).integers(1 << 62, size=len(step))[step[child]])
+        step_hashes = np.random.default_rng(0).integers(1 << 62, size=len(step))
+        np.add.at(hashes, forest.parent[child], step_hashes[step[child]])
         steps = np.unique(hashes[rows], return_inverse=True)[1]
         shape, first = group_rows(forest.operation[rows], steps, forest.spans.events[rows])
-        self.spans, self.operation = Members(rows, shape), forest.operation[rows[first]]
+        self.spans = Members(rows, shape)
+        self.operation = forest.operation[rows[first]]
         self.of_operation = Members(np.arange(len(first)), self.operation)
 
         units = group_rows(shape, forest.trace[rows])[1]
-        cell, size = 2 * shape[units] + forest.in_window[rows[units]], 2 * len(first)
+        cell = 2 * shape[units] + forest.in_window[rows[units]]
+        size = 2 * len(first)
         self.traces = np.bincount(cell, minlength=size).reshape(-1, 2)
         weights = np.bincount(cell, forest.spans.count[rows[units]], size).reshape(-1, 2)
-        self.totals, all_weights = (
-            np.stack([np.bincount(self.operation, column)[self.operation] for column in counts.T], axis=1)
-            for counts in (self.traces, weights)
-        )
-        self.shares = weights / np.maximum(all_weights, 1e-9)
+        self.totals = self._sum_by_operation(self.traces)
+        self.shares = weights / np.maximum(self._sum_by_operation(weights), 1e-9)
+
+    def _sum_by_operation(self, counts: NDArray[Any]) -> NDArray[Any]:
+        """Return for each shape and range the sum of all shapes of its operation."""
+        return np.stack([np.bincount(self.operation, column)[self.operation] for column in counts.T], axis=1)
 
     def steps(self, shape: int) -> set[str]:
         forest, span = self._forest, self.spans[shape][0]
@@ -70,11 +75,12 @@ class _Shapes:
 
 def find_paths(forest: Forest) -> Iterator[Finding]:
     shapes = _Shapes(forest)
-    changes = list(_find_changes(shapes))
-    later = {change: shapes.spans[change.shape][forest.in_window[shapes.spans[change.shape]]] for change in changes}
+    later = {}
     is_changed = np.zeros(len(forest.spans), bool)
-    for spans in later.values():
-        is_changed[spans] = True
+    for change in _find_changes(shapes):
+        spans = shapes.spans[change.shape]
+        later[change] = spans[forest.in_window[spans]]
+        is_changed[later[change]] = True
     first_origins = forest.first_origins(is_changed)
     for change, affected in later.items():
         is_origin = 2 * np.isin(affected, first_origins).sum() >= shapes.traces[change.shape, 1]
@@ -95,22 +101,22 @@ def find_paths(forest: Forest) -> Iterator[Finding]:
 def _find_changes(shapes: _Shapes) -> Iterator[_Change]:
     """Yield the shapes that doubled their share and are new, or have more or fewer steps than a usual one."""
     before, after = shapes.shares.T
-    is_frequent = (shapes.traces[:, 1] >= _MIN_TRACES) & (after >= _MIN_FACTOR * before) & (shapes.totals[:, 0] > 0)
-    tests = {
-        shape: share_z(
-            shapes.traces[shape, 0], shapes.totals[shape, 0], shapes.traces[shape, 1], shapes.totals[shape, 1]
-        )
+    traces, totals = shapes.traces, shapes.totals
+    is_frequent = (traces[:, 1] >= _MIN_TRACES) & (after >= _MIN_FACTOR * before) & (totals[:, 0] > 0)
+    z_scores = {
+        shape: share_z(traces[shape, 0], totals[shape, 0], traces[shape, 1], totals[shape, 1])
         for shape in np.flatnonzero(is_frequent).tolist()
     }
-    changed = sorted((shape for shape in tests if tests[shape] >= MIN_Z), key=lambda own: -tests[own])
-    for shape in changed[:_MAX_CHANGES]:
-        others, steps = shapes.of_operation[shapes.operation[shape]], shapes.steps(shape)
+    for shape in select_significant(z_scores, _MAX_CHANGES):
+        steps = shapes.steps(shape)
+        others = shapes.of_operation[shapes.operation[shape]]
         others = others[(before[others] > 0) & (others != shape)]
         # The replaced shape is the one whose share fell most. Without a common part, the mix of traffic has changed.
-        for other in others[np.argsort((after - before)[others], kind="stable")][:_MAX_USUAL_SHAPES].tolist():
+        others = others[np.argsort((after - before)[others], kind="stable")]
+        for other in others[:_MAX_USUAL_SHAPES].tolist():
             usual = shapes.steps(other)
             if usual != steps and (not before[shape] or usual < steps or usual > steps):
-                yield _Change(shape, other, tests[shape])
+                yield _Change(shape, other, z_scores[shape])
                 break
 
 
@@ -118,7 +124,8 @@ def _describe(forest: Forest, shapes: _Shapes, change: _Change, affected: Intege
     steps, usual = shapes.steps(change.shape), shapes.steps(change.replaced)
     missing, new = sorted(usual - steps), sorted(steps - usual)
     verbs = [f"{verb} {_enumerate(names)}" for verb, names in (("leaves out", missing), ("adds", new)) if names]
-    operation, (before, after) = forest.name_of(affected[0]), shapes.shares[change.shape].tolist()
+    operation = forest.name_of(affected[0])
+    before, after = shapes.shares[change.shape].tolist()
     return Evidence(
         type="path",
         text=f"{shown(operation)} in {shown(forest.service_of(affected[0]))} {' and '.join(verbs)} "

@@ -26,8 +26,11 @@ def find_lagging_queues(before: Edges, after: Edges) -> Iterator[Finding]:
     for key, usual in before.items():
         if key.client_type != "messaging" or key.server_type != "service":
             continue
-        now, sent = after.get(key), (sent_before[key.client], sent_after[key.client])
-        if finding := (now and _find_wait(key, usual, now)) or (all(sent) and _find_backlog(key, usual, now, *sent)):
+        now = after.get(key)
+        finding = _find_wait(key, usual, now) if now else None
+        if not finding and sent_before[key.client] and sent_after[key.client]:
+            finding = _find_backlog(key, usual, now, sent_before[key.client], sent_after[key.client])
+        if finding:
             yield finding
 
 
@@ -50,7 +53,8 @@ def _find_wait(key: EdgeKey, usual: EdgeTotals, now: EdgeTotals) -> Finding | No
 def _find_backlog(
     key: EdgeKey, usual: EdgeTotals, now: EdgeTotals | None, sent_before: float, sent_after: float
 ) -> Finding | None:
-    before, after = min(1, usual.calls / sent_before), min(1, (now.calls if now else 0) / sent_after)
+    before = min(1, usual.calls / sent_before)
+    after = min(1, (now.calls if now else 0) / sent_after)
     stored_share = usual.stored / usual.calls
     z = -compare_shares(before, stored_share * sent_before, after, stored_share * sent_after)
     if z < MIN_Z or after > before / 2:

@@ -41,7 +41,7 @@ def rank(findings: Iterable[Finding]) -> list[Suspect]:
 def judge(suspects: Sequence[Suspect]) -> Verdict:
     if not suspects:
         return "no_change"
-    has_lead = all(suspects[0].score >= _LIKELY_LEAD * second.score for second in suspects[1:2])
+    has_lead = len(suspects) == 1 or suspects[0].score >= _LIKELY_LEAD * suspects[1].score
     return "likely" if has_lead and any(finding.is_strong for finding in suspects[0].findings) else "unclear"
 
 
@@ -52,7 +52,7 @@ def describe_causes(suspects: Sequence[Suspect], limit: int) -> list[ExplainedCa
 
 def _describe(suspect: Suspect, total_score: float) -> ExplainedCause:
     evidence = [finding.evidence for finding in suspect.findings[:_MAX_EVIDENCE]]
-    of_spans = next((own for own in evidence if own.q), evidence[0])
+    of_spans = next((change for change in evidence if change.q), evidence[0])
     is_other_end = suspect.findings[0].node != suspect.node
     return ExplainedCause(
         service=suspect.node,
@@ -61,5 +61,5 @@ def _describe(suspect: Suspect, total_score: float) -> ExplainedCause:
         text=(f"{shown(suspect.node)} is the other end of a call: " if is_other_end else "") + evidence[0].text,
         q=of_spans.q,
         examples=of_spans.examples,
-        evidence=[own.model_copy(update={"z": round(own.z, 2)}) for own in evidence],
+        evidence=[change.model_copy(update={"z": round(change.z, 2)}) for change in evidence],
     )

@@ -95,11 +95,11 @@ _NO_SPANS = Spans(*(np.zeros(0, type_) for type_ in _TYPES))
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """The spans from a plan. kept: the share of the range's traces that it has, without the preferred ones."""
+    """The spans from a plan. share: the part of the range's traces that it has, without the preferred ones."""
 
     spans: Spans
     plan: Plan
-    kept: float
+    share: float
 
 
 async def read_sample(
@@ -123,16 +123,16 @@ async def read_sample(
         return Sample(_NO_SPANS, plan, plan.share)
     reader.rows_read += len(columns["key"])
     priority = columns["random"] / columns["boost"]
-    kept = 1.0 if len(priority) < 0.8 * MAX_SPANS else _greatest_minimum(priority, columns["trace"])
-    columns["count"] = (priority <= kept) * columns["adjusted_count"] / np.minimum(1, kept * columns["boost"])
+    max_priority = 1.0 if len(priority) < 0.8 * MAX_SPANS else _greatest_minimum(priority, columns["trace"])
+    probability = np.minimum(1, max_priority * columns["boost"])
+    columns["count"] = (priority <= max_priority) * columns["adjusted_count"] / probability
     spans = Spans(*(columns[_ALIASES.get(field.name, field.name)] for field in fields(Spans)))
     if (columns["lacks_peer"] & np.isin(spans.kind, (Kind.CLIENT, Kind.PRODUCER))).any():
         sql = _PEERS_SQL % (parts | {"minutes": _minutes_sql(plan)})
-        spans = _add_peers(
-            spans, columns_of(await reader.raw(sql, output="Native", settings=None, **parameters), names)
-        )
+        callers = columns_of(await reader.raw(sql, output="Native", settings=None, **parameters), names)
+        spans = _add_peers(spans, callers)
     reach = TimeRange(plan.slices[0].reach.start, plan.slices[-1].reach.end)
-    return Sample(await _name_peers(reader, spans, reach, names), plan, kept * plan.share)
+    return Sample(await _name_peers(reader, spans, reach, names), plan, max_priority * plan.share)
 
 
 async def _name_peers(reader: Reader, spans: Spans, time_range: TimeRange, names: Names) -> Spans:
@@ -141,7 +141,8 @@ async def _name_peers(reader: Reader, spans: Spans, time_range: TimeRange, names
     if not len(calls):
         return spans
     group, first = group_rows(spans.service[calls], spans.peer[calls], spans.peer_type[calls])
-    texts, node_names, examples = list(names), await reader.fetch_node_names(), spans[calls[first]]
+    texts, examples = list(names), spans[calls[first]]
+    node_names = await reader.fetch_node_names()
     peers = [Peer(texts[service], texts[peer]) for service, peer in zip(examples.service, examples.peer, strict=True)]
     hosts = {peer for peer, type_ in zip(peers, examples.peer_type, strict=True) if type_ in (SERVICE, EXTERNAL)}
     callees = await find_callees(reader, hosts, time_range, node_names.services)
@@ -154,12 +155,14 @@ async def _name_peers(reader: Reader, spans: Spans, time_range: TimeRange, names
 
 def _greatest_minimum(priority: NDArray[np.float64], trace: NDArray[np.uint64]) -> float:
     order = np.argsort(priority)
-    return float(priority[order[np.unique(trace[order], return_index=True)[1].max()]])
+    first_of_traces = np.unique(trace[order], return_index=True)[1]
+    return float(priority[order[first_of_traces.max()]])
 
 
 def _minutes_sql(plan: Plan) -> str:
-    periods = (own.reach.align(MINUTE_NS) for own in plan.slices)
-    return " OR ".join(f"minute >= {own.start // SECOND_NS} AND minute < {own.end // SECOND_NS}" for own in periods)
+    reaches = (slice_.reach.align(MINUTE_NS) for slice_ in plan.slices)
+    conditions = (f"minute >= {reach.start // SECOND_NS} AND minute < {reach.end // SECOND_NS}" for reach in reaches)
+    return " OR ".join(conditions)
 
 
 def _add_peers(spans: Spans, callers: Mapping[str, NDArray[Any]]) -> Spans:

@@ -38,12 +38,15 @@ def measure_common_slowdown(parts: Parts) -> float:
     Then they probably share an overloaded machine, and the one with most operations must not get the blame.
     """
     forest, rows = parts.forest, np.flatnonzero(parts.forest.is_sampled)
-    times = _compare(forest, rows, forest.own[rows], parts.of_span[rows], len(parts))
+    times = _compare(forest, rows, forest.own_time[rows], parts.of_span[rows], len(parts))
     usable = np.flatnonzero((parts.types == 0) & (times.traces.min(axis=1) >= 5) & (times.means[:, 0] > 0))
     services = np.unique(forest.spans.service[parts.example[usable]], return_inverse=True)[1]
     logarithms = np.log(np.maximum(times.means[usable, 1], 1) / times.means[usable, 0])
     factors = np.sort(np.exp(np.bincount(services, logarithms) / np.bincount(services)))
-    factor = float(factors[min((len(factors) - 1) // 2, len(factors) - 3)]) if len(factors) >= 3 else 1.0
+    if len(factors) < 3:
+        return 1.0
+    median = (len(factors) - 1) // 2
+    factor = float(factors[min(median, len(factors) - 3)])
     return factor if factor >= _MIN_COMMON_FACTOR else 1.0
 
 
@@ -51,7 +54,7 @@ def find_slow_parts(parts: Parts, is_examined: Flags, common_factor: float) -> I
     """Yield the parts whose time per call has grown by half, and by 5 % of the requests that contain them."""
     forest, rows = parts.forest, np.flatnonzero(is_examined)
     group = parts.of_span[rows]
-    times = _compare(forest, rows, forest.own[rows], group, len(parts))
+    times = _compare(forest, rows, forest.own_time[rows], group, len(parts))
     before, after = times.means.T
     added = (after - before) * _sum_per_request(forest, rows, forest.weight[rows], group, len(parts))
     shares = added / _usual_durations(forest, rows, group, len(parts))
@@ -59,12 +62,12 @@ def find_slow_parts(parts: Parts, is_examined: Flags, common_factor: float) -> I
     if not changed:
         return
     calls = np.flatnonzero((times.traces.min(axis=1) >= _MIN_TRACES) & (parts.types > 0)).tolist()
-    blame = Blame({parts.describe(own): (common_factor * before[own], after[own]) for own in calls})
+    blame = Blame({parts.describe(call): (common_factor * before[call], after[call]) for call in calls})
     members = Members(rows, group)
     for number, z in changed:
         part = parts.describe(number)
         node, other = blame.choose(part)
-        affected, unaffected, fields = _separate(forest, members[number], forest.own[members[number]])
+        affected, unaffected, fields = _separate(forest, members[number], forest.own_time[members[number]])
         evidence = Evidence(
             **describe_slowdown(part, before[number], after[number]) | fields,
             z=z,
@@ -95,8 +98,8 @@ def find_repeated_steps(forest: Forest, is_examined: Flags) -> Iterator[Finding]
     shares = np.where(after >= before + 1, added / _usual_durations(forest, rows, group, len(example)), 0)
     members = Members(np.arange(len(rows)), group)
     for number, z in _select_changed(counts, shares):
-        span, repeated, own = rows[example[number]], step[example[number]], members[number]
-        affected, unaffected, fields = _separate(forest, rows[own], repeats[own])
+        span, repeated = rows[example[number]], step[example[number]]
+        affected, unaffected, fields = _separate(forest, rows[members[number]], repeats[members[number]])
         service, operation = forest.service_of(span), forest.name_of(span)
         evidence = Evidence(
             type="calls",
@@ -128,14 +131,15 @@ def describe_slowdown(part: Part, before: float, after: float) -> dict[str, Any]
         subject = f"{operation} in {service}" if part.operation else service
         return fields | {"text": f"{subject} takes on average {change} of its own time."}
     subject = f"{operation} from {service}" if part.operation else f"A call from {service}"
-    text = f"{subject}{f' to {target}' if part.target else ''} takes on average {change}."
+    destination = f" to {target}" if part.target else ""
+    text = f"{subject}{destination} takes on average {change}."
     return fields | {"text": text, "caller": part.service, "peer": part.target or None}
 
 
 def describe_step(forest: Forest, span: int, service: str) -> str:
     """Return the name of a span, with its service if that is another one."""
-    name, own_service = shown(forest.name_of(span)), forest.service_of(span)
-    return name if own_service == service else f"{name} in {shown(own_service)}"
+    name, step_service = shown(forest.name_of(span)), forest.service_of(span)
+    return name if step_service == service else f"{name} in {shown(step_service)}"
 
 
 def _compare(forest: Forest, rows: Integers, values: Floats, group: Integers, groups: int) -> TraceMeans:
@@ -148,7 +152,8 @@ def _select_changed(values: TraceMeans, shares: Floats) -> list[tuple[int, float
     before, after = values.means.T
     is_large = (values.traces.min(axis=1) >= _MIN_TRACES) & (after >= MIN_FACTOR * before) & (shares >= MIN_ADDED_SHARE)
     groups = np.flatnonzero(is_large)
-    groups = groups[np.argsort(-(np.log1p(shares[groups]) * np.sqrt(values.traces[groups].min(axis=1))))]
+    priorities = np.log1p(shares[groups]) * np.sqrt(values.traces[groups].min(axis=1))
+    groups = groups[np.argsort(-priorities)]
     tests = ((group, values.z(group)) for group in groups[: 10 * _MAX_FINDINGS].tolist())
     return [(group, z) for group, z in tests if z >= MIN_Z][:_MAX_FINDINGS]
 
@@ -176,12 +181,14 @@ def _separate(forest: Forest, spans: Integers, values: Floats) -> tuple[Integers
     # Where only some spans are much slower, the usual tail of the others must not dilute them.
     is_bimodal = (later > 2 * usual).mean() >= max((later > usual).mean() - 0.05, 0.001) / 2
     limit = 2 * usual if is_bimodal else usual
-    is_affected = in_window & ((values > limit) if later[-1] > limit else (values >= quantile(later, 0.5)))
+    is_high = values > limit if later[-1] > limit else values >= quantile(later, 0.5)
+    is_affected = in_window & is_high
     affected = spans[is_affected]
     examples = _from_the_middle(affected)
     # A trace of the baseline is only comparable if it began with the same operation.
-    baseline, kinds = _from_the_middle(spans[~in_window]), forest.operation[forest.request]
-    baseline = baseline[np.argsort(kinds[baseline] != kinds[examples[0]], kind="stable")]
+    root_operation = forest.operation[forest.request]
+    baseline = _from_the_middle(spans[~in_window])
+    baseline = baseline[np.argsort(root_operation[baseline] != root_operation[examples[0]], kind="stable")]
     fields = {
         "traces": forest.count_traces(affected),
         "examples": forest.trace_ids(examples),
@@ -198,4 +205,5 @@ def _lasts_as_long(forest: Forest, spans: Integers) -> str:
     """Return a condition on the duration that nine of ten spans meet, with two digits."""
     microseconds = int(np.quantile(forest.spans.duration[spans], 0.1, method="lower")) // 1000
     microseconds -= microseconds % 10 ** max(0, len(str(microseconds)) - 2)
-    return f"duration >= {f'{microseconds // 1000}ms' if microseconds % 1000 == 0 else f'{microseconds}us'}"
+    duration = f"{microseconds // 1000}ms" if microseconds % 1000 == 0 else f"{microseconds}us"
+    return f"duration >= {duration}"

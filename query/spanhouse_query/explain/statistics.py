@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Mapping
 from typing import TypeAlias
 
 import numpy as np
@@ -31,6 +32,12 @@ def share_z(hits_before: float, before: float, hits_after: float, after: float) 
     return math.copysign(math.sqrt(max(g, 0)), hits_after / after - hits_before / before)
 
 
+def select_significant(z_scores: Mapping[int, float], limit: int) -> list[int]:
+    """Return the groups whose change is more than chance, the clearest first."""
+    groups = [group for group, z in z_scores.items() if z >= MIN_Z]
+    return sorted(groups, key=lambda group: -z_scores[group])[:limit]
+
+
 def has_doubled(before: float, after: float) -> bool:
     """Return whether a share of failures has doubled, or that of the successes has halved."""
     return after >= min(2 * before, (1 + before) / 2)
@@ -39,9 +46,11 @@ def has_doubled(before: float, after: float) -> bool:
 def rise_z(before: Floats, after: Floats) -> float:
     """Return the greater of a rank test, and of a test of the share above twice the p95 before. Both are sorted."""
     wins = (np.searchsorted(before, after, "left") + np.searchsorted(before, after, "right")).sum() / 2
-    n, m, limit = len(before), len(after), 2 * quantile(before, 0.95)
-    rank = float(wins - n * m / 2) / math.sqrt(n * m * (n + m + 1) / 12)
-    return max(rank, share_z(int((before > limit).sum()), n, int((after > limit).sum()), m))
+    n, m = len(before), len(after)
+    rank_z = float(wins - n * m / 2) / math.sqrt(n * m * (n + m + 1) / 12)
+    limit = 2 * quantile(before, 0.95)
+    tail_z = share_z(int((before > limit).sum()), n, int((after > limit).sum()), m)
+    return max(rank_z, tail_z)
 
 
 def quantile(values: Floats, level: float) -> float:
@@ -68,7 +77,8 @@ class TraceMeans:
         self._values, cell, weights = means[order], cell[order], weights[order]
         sizes = np.bincount(cell, minlength=2 * groups)
         self._starts = np.append(0, np.cumsum(sizes))
-        caps = self._values[(self._starts[:-1] + np.maximum(0, sizes - 2 - sizes // 50))[cell]]
+        cap_positions = self._starts[:-1] + np.maximum(0, sizes - 2 - sizes // 50)
+        caps = self._values[cap_positions[cell]]
         sums = np.bincount(cell, np.minimum(self._values, caps) * weights, 2 * groups)
         self.traces = sizes.reshape(-1, 2)
         self.means = (sums / np.maximum(np.bincount(cell, weights, 2 * groups), 1e-9)).reshape(-1, 2)

@@ -27,19 +27,22 @@ def summarize(verdict: Verdict, causes: Sequence[ExplainedCause], changes: Chang
 
 def add_log_evidence(text: str, evidence: Sequence[Evidence]) -> str:
     """Append the first sentence about logs, unless the text has it. It often says why something fails."""
-    sentence = next((own.text for own in evidence if own.type == "logs"), "")
+    sentence = next((change.text for change in evidence if change.type == "logs"), "")
     return text if sentence[:-1] in text else f"{text} {sentence}"
 
 
 def summarize_rollups(verdict: Verdict, causes: Sequence[ExplainedCause]) -> str:
-    result = causes[0].text if causes else _NO_CHANGE if verdict == "no_change" else "There are too few such calls."
+    without_cause = _NO_CHANGE if verdict == "no_change" else "There are too few such calls."
+    result = causes[0].text if causes else without_cause
     return f"The spans are deleted, so this compares the means of calls between services, of all operations. {result}"
 
 
 def describe_lack(question: Question, traces_before: int, traces_after: int) -> str:
     selection = " or ".join(shown(service) for service in sorted(question.services)[:3])
-    selection = selection if question.operation is None else f"{shown(question.operation)} in {selection}"
+    if question.operation is not None:
+        selection = f"{shown(question.operation)} in {selection}"
+    subject = f"traces of {selection}" if selection else "traces"
     return (
-        f"There are too few traces{f' of {selection}' if selection else ''} to compare: "
+        f"There are too few {subject} to compare: "
         f"{traces_before} in the baseline and {traces_after} in the window. Choose longer or other ranges."
     )

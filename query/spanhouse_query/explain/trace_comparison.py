@@ -49,12 +49,12 @@ class Changes:
 
 
 class Examined(NamedTuple):
-    """What was read from a range. kept: the share of its traces."""
+    """What was read from a range. share: the examined part of its traces."""
 
     totals: OperationTotals
     plan: Plan
     traces: int
-    kept: float
+    share: float
 
 
 async def compare_traces(
@@ -66,11 +66,12 @@ async def compare_traces(
     """
     ranges, names = (question.baseline, question.window), Names("")
     totals = [await read_totals(context, time_range, question) for time_range in ranges]
-    boosts, longest = choose_boosts(*totals), max(own.longest_request for own in totals)
+    boosts = choose_boosts(*totals)
+    longest = max(operations.longest_request for operations in totals)
     plans = [await plan_reading(context, time_range, longest) for time_range in ranges]
     samples = [await read_sample(context.reader, plan, question, boosts, names) for plan in plans]
     traces, changes = await to_thread.run_sync(_compare, samples, list(names), question, settled)
-    before, after = map(Examined, totals, plans, traces, (sample.kept for sample in samples))
+    before, after = map(Examined, totals, plans, traces, (sample.share for sample in samples))
     return before, after, changes
 
 
@@ -84,11 +85,14 @@ def _compare(
     forest = build_forest(samples[0], samples[1], names, question, settled)
     traces = [forest.count_traces(~forest.in_window), forest.count_traces(forest.in_window)]
     requests = select_requests(forest)
-    has_baseline, has_window = (forest.count_traces(own) >= MIN_TRACES for own in requests)
-    if not has_window or not has_baseline:
-        findings = list(find_failures(forest, has_baseline=False)) if has_window and not question.needs_baseline else []
+    has_baseline, has_window = (forest.count_traces(rows) >= MIN_TRACES for rows in requests)
+    if not has_window or (question.needs_baseline and not has_baseline):
+        return traces, None
+    if not has_baseline:
+        findings = list(find_failures(forest, has_baseline=False))
         return traces, Changes(forest, findings, compare_errors(forest, requests)) if findings else None
-    parts, scopes = Parts.divide(forest), [forest.is_sampled]
+    parts = Parts.divide(forest)
+    scopes = [forest.is_sampled]
     if question.percentile is not None:
         scopes.append(forest.is_sampled & select_tails(forest, question.percentile))
     common_factor = measure_common_slowdown(parts)
@@ -101,7 +105,8 @@ def _compare(
     findings += [*find_failures(forest), *find_paths(forest)]
     findings = [_doubt_if_spans_are_lost(forest, finding) for finding in findings]
     latency = divide_latency(parts, requests, question.percentile)
-    mix, errors = find_mix_change(forest, requests, latency), compare_errors(forest, requests)
+    mix = find_mix_change(forest, requests, latency)
+    errors = compare_errors(forest, requests)
     is_worse = has_worsened(forest, requests, latency, mix)
     return traces, Changes(forest, findings, errors, latency, mix, common_factor, is_worse)
 
@@ -118,4 +123,4 @@ def _doubt_if_spans_are_lost(forest: Forest, finding: Finding) -> Finding:
 def _keep_strongest(findings: Iterable[Finding]) -> list[Finding]:
     """Return one finding for each part, which all requests and their tail may both show."""
     by_score = sorted(findings, key=lambda finding: finding.score)
-    return list({own.subject: own for own in by_score}.values())
+    return list({finding.subject: finding for finding in by_score}.values())

@@ -57,11 +57,11 @@ class Plan:
 
     @property
     def reach_sql(self) -> str:
-        return " OR ".join(_slice_sql(own.reach, own.ids) for own in self.slices)
+        return " OR ".join(_slice_sql(slice_.reach, slice_.ids) for slice_ in self.slices)
 
     @property
     def requests_sql(self) -> str:
-        return " OR ".join(_slice_sql(own.requests, own.ids) for own in self.slices)
+        return " OR ".join(_slice_sql(slice_.requests, slice_.ids) for slice_ in self.slices)
 
 
 class _Count(NamedTuple):
@@ -98,11 +98,11 @@ async def plan_reading(context: RequestContext, time_range: TimeRange, longest: 
         source = f"red_1m WHERE tenant = {{tenant:String}} AND {condition.sql}"
         counts = await _read_counts(context, source, "minute", condition.parameters)
     slices = _cut_slices(_inside(counts, time_range), min(max(longest, _INTERVAL), _MAX_LEAD), time_range)
-    rows = _count_spans(counts, [own.reach for own in slices])
+    rows = _count_spans(counts, [slice_.reach for slice_ in slices])
     id_share = 1.0 if rows <= 1.5 * MAX_ROWS else MAX_ROWS / rows
     if id_share < 1:
-        slices = [await _limit_ids(context, own, counts, id_share) for own in slices]
-    share = id_share * _count_spans(counts, [own.requests for own in slices]) / total
+        slices = [await _limit_ids(context, slice_, counts, id_share) for slice_ in slices]
+    share = id_share * _count_spans(counts, [slice_.requests for slice_ in slices]) / total
     return Plan(slices, share, id_share * rows)
 
 
@@ -115,7 +115,8 @@ async def _read_counts(context: RequestContext, source: str, unit: str, paramete
 
 
 def _inside(counts: Sequence[_Count], time_range: TimeRange) -> list[_Count]:
-    return [own for count in counts if (own := count.within(time_range)).spans]
+    overlaps = (count.within(time_range) for count in counts)
+    return [overlap for overlap in overlaps if overlap.spans]
 
 
 def _count_spans(counts: Sequence[_Count], periods: Sequence[TimeRange]) -> float:
@@ -127,12 +128,15 @@ def _cut_slices(counts: Sequence[_Count], lead: int, time_range: TimeRange) -> l
     if not counts:
         return []
     ends = list(accumulate(count.period.end - count.period.start for count in counts))
-    affordable, margins = int(MAX_ROWS * ends[-1] / sum(count.spans for count in counts)), lead + _INTERVAL
+    affordable = int(MAX_ROWS * ends[-1] / sum(count.spans for count in counts))
+    margins = lead + _INTERVAL
     number = min(max(affordable // (2 * margins), _SLICES[0]), _SLICES[-1])
     length = max(1, (affordable // number - margins) // _INTERVAL) * _INTERVAL
     slices: list[Slice] = []
-    for position in ((2 * index + 1) * ends[-1] // (2 * number) for index in range(number)):
-        middle = next(own.period.end - end + position for own, end in zip(counts, ends, strict=True) if position < end)
+    for index in range(number):
+        position = (2 * index + 1) * ends[-1] // (2 * number)
+        count, end = next((count, end) for count, end in zip(counts, ends, strict=True) if position < end)
+        middle = count.period.end - (end - position)
         start = (middle - (length - _INTERVAL) // 2) // _INTERVAL * _INTERVAL
         if not slices or start >= slices[-1].requests.end:
             requests = TimeRange(max(start, time_range.start), min(start + length, time_range.end))
@@ -140,15 +144,16 @@ def _cut_slices(counts: Sequence[_Count], lead: int, time_range: TimeRange) -> l
     return slices
 
 
-async def _limit_ids(context: RequestContext, own: Slice, counts: Sequence[_Count], share: float) -> Slice:
+async def _limit_ids(context: RequestContext, slice_: Slice, counts: Sequence[_Count], share: float) -> Slice:
     """Keep the traces with the greatest ids, which the sorting key finds. Ids may begin with zeros or with a time."""
-    start = own.requests.start // _INTERVAL * _INTERVAL
+    start = slice_.requests.start // _INTERVAL * _INTERVAL
     spans = max(1, round(share * _count_spans(counts, [TimeRange(start, start + _INTERVAL)])))
     (row,) = await context.reader.rows(_ID_RANGE_SQL, start=start // SECOND_NS, spans=spans)
-    return own._replace(ids=(row["low"], row["high"]))
+    return slice_._replace(ids=(row["low"], row["high"]))
 
 
 def _slice_sql(period: TimeRange, ids: tuple[str, str] | None) -> str:
-    instant, trace_id = "fromUnixTimestamp64Nano({}, 'UTC')".format, "toFixedString(unhex('{}'), 16)".format
+    instant = "fromUnixTimestamp64Nano({}, 'UTC')".format
+    trace_id = "toFixedString(unhex('{}'), 16)".format
     condition = f"ts >= {instant(period.start)} AND ts < {instant(period.end)}"
     return f"{condition} AND trace_id BETWEEN {trace_id(ids[0])} AND {trace_id(ids[1])}" if ids else condition
