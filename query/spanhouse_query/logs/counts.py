@@ -71,7 +71,8 @@ LIMIT {{limit:UInt32}}
 
 
 async def log_counts(context: RequestContext, parameters: CountsParameters) -> CountsAnswer:
-    name, bind = parse_name(parameters.group_by, LOG, "group_by"), Bindings()
+    name = parse_name(parameters.group_by, LOG, "group_by")
+    bind = Bindings()
     time_range, step = align_to_step(parameters.range, parameters.step)
     where = await select_logs(context.reader, time_range, parameters)
     reads_minutes = step % MINUTE_NS == 0 and name in _COUNTED_FIELDS and _is_counted(parameters)

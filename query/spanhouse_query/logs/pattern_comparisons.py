@@ -79,11 +79,12 @@ async def _find_release(reader: Reader, service: str, version: str, bind: Bindin
     if row["ids"]:
         return row["start"], is_among_numbers("resource_id", row["ids"], bind)
     runs = await read_releases(reader, 0, [service], by_arrival=True)
-    if not (own_runs := [run for run in runs if run.version == version]):
+    version_runs = [run for run in runs if run.version == version]
+    if not version_runs:
         raise not_found(f"{service!r} has neither logs nor a release with the version {version!r}")
     time = "toUnixTimestamp64Nano(ts)"
-    periods = (f"{time} BETWEEN {run.start - _START_UP} AND {run.end + _START_UP}" for run in own_runs)
-    return own_runs[-1].start, f"({' OR '.join(periods)})"
+    periods = (f"{time} BETWEEN {run.start - _START_UP} AND {run.end + _START_UP}" for run in version_runs)
+    return version_runs[-1].start, f"({' OR '.join(periods)})"
 
 
 def candidates_sql(all_spans: SpanFilter, selected: SpanFilter) -> str:
@@ -142,8 +143,13 @@ def _balance(operations: Sequence[dict[str, Any]]) -> tuple[list[int], list[int]
     Otherwise all patterns of an operation that is often selected would stand out. The number is one that nine in ten
     selected traces can get.
     """
-    comparable = [own for own in operations if own["rest"]]
-    ratios = sorted(len(own["rest"]) / len(own["selected"]) for own in comparable for _ in own["selected"])
-    ratio = ratios[len(ratios) // 10] if ratios else 0
-    selected = [trace for own in operations for trace in own["selected"]]
-    return selected, [trace for own in operations for trace in own["rest"][: math.ceil(ratio * len(own["selected"]))]]
+    ratios: list[float] = []
+    for operation in operations:
+        if operation["rest"]:
+            ratios += (len(operation["rest"]) / len(operation["selected"]) for _ in operation["selected"])
+    ratio = sorted(ratios)[len(ratios) // 10] if ratios else 0
+    selected, rest = [], []
+    for operation in operations:
+        selected += operation["selected"]
+        rest += operation["rest"][: math.ceil(ratio * len(operation["selected"]))]
+    return selected, rest

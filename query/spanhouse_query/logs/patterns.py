@@ -106,21 +106,24 @@ def _list_patterns(
         groups[shape["service"], shape["pattern"]].append(shape)
     patterns = []
     for members in groups.values():
-        if not any(shape["records"] for shape in members):
+        with_records = [shape for shape in members if shape["records"]]
+        if not with_records:
             continue
-        patterns.append(pattern := _describe([shape for shape in members if shape["records"]]))
+        pattern = _describe(with_records)
+        patterns.append(pattern)
         if release:
             pattern.other_versions = sum(shape["other_versions"] for shape in members)
             pattern.is_new = release.other_versions > 0 and not pattern.other_versions
         if comparison:
-            selected, rest = (len({id_ for own in members for id_ in own[side]}) for side in ("selected", "rest"))
+            selected = len({trace for shape in members for trace in shape["selected"]})
+            rest = len({trace for shape in members for trace in shape["rest"]})
             sizes = comparison.selected_looked_at, comparison.rest_looked_at
             pattern.difference = compare_shares((selected, rest), sizes, len(groups))
-    shown = sorted(patterns, key=_rank)[:limit]
-    for pattern in shown:
+    top_patterns = sorted(patterns, key=_rank)[:limit]
+    for pattern in top_patterns:
         check_deadline()
         pattern.q = _write_filter(pattern, [other.pattern for other in patterns if other.service == pattern.service])
-    return shown
+    return top_patterns
 
 
 def _describe(shapes: Sequence[Shape]) -> LogPattern:
@@ -141,7 +144,8 @@ def _rank(pattern: LogPattern) -> tuple[bool, float, int, str, str]:
     difference = pattern.difference
     lead = difference.selected_share - difference.rest_share if difference else 0
     is_notable = pattern.is_new or (difference and difference.significant)
-    return not is_notable, -lead if lead >= 0 else 1 + lead, -pattern.records, pattern.service, pattern.pattern
+    lead_rank = -lead if lead >= 0 else 1 + lead
+    return not is_notable, lead_rank, -pattern.records, pattern.service, pattern.pattern
 
 
 def _write_filter(pattern: LogPattern, of_service: Sequence[str]) -> str:

@@ -105,9 +105,10 @@ async def log_context(context: RequestContext, parameters: ContextParameters) ->
         raise not_found(f"there is no log record {parameters.id}")
     (record,) = logs
     near = await build_log_filter(reader, TimeRange(max(0, key.ts - DAY_NS), key.ts + DAY_NS), service=record.service)
+    file = dict(reversed(record.attributes)).get(_FILE, "")
     where = Condition(
         f"{near.sql} AND resource_id = {{resource:UInt64}} AND attributes['{_FILE}'] = {{file:String}}",
-        near.parameters | {"resource": record.resource_id, "file": dict(reversed(record.attributes)).get(_FILE, "")},
+        near.parameters | {"resource": record.resource_id, "file": file},
     )
     is_truncated = False
     for limit, is_earlier in ((parameters.before, True), (parameters.after, False)):

@@ -99,12 +99,16 @@ def _generalize(patterns: Collection[Words]) -> dict[Words, Words]:
         by_length[len(words)].append(words)
     groups: list[tuple[Words, list[Words]]] = []
     for length, candidates in by_length.items():
-        for index in range(length if len(candidates) >= _MIN_VALUES else 0):
+        if len(candidates) < _MIN_VALUES:
+            continue
+        for index in range(length):
             check_deadline()
             neighbours: defaultdict[Words, list[Words]] = defaultdict(list)
             for words in candidates:
                 neighbours[(*words[:index], WILDCARD, *words[index + 1 :])].append(words)
-            groups += (own for own in neighbours.items() if len(own[1]) >= _MIN_VALUES and is_specific(own[0]))
+            for pattern, members in neighbours.items():
+                if len(members) >= _MIN_VALUES and is_specific(pattern):
+                    groups.append((pattern, members))
     changes: dict[Words, Words] = {}
     for words, members in sorted(groups, key=lambda group: (-len(group[1]), group[0])):
         for member in members:

@@ -86,12 +86,17 @@ class _Progress:
     def advance(self, read: Sequence[dict[str, Any]], unread: Sequence[dict[str, Any]], overlap: int) -> _Progress:
         returned = self.returned | {batch["batch"]: batch["time"] for batch in read}
         times = sorted(returned.values(), reverse=True)
-        since = max([self.since, *(time - overlap for time in times[:1]), *times[_MAX_BATCHES:]])
+        since = self.since
+        if times:
+            since = max(since, times[0] - overlap, *times[_MAX_BATCHES:])
         since = min([since, *(batch["time"] for batch in unread)])
         return _Progress(since, {batch: time for batch, time in returned.items() if time >= since})
 
     def values(self) -> list[int]:
-        return [self.since, *(number for batch, time in self.returned.items() for number in (batch, time - self.since))]
+        numbers = [self.since]
+        for batch, time in self.returned.items():
+            numbers += [batch, time - self.since]
+        return numbers
 
     @classmethod
     def parse(cls, *values: object) -> _Progress:
@@ -145,10 +150,13 @@ async def _read_batches(
     read = [batch for batch in batches if sizes.get(batch["batch"], 0) >= batch["size"] or batch["age"] > _MAX_WAIT_MS]
     values["batches"] = [batch["batch"] for batch in read]
     matches = sum(row["matches"] for row in rows if row["batch"] in values["batches"])
+    if not matches:
+        return read, [], 0
     in_batches = Condition(f"{_IN_BATCHES} AND {where.sql}", values)
-    logs, limit = await _read_newest(reader, in_batches, parameters.limit) if matches else ([], 0)
-    # The second statement can reach a replica that lags.
-    return (read, logs, max(matches, len(logs))) if len(logs) >= min(matches, limit) else ([], [], 0)
+    logs, limit = await _read_newest(reader, in_batches, parameters.limit)
+    if len(logs) < min(matches, limit):  # the second statement can reach a replica that lags
+        return [], [], 0
+    return read, logs, max(matches, len(logs))
 
 
 async def _read_newest(reader: Reader, where: Condition, limit: int) -> tuple[list[StoredLog], int]:

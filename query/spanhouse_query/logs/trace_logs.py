@@ -65,13 +65,16 @@ class TraceLogsAnswer(PageAnswer):
 
 async def trace_logs(context: RequestContext, parameters: TraceLogsParameters) -> TraceLogsAnswer:
     """Return the records from five minutes around the spans. Without spans, search all stored records."""
-    reader, trace_id = context.reader, await _complete_id(context.reader, parameters.trace_id)
+    reader = context.reader
+    trace_id = await _complete_id(reader, parameters.trace_id)
     digest = hash_parameters(parameters.model_dump(include={"trace_id", "span", "q"}))
     trace_range, has_copies = await _find_range(context, trace_id)
     time_range, after = read_page_cursor(parameters.cursor, digest, trace_range)
     where = await build_log_filter(reader, time_range, q=parameters.q)
-    sql, values = f"{TRACE_ID_IN} AND {where.sql}", where.parameters | {"trace_ids": bind_trace_ids([trace_id])}
-    tree = await _read_tree(reader, trace_id) if parameters.span or parameters.clocks == "corrected" else build_tree([])
+    sql = f"{TRACE_ID_IN} AND {where.sql}"
+    values = where.parameters | {"trace_ids": bind_trace_ids([trace_id])}
+    needs_spans = parameters.span or parameters.clocks == "corrected"
+    tree = await _read_tree(reader, trace_id) if needs_spans else build_tree([])
     if parameters.span:
         sql += " AND span_id IN {span_ids:Array(FixedString(8))}"
         values["span_ids"] = [bytes.fromhex(span_id) for span_id in _subtree(tree, parameters.span.lower())]
@@ -82,7 +85,8 @@ async def trace_logs(context: RequestContext, parameters: TraceLogsParameters) -
     records = await describe_records(context, page.logs)
     logs = await to_thread.run_sync(lambda: [TraceLogRecord.model_construct(**vars(record)) for record in records])
     if parameters.clocks == "corrected":
-        for record, correction in zip(logs, await to_thread.run_sync(_corrections, tree, page.logs), strict=True):
+        corrections = await to_thread.run_sync(_corrections, tree, page.logs)
+        for record, correction in zip(logs, corrections, strict=True):
             record.clock_correction_ns = correction
         logs.sort(key=lambda record: int(record.time) + record.clock_correction_ns)
     meta = await log_meta(context, None if has_copies else time_range, truncated=len(tree.spans) >= MAX_SPANS)
@@ -104,7 +108,8 @@ async def _complete_id(reader: Reader, prefix: str) -> str:
 async def _find_range(context: RequestContext, trace_id: str) -> tuple[TimeRange, bool]:
     """Return the time range of a trace's records, and whether they must also be read from its copy."""
     rows = await context.reader.few_rows(_TIMES_SQL, {"trace_ids": bind_trace_ids([trace_id])})
-    retained_from, copy = max(logs_retention_start(context), context.reader.spans_start), None
+    retained_from = max(logs_retention_start(context), context.reader.spans_start)
+    copy = None
     if not any(is_unexpired(row["start"], retained_from) for row in rows if not row["lacks_root"]):
         copy = (await read_copies(context.reader, [trace_id])).get(trace_id)
         rows += [copy._asdict()] if copy else []
@@ -112,7 +117,8 @@ async def _find_range(context: RequestContext, trace_id: str) -> tuple[TimeRange
     if not rows:
         return TimeRange(logs_retention_start(context), latest), False
     start, end = min(row["start"] for row in rows), max(row["end"] for row in rows)
-    return TimeRange(max(0, start - TRACE_MARGIN), min(end, max(start, latest)) + TRACE_MARGIN), copy is not None
+    end = min(end, max(start, latest))
+    return TimeRange(max(0, start - TRACE_MARGIN), end + TRACE_MARGIN), copy is not None
 
 
 async def _read_tree(reader: Reader, trace_id: str) -> SpanTree:
@@ -126,7 +132,8 @@ def _subtree(tree: SpanTree, span_id: str) -> set[str]:
     pending = [index for index, span in enumerate(tree.spans) if span.parent_id == span_id]
     indexes: set[int] = set()
     while pending:
-        indexes.add(index := pending.pop())
+        index = pending.pop()
+        indexes.add(index)
         pending += tree.children[index]
     return {span_id, *(tree.spans[index].id for index in indexes)}
 
@@ -138,4 +145,4 @@ def _corrections(tree: SpanTree, logs: Sequence[StoredLog]) -> list[int]:
     by_service = {service: offset for (service, _), offset in reversed(by_span.items())}
     corrections = [by_span.get((log.service, log.span_id.lower()), by_service.get(log.service, 0)) for log in logs]
     # Corrections apply to the times that were sent.
-    return [offset and offset + log.clock_offset for log, offset in zip(logs, corrections, strict=True)]
+    return [offset + log.clock_offset if offset else 0 for log, offset in zip(logs, corrections, strict=True)]

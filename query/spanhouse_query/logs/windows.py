@@ -66,7 +66,8 @@ async def find_records(
         start, end = (start, min(end, after.ts + 1)) if is_descending else (max(start, after.ts), end)
         sql = f"{where.sql} AND {_POSITION} {'<' if is_descending else '>'} {{after:Tuple(Int64, Int64, Int64)}}"
         where = Condition(sql, where.parameters | {"after": tuple(after)})
-    unread, deadline = TimeRange(start, end), reader.pool.limits.seconds * _SHARE_OF_TIMEOUT * time_share
+    unread = TimeRange(start, end)
+    deadline = reader.pool.limits.seconds * _SHARE_OF_TIMEOUT * time_share
     gap, width = 0, end - start
     # Each window would read the spans for a filter on traces again.
     if not is_small and SPANS_FROM not in where.parameters:
@@ -79,7 +80,8 @@ async def find_records(
         if seconds < deadline / 20:
             if unread == TimeRange(start, end):
                 raise QueryTimeout("no window of the search ended in time")
-            return LogPage(logs, LogPosition(unread.end) if is_descending else LogPosition(unread.start, -1), True)
+            position = LogPosition(unread.end) if is_descending else LogPosition(unread.start, -1)
+            return LogPage(logs, position, is_late=True)
         window, rest = _split(unread, gap + width, is_descending=is_descending)
         in_window = Condition(where.sql, where.parameters | range_parameters(window))
         with anyio.move_on_after(seconds), suppress(QueryTimeout):
@@ -90,7 +92,8 @@ async def find_records(
             unread, gap = rest, 0
         if len(logs) > limit:
             return LogPage(logs[:limit], logs[limit - 1].key)
-        growth = min(_MAX_GROWTH, seconds / 4 / (reader.elapsed - began)) if unread is rest else 1 / _MAX_GROWTH
+        was_read = unread is rest
+        growth = min(_MAX_GROWTH, seconds / 4 / (reader.elapsed - began)) if was_read else 1 / _MAX_GROWTH
         width = max(1, int(min(width, window.end - window.start) * growth))
     return LogPage(logs, None)
 
