@@ -37,4 +37,5 @@ class RangeArguments(Arguments, RangeParameters):
 
     def describe(self, answer: Json | None = None) -> str:
         """Return the range that an operation has read, as text."""
-        return period((answer and answer["meta"].get("effective")) or {"from": self.range.start, "to": self.range.end})
+        effective = answer["meta"].get("effective") if answer else None
+        return period(effective or {"from": self.range.start, "to": self.range.end})

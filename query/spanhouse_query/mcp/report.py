@@ -18,7 +18,8 @@ class _Section:
 
     def omission(self, visible: int, max_chars: int) -> str:
         can_grow = visible < len(self.rows) and max_chars < MAX_CHARS
-        return f"({self.total - visible:,} more rows: {'raise max_chars, or ' if can_grow else ''}{self.advice})"
+        advice = f"raise max_chars, or {self.advice}" if can_grow else self.advice
+        return f"({self.total - visible:,} more rows: {advice})"
 
 
 @dataclass(slots=True)
@@ -47,7 +48,8 @@ class Report:
             self._sections.append(_Section(title, lines, ranks or range(len(lines)), max(total, len(lines)), advice))
 
     def render(self, max_chars: int, notes: Sequence[str] = ()) -> str:
-        head, end = "\n".join([self.finding, *notes]), f"\n\nWeb UI: {self.link}"
+        head = "\n".join([self.finding, *notes])
+        end = f"\n\nWeb UI: {self.link}"
         frames = sum(len(f"\n\n{section.title}:\n{section.omission(0, max_chars)}") for section in self._sections)
         selection = self._select(max_chars - len(head) - len(end) - frames)
         lines = [head]
@@ -62,11 +64,12 @@ class Report:
         """Return the positions of the rows that fit, for each section."""
         selection: list[list[int]] = [[] for _ in self._sections]
         full_sections = set()
-        for _, number, position in sorted(
+        ranked_rows = sorted(
             (rank, number, position)
             for number, section in enumerate(self._sections)
             for position, rank in enumerate(section.ranks)
-        ):
+        )
+        for _, number, position in ranked_rows:
             length = len(self._sections[number].rows[position]) + 1
             if length > space:
                 full_sections.add(number)

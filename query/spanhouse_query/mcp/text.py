@@ -22,7 +22,9 @@ _MAX_NAMES = 5
 
 def escape(text: str) -> str:
     """Replace line breaks and invisible characters by JSON escapes."""
-    return text if text.isprintable() else "".join(c if c.isprintable() else json.dumps(c)[1:-1] for c in text)
+    if text.isprintable():
+        return text
+    return "".join(char if char.isprintable() else json.dumps(char)[1:-1] for char in text)
 
 
 def quote(text: str, length: int = _MAX_TEXT_LENGTH) -> str:
@@ -45,7 +47,10 @@ def period(time_range: Json) -> str:
 
 
 def duration(nanoseconds: int | None) -> str:
-    return "unknown" if nanoseconds is None else "-" * (nanoseconds < 0) + humanize_duration(abs(nanoseconds))
+    if nanoseconds is None:
+        return "unknown"
+    sign = "-" if nanoseconds < 0 else ""
+    return sign + humanize_duration(abs(nanoseconds))
 
 
 def percent(share: float) -> str:
@@ -68,7 +73,8 @@ def span_filter(q: str = "", **fields: str) -> str:
 
 
 def log_row(record: Json, *, with_trace: bool = True) -> str:
-    ids = (f" {key}={record[key]}" for key in ("trace_id", "span_id")[not with_trace :] if record[key])
+    keys = ["trace_id", "span_id"] if with_trace else ["span_id"]
+    ids = (f" {key}={record[key]}" for key in keys if record[key])
     start = f"{instant(record['time'], precise=True)} {record['severity']} {quote(record['service'])}"
     return f"{start} {quote(record['body'] or record['event'])}{''.join(ids)}"
 
@@ -80,6 +86,7 @@ def newest_data(answer: Json, subject: str = "span or metric") -> str:
 
 def similar_names(name: str, names: Iterable[str]) -> str:
     """Return a sentence with the names that resemble `name`, or an empty text."""
-    name, by_spelling = name[:_MAX_TEXT_LENGTH].lower(), {other.lower(): other for other in names}
+    name = name[:_MAX_TEXT_LENGTH].lower()
+    by_spelling = {other.lower(): other for other in names}
     matches = get_close_matches(name, by_spelling) or [other for other in by_spelling if name in other]
     return f" Similar names: {quote_all([by_spelling[match] for match in matches])}." if matches else ""

@@ -37,7 +37,8 @@ class ExplainArguments(RangeArguments):
 async def explain(source: Source, arguments: ExplainArguments) -> Report:
     if arguments.q and (arguments.baseline_from or arguments.baseline_to):
         raise invalid_parameter("q", "q compares spans of the same time: leave out q or the baseline")
-    return await (_compare_spans if arguments.q else _compare_times)(source, arguments)
+    compare = _compare_spans if arguments.q else _compare_times
+    return await compare(source, arguments)
 
 
 async def _compare_times(source: Source, arguments: ExplainArguments) -> Report:
@@ -59,9 +60,8 @@ async def _compare_times(source: Source, arguments: ExplainArguments) -> Report:
     report.add("Traffic", [quote(answer["mix"]["text"])] if answer["mix"] else [])
     causes = answer["causes"]
     report.add("Causes", map(_cause_row, causes[:3]), total=len(causes), advice="set service")
-    report.add(
-        "Evidence for the first cause", (_evidence_row(row) for cause in causes[:1] for row in cause["evidence"])
-    )
+    if causes:
+        report.add("Evidence for the first cause", map(_evidence_row, causes[0]["evidence"]))
     return report
 
 

@@ -33,9 +33,9 @@ class MetricsArguments(RangeArguments):
 
 
 async def query_metrics(source: Source, arguments: MetricsArguments) -> Report:
-    end, steps = arguments.range.end // SECOND_NS, _POINTS * _STEPS_PER_POINT
+    end = arguments.range.end // SECOND_NS
     length = max(1, end - arguments.range.start // SECOND_NS)
-    step = math.ceil(length / steps)
+    step = math.ceil(length / (_POINTS * _STEPS_PER_POINT))
     times = range(end, end - length, -step)  # the last value must be that of the end
     grid = {"start": str(times[-1]), "end": str(end), "step": str(step)}
     answer = await source.get("query_range", query=arguments.promql, limit=_MAX_SERIES + 1, **grid)
@@ -49,9 +49,11 @@ async def query_metrics(source: Source, arguments: MetricsArguments) -> Report:
     if not series:
         names = await read_label_values(source, arguments)
         # Words outside of label matchers that are not functions.
-        words = re.findall(r"\b[a-zA-Z_][\w:]*+(?!\s*\()", re.sub(r"{[^{}]*}", "", arguments.promql))
+        without_matchers = re.sub(r"{[^{}]*}", "", arguments.promql)
+        words = re.findall(r"\b[a-zA-Z_][\w:]*+(?!\s*\()", without_matchers)
         longest = max(words, key=len, default="")
-        finding += "" if longest in names or not longest else similar_names(longest, names)
+        if longest and longest not in names:
+            finding += similar_names(longest, names)
         finding += " list_names with signal=metrics shows the metrics and the values of labels."
     report = Report(finding, source.link("/metric", **arguments.bounds))
     report.add("Warnings", map(quote, [*answer.get("warnings", ()), *answer.get("infos", ())]))
@@ -76,8 +78,11 @@ def _series_row(series: Json, points: Sequence[int]) -> str:
     figures = {"min": min(numbers), "mean": sum(numbers) / len(numbers), "max": max(numbers)}
     summary = ", ".join(f"{name} {_number(value)}" for name, value in figures.items())
     last = max(values)
-    summary += f", last {_number(values[last])}" + ("" if last == points[-1] else f" at {instant(last * SECOND_NS)}")
-    return f"{labels} {summary}; {' '.join(_number(values[time]) if time in values else '-' for time in points)}"
+    summary += f", last {_number(values[last])}"
+    if last != points[-1]:
+        summary += f" at {instant(last * SECOND_NS)}"
+    curve = " ".join(_number(values[time]) if time in values else "-" for time in points)
+    return f"{labels} {summary}; {curve}"
 
 
 def _number(value: float) -> str:

@@ -33,7 +33,8 @@ async def list_names(source: Source, arguments: NamesArguments) -> Report:
     place = "metrics" if arguments.signal == "metrics" else f"a sample of {arguments.signal}"
     finding = f"{total:,}{' or more' if total == _LIMIT else ''} {kind} in {place} {arguments.describe()}."
     if not rows and arguments.prefix:
-        finding += similar_names(arguments.prefix, dict((await _read_names(source, arguments, ""))[0]))
+        all_rows, _ = await _read_names(source, arguments, "")
+        finding += similar_names(arguments.prefix, dict(all_rows))
     elif not rows and arguments.key:
         keys, _ = await _read_names(source, arguments.model_copy(update={"key": ""}), "")
         finding += similar_names(arguments.key, dict(keys))
@@ -54,7 +55,8 @@ async def correct_service(source: Source, arguments: RangeArguments, service: st
         service = service or match[1] or match[2]
     if not service:
         return ""
-    names = [row["service"] for row in (await source.get("services", **arguments.bounds))["services"]]
+    answer = await source.get("services", **arguments.bounds)
+    names = [row["service"] for row in answer["services"]]
     if service in names:
         return ""
     others = similar_names(service, names) or (f" Services: {quote_all(names)}." if names else "")

@@ -21,8 +21,10 @@ def outline(trace: Trace, critical_ids: set[str]) -> tuple[list[str], list[int]]
     """Return the rows and their ranks: first failed spans, then the critical path, each after its ancestors."""
     priorities: dict[str, int] = {}
     for span in reversed(trace.spans):
-        own = _FAILED if span.status == "error" else _CRITICAL if span.id in critical_ids else _OTHER
-        priorities[span.id] = min([own, *(priorities[child.id] for child in span.children)])
+        priority = _CRITICAL if span.id in critical_ids else _OTHER
+        if span.status == "error":
+            priority = _FAILED
+        priorities[span.id] = min([priority, *(priorities[child.id] for child in span.children)])
     start = min((span.start for span in trace.roots), default=0)
     rows, keys = [], []
     pending = [(0, group) for group in reversed(_fold(trace.roots, priorities))]
@@ -32,7 +34,8 @@ def outline(trace: Trace, critical_ids: set[str]) -> tuple[list[str], list[int]]
         rows.append(" " * min(depth, _MAX_INDENT) + _row(span, group, start))
         keys.append((min(priorities[member.id] for member in group), depth, -span.duration_ns))
         pending += [(depth + 1, group) for group in reversed(_fold(span.children, priorities))]
-    ranks = {position: rank for rank, position in enumerate(sorted(range(len(keys)), key=keys.__getitem__))}
+    order = sorted(range(len(keys)), key=lambda position: keys[position])
+    ranks = {position: rank for rank, position in enumerate(order)}
     return rows, [ranks[position] for position in range(len(rows))]
 
 

@@ -86,8 +86,10 @@ async def search_logs(source: Source, arguments: LogsArguments) -> Report:
     selection = {**arguments.bounds, "q": arguments.q, "service": arguments.service, "traces": arguments.traces}
     if arguments.view == "patterns":
         answer = await source.get("log_patterns", release=arguments.release, **selection)
-        rows, count = list(map(_pattern_row, answer["patterns"])), f"{answer['records']:,}."
-        count += f" {answer['other']:,} of them have rarer patterns than those below." if answer["other"] else ""
+        rows = list(map(_pattern_row, answer["patterns"]))
+        count = f"{answer['records']:,}."
+        if answer["other"]:
+            count += f" {answer['other']:,} of them have rarer patterns than those below."
         if arguments.release:
             selection |= {"by": "release", "release": f"{arguments.service} {arguments.release}"}
         link = source.link("/logs", view="patterns", **selection)
@@ -97,7 +99,8 @@ async def search_logs(source: Source, arguments: LogsArguments) -> Report:
         )
     else:
         answer = await source.get("search_logs", limit=_MAX_RECORDS, **selection)
-        rows, link = list(map(log_row, answer["logs"])), source.link("/logs", **selection)
+        rows = list(map(log_row, answer["logs"]))
+        link = source.link("/logs", **selection)
         count = f"{'at least ' if answer['cursor'] else ''}{len(rows):,}."
     if not rows:
         count += await correct_service(source, arguments, arguments.service, arguments.q)
@@ -117,7 +120,8 @@ def error_row(group: Json) -> str:
 
 def _has_frame(group: Json, file: str) -> bool:
     """Frames have no directories. Those of Java and .NET name the class of a file, without its extension."""
-    name = re.sub(r"(\.(java|kt|scala|cs))?(:\d+)*$", "", re.split(r"[/\\]", file)[-1]).lower()
+    base_name = re.split(r"[/\\]", file)[-1]
+    name = re.sub(r"(\.(java|kt|scala|cs))?(:\d+)*$", "", base_name).lower()
     return not file or any(name and name in frame.lower() for frame in group["frames"])
 
 

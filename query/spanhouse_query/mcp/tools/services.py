@@ -42,8 +42,9 @@ async def overview(source: Source, arguments: RangeArguments) -> Report:
     )
     report.add("Incidents", map(_incident_row, incidents["incidents"]), total=incidents["meta"]["total"])
     report.add("Services, the worst first", (_requests_row(row, "service") for row in services))
-    releases = sorted((await source.get("releases", **bounds))["releases"], key=lambda row: -int(row["t"]))
-    report.add("Releases", map(_release_row, releases))
+    releases = (await source.get("releases", **bounds))["releases"]
+    newest_first = sorted(releases, key=lambda row: -int(row["t"]))
+    report.add("Releases", map(_release_row, newest_first))
     return report
 
 
@@ -53,7 +54,8 @@ async def get_service(source: Source, arguments: ServiceArguments) -> Report:
     row = next((row for row in services["services"] if row["service"] == name), None)
     graph = await source.get("service_map", **bounds)
     edges = sorted(graph["edges"], key=lambda edge: (-edge["errors"], -edge["calls"]))
-    callers, callees = ([edge for edge in edges if edge[side] == name] for side in ("server", "client"))
+    callers = [edge for edge in edges if edge["server"] == name]
+    callees = [edge for edge in edges if edge["client"] == name]
     if not (row or callers or callees):
         raise not_found(f"{await correct_service(source, arguments, name)} {newest_data(services)}".strip())
     finding = _requests_row(row, "service") if row else f"{quote(name)} reports no requests itself"
@@ -87,8 +89,9 @@ def _release_row(row: Json) -> str:
 
 
 def _requests_row(row: Json, key: str) -> str:
-    labels = [*([row["kind"]] if "kind" in row else []), *(row.get("marks") or ())]
-    text = f"{quote(row[key])}{''.join(f' [{label}]' for label in labels)} {row['requests']:,} requests"
+    kind = f" [{row['kind']}]" if "kind" in row else ""
+    marks = "".join(f" [{mark}]" for mark in row.get("marks") or ())
+    text = f"{quote(row[key])}{kind}{marks} {row['requests']:,} requests"
     if row["requests"]:
         p50, p95 = (duration(row["latency_ns"][name]) for name in ("p50", "p95"))
         text += f", {percent(row['error_ratio'])} failed, p50 {p50}, p95 {p95}"

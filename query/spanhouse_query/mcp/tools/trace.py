@@ -30,6 +30,7 @@ from spanhouse_query.traces.analysis.tree import MAX_SPANS
 _PART_LENGTH = 1000
 _MAX_LOGS = 200
 _SPANS_PER_OTHER_ROW = 4
+_STATUS_ERROR = 2
 
 
 class TraceArguments(Arguments):
@@ -45,9 +46,8 @@ async def get_trace(source: Source, arguments: TraceArguments) -> Report:
     columns = await source.get("trace", trace_id=trace_id, view="columns", limit=MAX_SPANS if is_cut else "")
     finding = f"Trace {trace_id} began at {instant(columns['start'][0], precise=True)}"
     finding += f" and took {duration(analysis['duration_ns'])}."
-    finding += (
-        f" {columns['status'].count(2):,} of its {'first ' if is_cut else ''}{len(columns['id']):,} spans failed."
-    )
+    failed = columns["status"].count(_STATUS_ERROR)
+    finding += f" {failed:,} of its {'first ' if is_cut else ''}{len(columns['id']):,} spans failed."
     if int(columns["start"][0]) < source.spans_start:
         finding += " It has expired, so searches may not find it, and a large trace can be incomplete."
     report = Report(finding, source.link(f"/traces/{trace_id}"))
@@ -69,12 +69,15 @@ async def get_trace(source: Source, arguments: TraceArguments) -> Report:
 async def _get_span(source: Source, trace_id: str, span_id: str) -> Report:
     resource = (await source.get("trace", trace_id=trace_id, span=span_id))["resourceSpans"][0]
     span = resource["scopeSpans"][0]["spans"][0]
-    resource_attributes, status = _attributes(resource.get("resource", {})), span.get("status", {})
+    resource_attributes = _attributes(resource.get("resource", {}))
+    status = span.get("status", {})
     start, end = int(span.get("startTimeUnixNano", 0)), int(span.get("endTimeUnixNano", 0))
     names = f"{quote(str(resource_attributes.get('service.name', '')))} {quote(span.get('name', ''))}"
-    finding = f"Span {span['spanId']} {names} {'FAILED after' if status.get('code') == 2 else 'took'}"
-    finding += f" {duration(end - start)}. It began at {instant(start, precise=True)}."
-    finding += f" Its parent is {span['parentSpanId']}." if span.get("parentSpanId") else ""
+    verb = "FAILED after" if status.get("code") == _STATUS_ERROR else "took"
+    finding = f"Span {span['spanId']} {names} {verb} {duration(end - start)}."
+    finding += f" It began at {instant(start, precise=True)}."
+    if parent_id := span.get("parentSpanId"):
+        finding += f" Its parent is {parent_id}."
     for parts in ("attributes", "events", "links"):
         if dropped := span.get(f"dropped{parts.title()}Count"):
             finding += f" A limit has dropped {dropped:,} of its {parts}."
@@ -87,8 +90,8 @@ async def _get_span(source: Source, trace_id: str, span_id: str) -> Report:
     links = span.get("links", ())
     report.add("Links", (f"trace_id={link.get('traceId')} span_id={link.get('spanId')}" for link in links))
     records = await _add_logs(report, source, "Logs of it and below it", trace_id=span["traceId"], span=span["spanId"])
-    for record in [record for record in records if "exception.stacktrace" in record["attributes"]][:1]:
-        _add_attributes(report, "The first exception in these logs", record["attributes"])
+    if exceptions := [record for record in records if "exception.stacktrace" in record["attributes"]]:
+        _add_attributes(report, "The first exception in these logs", exceptions[0]["attributes"])
     _add_attributes(report, "Resource", resource_attributes)
     return report
 
@@ -145,7 +148,8 @@ def _ranked_rows(key: str, value: object) -> Iterator[tuple[int, str]]:
     """Keep both ends of a stack trace. Its end has the innermost frame in Python, and the cause in Java."""
     rows = _value_rows(key, value)
     for number, row in enumerate(rows):
-        yield min(number, len(rows) - 1 - number) if key == "exception.stacktrace" else number, row
+        rank = min(number, len(rows) - 1 - number) if key == "exception.stacktrace" else number
+        yield rank, row
 
 
 def _value_rows(key: str, value: object) -> list[str]:
