@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 from prometheus_client import CollectorRegistry
 from spanhouse_query.interface.tenant_data import TenantQueries
-from spanhouse_runtime.config_file import format_duration
+from spanhouse_runtime.config_file import format_duration_ms
 from spanhouse_storage import ShardUnavailable, Store, StoreError
 from spanhouse_storage.cluster.health import find_shard_error
 from spanhouse_storage.leases import HOLD_SECONDS
@@ -338,7 +338,7 @@ class Alerting:
         since = int(last_commit) + _NOTE_RESOLUTION if last_commit.isdigit() else now
         if now - since <= MAX_CATCH_UP:
             return {}
-        duration = format_duration((now - since) // 60_000 * 60_000)
+        duration = format_duration_ms((now - since) // 60_000 * 60_000)
         summary = f"Spanhouse evaluated no rules for {duration}. Only the last hour of this time is evaluated now."
         alert = resolve(create_alert("SpanhouseAlertingGap", summary, "warning", since), now)
         fallbacks = self._configuration.fallbacks.items()

@@ -105,7 +105,7 @@ Problem: TypeAlias = tuple[Location, str]
 """The keys and indexes that lead to a value, and what is wrong with it."""
 
 
-def format_duration(milliseconds: int) -> str:
+def format_duration_ms(milliseconds: int) -> str:
     """Return a duration in the format of Prometheus."""
     text = ""
     for name, unit in _UNITS.items():
@@ -117,7 +117,7 @@ def format_duration(milliseconds: int) -> str:
 Duration = Annotated[
     int,
     BeforeValidator(parse_duration_ms),
-    PlainSerializer(format_duration, when_used="json"),
+    PlainSerializer(format_duration_ms, when_used="json"),
     WithJsonSchema({"type": "string", "examples": ["1h30m"]}),
 ]
 """Milliseconds, which files write as `1h30m`."""

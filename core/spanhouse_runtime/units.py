@@ -63,7 +63,7 @@ def format_size(size: int) -> str:
     return "0B"
 
 
-def format_duration(seconds: float) -> str:
+def format_duration_s(seconds: float) -> str:
     """Convert a number of seconds to text such as `90s`, in the largest unit that needs no fraction."""
     nanoseconds = round(seconds * 1e9)
     for name, unit in _DURATION_UNITS.items():
@@ -72,8 +72,10 @@ def format_duration(seconds: float) -> str:
     return "0s"
 
 
-def humanize_duration(nanoseconds: int) -> str:
-    """Return a duration as text with three digits, such as `1.25 ms`."""
+def humanize_duration(nanoseconds: int | None) -> str:
+    """Return a duration as text with three digits, such as `1.25 ms`. None becomes `-`."""
+    if nanoseconds is None:
+        return "-"
     for unit, length in (("s", SECOND_NS), ("ms", MILLISECOND_NS), ("µs", 1000)):
         if (value := nanoseconds / length) >= 0.9995:
             return f"{value:.3g} {unit}" if value < 100 else f"{value:.0f} {unit}"

@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_runtime.durations import parse_duration_s
-from spanhouse_runtime.units import format_duration, format_size, parse_size
+from spanhouse_runtime.units import format_duration_s, format_size, parse_size
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_size_is_formatted_in_the_largest_exact_unit(size, text):
 
 @pytest.mark.parametrize(("seconds", "text"), [(10, "10s"), (0.5, "500ms"), (90, "90s"), (3600, "1h"), (0, "0s")])
 def test_duration_is_formatted_in_the_largest_exact_unit(seconds, text):
-    assert format_duration(seconds) == text
+    assert format_duration_s(seconds) == text
 
 
 @given(st.integers(0, 1 << 50))
@@ -50,4 +50,4 @@ def test_formatted_size_can_be_parsed(size):
 
 @given(st.integers(0, 10**15))
 def test_formatted_duration_can_be_parsed(nanoseconds):
-    assert parse_duration_s(format_duration(nanoseconds / 1e9)) == pytest.approx(nanoseconds / 1e9)
+    assert parse_duration_s(format_duration_s(nanoseconds / 1e9)) == pytest.approx(nanoseconds / 1e9)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 from spanhouse_query.interface.series import Floats, Steps
 from spanhouse_query.interface.tenant_data import TenantQueries
-from spanhouse_runtime.config_file import format_duration
+from spanhouse_runtime.config_file import format_duration_ms
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_alerting.analysis.slo import Slo
@@ -37,13 +37,13 @@ async def read_history(queries: TenantQueries, slo: Slo, now: int) -> BudgetHist
             break
         # The last step ends now. The others end at multiples of their length, where the rollups are exact.
         steps = Steps(start - start % step + step, -(-now // step) * step, step)
-        total = await _read(queries, slo.expressions(format_duration(step))[1], steps, now)
+        total = await _read(queries, slo.expressions(format_duration_ms(step))[1], steps, now)
         if not total.any():
             return BudgetHistory(steps, total, total)
         start = max(start, int(steps.instants[np.flatnonzero(total)[0]]) - step)
     total = total[np.flatnonzero(total)[0] :]
     steps = Steps(steps.last - (total.size - 1) * step, steps.last, step)
-    return BudgetHistory(steps, total, await _read(queries, slo.expressions(format_duration(step))[0], steps, now))
+    return BudgetHistory(steps, total, await _read(queries, slo.expressions(format_duration_ms(step))[0], steps, now))
 
 
 async def _read(queries: TenantQueries, expr: str, steps: Steps, now: int) -> Floats:

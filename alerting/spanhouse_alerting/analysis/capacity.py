@@ -11,7 +11,7 @@ from anyio import to_thread
 from pydantic import FiniteFloat, model_validator
 from spanhouse_query.interface.series import Floats, Matrix, Steps, fit_trend
 from spanhouse_query.interface.tenant_data import TenantQueries
-from spanhouse_runtime.config_file import Duration, format_duration
+from spanhouse_runtime.config_file import Duration, format_duration_ms
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 
 from spanhouse_alerting.alert import Labels
@@ -131,8 +131,8 @@ class Capacity(SeriesAnalysis):
 
     def _overview(self, series: int, learning: int, at_risk: int, steps: Steps, min_age: int) -> Finding:
         summary = f"{self.name}: {at_risk} of {series} series may reach {self.limit:g}"
-        summary += f" within {format_duration(self.horizon)}"
-        needed = format_duration(-(-max(min_age, (_MIN_VALUES - 1) * steps.step) // steps.step) * steps.step)
+        summary += f" within {format_duration_ms(self.horizon)}"
+        needed = format_duration_ms(-(-max(min_age, (_MIN_VALUES - 1) * steps.step) // steps.step) * steps.step)
         summary += f"; {learning} have too little history for a forecast, which needs {needed}" if learning else ""
         status = self._status(series, learning, summary, {"series": series, "at_risk": at_risk})
         return replace(status, start=steps.start, end=steps.last)

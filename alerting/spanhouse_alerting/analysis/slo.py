@@ -14,7 +14,7 @@ from pydantic import field_validator, model_validator
 from spanhouse_query.interface.promql import strip_parentheses
 from spanhouse_query.interface.series import Steps
 from spanhouse_query.interface.tenant_data import TenantQueries
-from spanhouse_runtime.config_file import Duration, format_duration
+from spanhouse_runtime.config_file import Duration, format_duration_ms
 from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.units import DAY_MS
 
@@ -193,7 +193,7 @@ async def _read_totals(queries: TenantQueries, slo: Slo, at: int, now: int) -> t
     """Return the numbers of all and of bad requests in the window that ends `at`, and the remaining budget."""
     errors, total = [
         float((await evaluate_expression(queries, expr, Steps.at(at), now)).values[0, 0])
-        for expr in slo.expressions(format_duration(slo.window))
+        for expr in slo.expressions(format_duration_ms(slo.window))
     ]
     return total, errors, 1 - errors / (total * slo.allowed_ratio) if total else 1.0
 

@@ -14,7 +14,7 @@ from typing import Annotated, Any, Self
 import promql_parser as nodes
 from pydantic import BaseModel, BeforeValidator, Field, ModelWrapValidatorHandler, field_validator, model_validator
 from spanhouse_query.interface.promql import BadExpression, is_range_vector, parse, selectors_in, strip_parentheses
-from spanhouse_runtime.config_file import CombinedDocuments, Duration, Problem, Section, format_duration, reject
+from spanhouse_runtime.config_file import CombinedDocuments, Duration, Problem, Section, format_duration_ms, reject
 from spanhouse_runtime.durations import parse_duration_ms
 
 from spanhouse_alerting.templates import TemplateError, check_rule_template
@@ -28,7 +28,7 @@ _STRING_OR_DOTTED_NAME = re.compile(r"""(["'`]).*?\1|\b([a-zA-Z_]\w*(?:\.\w+)+)"
 
 def _check_grammar(value: object) -> object:
     """Reject what Prometheus would reject, so that a file works in both programs."""
-    spelling = format_duration(parse_duration_ms(value))
+    spelling = format_duration_ms(parse_duration_ms(value))
     if not re.fullmatch(r"0|(\d+y)?(\d+w)?(\d+d)?(\d+h)?(\d+m)?(\d+s)?(\d+ms)?", str(value)):
         raise ValueError(f"{value!r} is not a duration of Prometheus; write {spelling}")
     return value

@@ -8,7 +8,7 @@ from typing import Literal, Self
 
 from pydantic import Field, FiniteFloat, model_validator
 from spanhouse_query.interface.promql import format_number
-from spanhouse_runtime.config_file import Duration, Problem, Section, format_duration, reject
+from spanhouse_runtime.config_file import Duration, Problem, Section, format_duration_ms, reject
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS
 
 from spanhouse_alerting.alert import Severity
@@ -104,7 +104,7 @@ class SimpleRule(Section):
         if self.receivers and self.measure == "promql":  # or series that differ only in this label would collide
             labels["exported_receiver"] = "{{ $labels.receiver }}"
         labels |= {"type": _TYPES[self.measure]} if self.measure in _TYPES else {}
-        rule = {"alert": self.name, "expr": self.expr, "for": format_duration(self.for_), "labels": labels}
+        rule = {"alert": self.name, "expr": self.expr, "for": format_duration_ms(self.for_), "labels": labels}
         return RuleGroup.model_validate({"name": self.name, "rules": [rule | {"annotations": self._annotations()}]})
 
     def _rate(self, metric: str, *matchers: str, window: int = 0) -> str:
@@ -112,7 +112,7 @@ class SimpleRule(Section):
         selected = [f"{label}={json.dumps(name, ensure_ascii=False)}" for label, name in names.items() if name]
         kinds = [] if self.operation else ['span_kind=~"SPAN_KIND_SERVER|SPAN_KIND_CONSUMER"']
         selector = ", ".join([*selected, *kinds, *matchers])
-        duration = format_duration(window or self.window)
+        duration = format_duration_ms(window or self.window)
         return f"sum by (service) (rate(traces_spanmetrics_{metric}{{{selector}}}[{duration}]))"
 
     def _describe(self, service: str, escape: Callable[[str], str] = str) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 from spanhouse_calls.groups import Integers, group_rows
+from spanhouse_runtime.units import humanize_duration
 from spanhouse_storage.columns import Flags
 
 from spanhouse_query.explain.answer import ErrorChange, LatencyChange, MixChange
@@ -11,7 +12,6 @@ from spanhouse_query.explain.finding import format_share, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.parts import PART_TYPES, Parts
 from spanhouse_query.explain.statistics import MIN_Z, Floats, has_doubled, rise_z, share_z
-from spanhouse_query.store_access.time_range import format_duration
 
 _MIN_TAIL = 5
 _WORSE_LATENCY = 1.2
@@ -88,9 +88,10 @@ def find_mix_change(forest: Forest, requests: tuple[Integers, Integers], latency
         return None
     span = int(np.argmax(forest.operation == main))
     service, name = forest.service_of(span), forest.name_of(span)
+    effect = f"{'adds' if added > 0 else 'saves'} {humanize_duration(round(abs(added)))}"
     text = (
-        f"The mix of traffic {'adds' if added > 0 else 'saves'} {format_duration(round(abs(added)))}: {shown(name)} in "
-        f"{shown(service)} has {format_share(after[main])} of the requests, instead of {format_share(before[main])}."
+        f"The mix of traffic {effect}: {shown(name)} in {shown(service)} has {format_share(after[main])} of the "
+        f"requests, instead of {format_share(before[main])}."
     )
     shares = {"before": before[main], "after": after[main]}
     return MixChange(added_ns=round(added), service=service, operation=name, text=text, **shares)

@@ -7,13 +7,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from spanhouse_calls.edges import EdgeKey
-from spanhouse_runtime.units import MILLISECOND_NS
+from spanhouse_runtime.units import MILLISECOND_NS, humanize_duration
 
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.edge_totals import Edges, EdgeTotals, compare_shares
 from spanhouse_query.explain.finding import Finding, format_share, is_among, rate_slowdown, shown
 from spanhouse_query.explain.statistics import LIKELY_Z, MIN_Z
-from spanhouse_query.store_access.time_range import format_duration
 
 _MIN_ADDED_WAIT = 100 * MILLISECOND_NS
 # No request waits for a message, so a long wait must not outweigh every other finding.
@@ -40,7 +39,7 @@ def _find_wait(key: EdgeKey, usual: EdgeTotals, now: EdgeTotals) -> Finding | No
         return None
     text = (
         f"Messages for {shown(key.server)} wait in the queue {shown(key.client)} on average "
-        f"{format_duration(after)} instead of {format_duration(before)}."
+        f"{humanize_duration(after)} instead of {humanize_duration(before)}."
     )
     times = {"before_ns": before, "after_ns": after, "added_ns": after - before}
     evidence = Evidence(

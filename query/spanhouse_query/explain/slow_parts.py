@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 from spanhouse_calls.groups import Integers, group_rows
+from spanhouse_runtime.units import humanize_duration
 from spanhouse_storage.columns import Flags
 
 from spanhouse_query.explain.answer import Evidence
@@ -23,7 +24,6 @@ from spanhouse_query.explain.finding import (
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.parts import Part, Parts
 from spanhouse_query.explain.statistics import MIN_Z, Floats, Members, TraceMeans, quantile
-from spanhouse_query.store_access.time_range import format_duration
 
 _MIN_TRACES = 2
 _MAX_FINDINGS = 100
@@ -105,7 +105,7 @@ def find_repeated_steps(forest: Forest, is_examined: Flags) -> Iterator[Finding]
             type="calls",
             text=f"{shown(operation)} in {shown(service)} calls {describe_step(forest, repeated, service)} "
             f"{after[number]:.3g} times instead of {before[number]:.3g}, "
-            f"which adds {format_duration(round(added[number]))}.",
+            f"which adds {humanize_duration(round(added[number]))}.",
             z=z,
             operation=operation,
             before=before[number],
@@ -121,7 +121,7 @@ def find_repeated_steps(forest: Forest, is_examined: Flags) -> Iterator[Finding]
 def describe_slowdown(part: Part, before: float, after: float) -> dict[str, Any]:
     """Return the fields of the evidence that a part takes longer."""
     service, operation, target = map(shown, (part.service, part.operation, part.target))
-    change = f"{format_duration(round(after))} instead of {format_duration(round(before))}"
+    change = f"{humanize_duration(round(after))} instead of {humanize_duration(round(before))}"
     fields: dict[str, Any] = {"type": part.type, "before_ns": round(before), "after_ns": round(after)}
     if part.type == "gap":
         text = f"Calls from {service} to {target} spend on average {change} outside of both services."

@@ -6,11 +6,10 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 from itertools import pairwise
 
-from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, SECOND_NS
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, SECOND_NS, humanize_duration
 
 from spanhouse_query.instrumentation.findings import Occurrence
 from spanhouse_query.instrumentation.sample import Sample, Trace
-from spanhouse_query.store_access.time_range import format_duration
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.tree import Span, SpanTree
 
@@ -101,7 +100,7 @@ def find_wrong_clocks(sample: Sample) -> Iterator[Occurrence]:
         for skew in correct_clocks(trace.tree)[1]:
             behind, ahead = skew.earliest_ns, -(skew.latest_ns or 0)
             if max(behind, ahead) >= _MIN_SKEW and (ignored | moved).isdisjoint((skew.caller, skew.callee)):
-                offset = f"{format_duration(max(behind, ahead))} {'behind' if behind > ahead else 'ahead of'}"
+                offset = f"{humanize_duration(max(behind, ahead))} {'behind' if behind > ahead else 'ahead of'}"
                 text = f"In the example, the clock of {skew.callee} is about {offset} that of {skew.caller}."
                 calls = skew.impossible_calls
                 yield Occurrence("wrong_clock", skew.callee, trace.id, None, text, skew.caller, spans=calls)

@@ -8,11 +8,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-from spanhouse_runtime.units import MILLISECOND_NS
+from spanhouse_runtime.units import MILLISECOND_NS, humanize_duration
 from starlette.responses import Response
 
 from spanhouse_query.service_map.answer import Edge, Place, ServiceMap, label
-from spanhouse_query.store_access.time_range import format_duration
 
 MEDIA_TYPES = {"text/vnd.graphviz": {"type": "string"}, "text/vnd.mermaid": {"type": "string"}}
 # The defaults of Mermaid's options maxTextSize and maxEdges, which a diagram cannot change itself.
@@ -93,9 +92,9 @@ class Drawing:
         latency, wait = _shown_latency(edge), edge.gap_ns.p95 if edge.connection == "messaging" else None
         parts = [f"{'≈' if self.is_sampled else ''}{edge.calls}"]
         if latency is not None:
-            parts.append(f"p95 {format_duration(latency)}")
+            parts.append(f"p95 {humanize_duration(latency)}")
         if wait is not None:
-            parts.append(f"in queue {format_duration(wait)}")
+            parts.append(f"in queue {humanize_duration(wait)}")
         return ", ".join(parts)
 
 

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 
 from spanhouse_runtime.durations import parse_duration_ns
-from spanhouse_runtime.units import SECOND_NS, humanize_duration
+from spanhouse_runtime.units import SECOND_NS
 
 _NUMBER = re.compile(r"[0-9]{1,19}(?:\.[0-9]{1,9})?")
 _RELATIVE = re.compile(r"now(?:([+-])(.+))?")
@@ -63,11 +63,6 @@ class TimeRange:
 
 def range_parameters(time_range: TimeRange) -> dict[str, int]:
     return {"from": time_range.start, "to": time_range.end}
-
-
-def format_duration(nanoseconds: int | None) -> str:
-    """Format a duration for people, with three digits and a unit, such as `1.25 ms`. None becomes `-`."""
-    return "-" if nanoseconds is None else humanize_duration(nanoseconds)
 
 
 def parse_instant(text: str, now: int) -> int:

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from html import escape
 
+from spanhouse_runtime.units import humanize_duration
+
 from spanhouse_query.service_map.answer import Edge, Place
-from spanhouse_query.store_access.time_range import format_duration
 
 _WIDTH, _HEIGHT, _GAP_X, _GAP_Y = 150, 34, 90, 22
 _ARC_HEIGHT = 40
@@ -90,7 +91,7 @@ def _draw_edge(edge: Edge, positions: dict[Place, tuple[int, int]]) -> str:
     has_wait = edge.connection == "messaging" and edge.gap_ns.p50 is not None
     label_x, label_y = (start_x + to_x) // 2, (start_y + end_y) // 2 - arc * 3 // 4 - 5
     label = (
-        f'<text class="type" x="{label_x}" y="{label_y}">waits {format_duration(edge.gap_ns.p50)}</text>'
+        f'<text class="type" x="{label_x}" y="{label_y}">waits {humanize_duration(edge.gap_ns.p50)}</text>'
         if has_wait
         else ""
     )

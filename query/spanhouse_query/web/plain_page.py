@@ -10,6 +10,7 @@ from typing import Any
 from urllib.parse import quote, urlencode
 
 from spanhouse_access.roles import Action
+from spanhouse_runtime.units import humanize_duration
 from starlette.responses import Response
 
 from spanhouse_query.config import QueryConfig
@@ -19,7 +20,6 @@ from spanhouse_query.service_map.answer import NodeType
 from spanhouse_query.service_map.service_map import ServiceMapParameters, read_service_map
 from spanhouse_query.services.services import Service, ServicesAnswer, ServicesParameters, services
 from spanhouse_query.store_access.reader import Sampling
-from spanhouse_query.store_access.time_range import format_duration
 from spanhouse_query.traces.search import ListParameters, search
 from spanhouse_query.web.map_drawing import draw_map
 from spanhouse_query.web.path_prefix import add_prefix
@@ -99,11 +99,11 @@ _SERVICE_COLUMNS: list[Column] = [
     ("Requests", lambda row: f"{row.requests}"),
     ("per s", lambda row: f"{row.rate:.3g}"),
     ("Errors", lambda row: _error_count(row.errors, row.requests)),
-    ("p50", lambda row: format_duration(row.latency_ns.p50)),
-    ("p90", lambda row: format_duration(row.latency_ns.p90)),
-    ("p95", lambda row: format_duration(row.latency_ns.p95)),
-    ("p99", lambda row: format_duration(row.latency_ns.p99)),
-    ("max", lambda row: format_duration(row.latency_ns.max)),
+    ("p50", lambda row: humanize_duration(row.latency_ns.p50)),
+    ("p90", lambda row: humanize_duration(row.latency_ns.p90)),
+    ("p95", lambda row: humanize_duration(row.latency_ns.p95)),
+    ("p99", lambda row: humanize_duration(row.latency_ns.p99)),
+    ("max", lambda row: humanize_duration(row.latency_ns.max)),
     ("", _traces_link),
 ]
 
@@ -118,17 +118,17 @@ _EDGE_COLUMNS: list[Column] = [
     ("Connection", lambda row: row.connection),
     ("Calls", lambda row: f"{row.calls}"),
     ("Errors", lambda row: _error_count(row.errors, row.calls)),
-    ("Caller p50", lambda row: format_duration(row.client_ns.p50)),
-    ("p95", lambda row: format_duration(row.client_ns.p95)),
-    ("Callee p50", lambda row: format_duration(row.server_ns.p50)),
-    ("p95", lambda row: format_duration(row.server_ns.p95)),
-    ("Network wait p95", lambda row: "-" if row.connection == "messaging" else format_duration(row.gap_ns.p95)),
-    ("Queue wait p95", lambda row: format_duration(row.gap_ns.p95) if row.connection == "messaging" else "-"),
+    ("Caller p50", lambda row: humanize_duration(row.client_ns.p50)),
+    ("p95", lambda row: humanize_duration(row.client_ns.p95)),
+    ("Callee p50", lambda row: humanize_duration(row.server_ns.p50)),
+    ("p95", lambda row: humanize_duration(row.server_ns.p95)),
+    ("Network wait p95", lambda row: "-" if row.connection == "messaging" else humanize_duration(row.gap_ns.p95)),
+    ("Queue wait p95", lambda row: humanize_duration(row.gap_ns.p95) if row.connection == "messaging" else "-"),
     ("Traces", lambda row: " ".join(map(_trace_link, row.exemplars))),
 ]
 _TRACE_COLUMNS: list[Column] = [
     ("Trace", lambda row: _trace_link(row.trace_id, f"{row.root_service} {row.root_operation}")),
-    ("Duration", lambda row: format_duration(row.duration_ns)),
+    ("Duration", lambda row: humanize_duration(row.duration_ns)),
     ("Spans", lambda row: f"{row.spans}"),
     ("Errors", lambda row: _error_count(row.errors, row.spans)),
     ("Services", lambda row: escape(", ".join(row.services))),

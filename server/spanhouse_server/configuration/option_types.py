@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 from urllib.parse import SplitResult, urlsplit
 
 from spanhouse_runtime.durations import parse_duration_s
-from spanhouse_runtime.units import format_duration, format_size, parse_size
+from spanhouse_runtime.units import format_duration_s, format_size, parse_size
 
 from spanhouse_server.configuration.address import Address, parse_address
 
@@ -179,9 +179,9 @@ def duration(
             return None
         return _require_range(parse_seconds(text), minimum, maximum)
 
-    limits = f"{format_duration(minimum)} to {format_duration(maximum)}"
+    limits = f"{format_duration_s(minimum)} to {format_duration_s(maximum)}"
     syntax = f"a time from {limits} with its unit, such as {examples}{f', or {_FOREVER}' if allow_forever else ''}"
-    return OptionType(metavar, syntax, parse, lambda value: _FOREVER if value is None else format_duration(value))
+    return OptionType(metavar, syntax, parse, lambda value: _FOREVER if value is None else format_duration_s(value))
 
 
 # For the age of data, such as `30d`. The value is a whole number of seconds.

@@ -14,7 +14,7 @@ from typing import Any
 from spanhouse_access.audit.log import AuditLog
 from spanhouse_access.audit.records import Event
 from spanhouse_access.identity import Identity
-from spanhouse_runtime.units import DAY_S, format_duration, unix_milliseconds
+from spanhouse_runtime.units import DAY_S, format_duration_s, unix_milliseconds
 from spanhouse_storage import DataDirectory, Store, StoreError, open_store
 from spanhouse_storage.backup.archive import BackupError, open_archive
 from spanhouse_storage.backup.restoration import find_oldest_rows, is_restored, require_empty, restoring
@@ -94,7 +94,7 @@ def _warn_of_expiry(store: Store, settings: Settings, report: Report) -> None:
         limit, age = getattr(settings, f"retention_{period}", None), time.time() - oldest
         if limit and age > limit:
             report(
-                f"Warning: retention_{period} is {format_duration(limit)}, but this data is up to "
+                f"Warning: retention_{period} is {format_duration_s(limit)}, but this data is up to "
                 f"{math.ceil(age / DAY_S)}d old. Raise the option before you start Spanhouse, or it deletes the older "
                 "part."
             )

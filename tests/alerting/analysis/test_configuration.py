@@ -3,7 +3,7 @@ import subprocess
 import pytest
 import yaml
 from spanhouse_alerting.analysis import Baseline, Capacity, Count, Slo
-from spanhouse_runtime.config_file import InvalidFile, format_duration, parse_document
+from spanhouse_runtime.config_file import InvalidFile, format_duration_ms, parse_document
 
 from tests.support.programs import require_program
 
@@ -82,7 +82,7 @@ def test_rules_pass_promtool(tmp_path):
     groups = [
         {
             "name": group.name,
-            "interval": format_duration(group.interval),
+            "interval": format_duration_ms(group.interval),
             "rules": [rule.model_dump(exclude_defaults=True) for rule in group.rules],
         }
         for group in (analysis.rule_group() for analysis in analyses)

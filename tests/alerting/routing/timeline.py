@@ -14,7 +14,7 @@ from spanhouse_alerting.routing.policies import Escalation, Maintenance
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.state import TenantState
-from spanhouse_runtime.config_file import format_duration, parse_document
+from spanhouse_runtime.config_file import format_duration_ms, parse_document
 from spanhouse_runtime.durations import parse_duration_ms
 
 ADAPTERS = {record_type: TypeAdapter(record_type) for record_type in (Alert, *RECORD_TYPES)}
@@ -118,5 +118,5 @@ class Timeline:
 
 def _describe(notification, start):
     names = sorted(("+" if alert.state == "firing" else "-") + alert.name for alert in notification.alerts)
-    delay = format_duration(notification.created_at - start)
+    delay = format_duration_ms(notification.created_at - start)
     return " ".join([delay, notification.receiver, notification.reason, *names])

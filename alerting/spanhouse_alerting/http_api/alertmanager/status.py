@@ -9,7 +9,7 @@ import yaml
 from pydantic import RootModel
 from spanhouse_query.interface.endpoints import NoParameters, Problem
 from spanhouse_query.interface.tenant_data import RequestContext
-from spanhouse_runtime.config_file import format_duration
+from spanhouse_runtime.config_file import format_duration_ms
 from starlette.responses import PlainTextResponse, Response
 
 from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
@@ -73,7 +73,7 @@ async def alertmanager_ready(alerting: Alerting, context: RequestContext, parame
 def _public_configuration(file: AlertmanagerFile) -> str:
     """Return a valid file with the same routing. Only sections that cannot contain secrets are copied."""
     document: dict[str, Any] = {
-        "global": {"resolve_timeout": format_duration(file.global_.resolve_timeout)},
+        "global": {"resolve_timeout": format_duration_ms(file.global_.resolve_timeout)},
         **file.model_dump(mode="json", by_alias=True, exclude_defaults=True, include={"route", "inhibit_rules"}),
         "receivers": [{"name": receiver.name} for receiver in file.receivers],
     }

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from spanhouse_runtime.units import MINUTE_NS
+from spanhouse_runtime.units import MINUTE_NS, humanize_duration
 
 from spanhouse_query.service_map.answer import Place
 from spanhouse_query.service_map.nodes import ObservedNode
 from spanhouse_query.service_map.topology.answer import Network, NodeState, Region, RegionStatus, Status, TopologyNode
 from spanhouse_query.service_map.topology.links import Link, measure_connectivity
-from spanhouse_query.store_access.time_range import TimeRange, format_duration
+from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.thresholds import (
     INSTANCE_SLOWDOWN,
     UNHEALTHY_RATIO,
@@ -62,9 +62,9 @@ def judge_latency(
         return
     p95 = node.latency_ns.p95 or 0
     if slow is not None and p95 >= slow:
-        yield "degraded", f"p95 is {format_duration(p95)}, {format_duration(slow)} or more"
+        yield "degraded", f"p95 is {humanize_duration(p95)}, {humanize_duration(slow)} or more"
     elif slow is None and usual_p95 and INSTANCE_SLOWDOWN.is_slower(usual_p95, p95):
-        yield "degraded", f"p95 is {format_duration(p95)}, usually {format_duration(usual_p95)}"
+        yield "degraded", f"p95 is {humanize_duration(p95)}, usually {humanize_duration(usual_p95)}"
 
 
 def build_regions(nodes: Iterable[TopologyNode], links: Iterable[Link], end: int) -> list[Region]:
