@@ -14,7 +14,7 @@ from spanhouse_query.interface.tenant_data import RequestContext
 from starlette.responses import Response
 
 from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.http_api.alertmanager.adapter import format_time
+from spanhouse_alerting.delivery.message import format_time
 from spanhouse_alerting.http_api.rules import GroupState, RuleState, group_states
 from spanhouse_alerting.service import Alerting
 

@@ -1,9 +1,9 @@
 from dataclasses import replace
 
 import pytest
+from spanhouse_alerting.delivery.message import format_time
 from spanhouse_alerting.http_api.alertmanager import alerts as alerts_module
 from spanhouse_alerting.http_api.alertmanager import silences as silences_module
-from spanhouse_alerting.http_api.alertmanager.adapter import format_time
 from starlette.testclient import TestClient
 
 from tests.alerting.http_api.api import HOUR, MINUTE, SECRET

@@ -2,7 +2,7 @@
 
 import subprocess
 
-from spanhouse_alerting.http_api.alertmanager.adapter import format_time
+from spanhouse_alerting.delivery.message import format_time
 
 from tests.alerting.http_api.api import HOUR
 from tests.support.programs import require_program

@@ -11,14 +11,12 @@ from spanhouse_query.interface.endpoints import EndpointAdapter, Parameters, Pro
 from starlette.requests import Request
 from starlette.responses import Response
 
+from spanhouse_alerting.delivery.message import format_time
+
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 _LATEST = (datetime(2262, 1, 1, tzinfo=UTC) - _EPOCH) // _MILLISECOND
 """Later times, with which users mean "forever", do not fit into 64 bits of nanoseconds."""
-
-
-def format_time(milliseconds: int) -> str:
-    return (_EPOCH + milliseconds * _MILLISECOND).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def _parse_time(value: object) -> int:
