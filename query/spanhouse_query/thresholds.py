@@ -17,6 +17,11 @@ def is_failing(error_ratio: float, stored_requests: float, min_requests: int = M
     return stored_requests >= min_requests and error_ratio >= FAILING_RATIO
 
 
+def difference_variance(pooled_share: float, size: float, other_size: float) -> float:
+    """Return the variance of the difference between the shares of two samples, for a test of two proportions."""
+    return max(0, pooled_share * (1 - pooled_share)) * (1 / size + 1 / other_size)
+
+
 @dataclass(frozen=True, slots=True)
 class SlowdownThreshold:
     """A percentile is slower if it has risen both by a factor and by some nanoseconds."""

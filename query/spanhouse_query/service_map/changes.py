@@ -16,7 +16,7 @@ from math import sqrt
 from pydantic import BaseModel, Field
 
 from spanhouse_query.service_map.answer import Edge
-from spanhouse_query.thresholds import FAILING_RATIO, STRICTNESS
+from spanhouse_query.thresholds import FAILING_RATIO, STRICTNESS, difference_variance
 
 _FAILING_STRICTNESS = 2.0
 _MIN_FACTOR = 2
@@ -56,7 +56,7 @@ def find_changes(before: EdgeSample, after: EdgeSample) -> Iterator[Change]:
         yield Change(measure="rate", before=rates[0], after=rates[1])
     ratios = before.edge.error_ratio, after.edge.error_ratio
     pooled_ratio = (before.errors + after.errors) / (before.calls + after.calls)
-    deviation = sqrt(pooled_ratio * (1 - pooled_ratio) * (1 / before.stored_calls + 1 / after.stored_calls))
+    deviation = sqrt(difference_variance(pooled_ratio, before.stored_calls, after.stored_calls))
     begins_to_fail = ratios[1] >= max(FAILING_RATIO, _MIN_FACTOR * ratios[0]) and ratios[0] < FAILING_RATIO
     if abs(ratios[1] - ratios[0]) > (_FAILING_STRICTNESS if begins_to_fail else STRICTNESS) * deviation:
         yield Change(measure="error_ratio", before=ratios[0], after=ratios[1])

@@ -15,6 +15,7 @@ from spanhouse_query.services.totals import Totals
 from spanhouse_query.thresholds import (
     SERVICE_SLOWDOWN,
     STRICTNESS,
+    difference_variance,
     is_failing,
 )
 
@@ -130,7 +131,7 @@ def _fails_more(before: Totals, after: Totals) -> bool:
     if not before.spans or after.error_ratio < max(_MIN_RISEN_RATIO, _ERROR_FACTOR * before.error_ratio):
         return False
     pooled = (before.errors + after.errors) / (before.requests + after.requests)
-    deviation = sqrt(max(0, pooled * (1 - pooled)) * (1 / before.spans + 1 / after.spans))
+    deviation = sqrt(difference_variance(pooled, before.spans, after.spans))
     return after.error_ratio - before.error_ratio > STRICTNESS * deviation
 
 

@@ -18,6 +18,7 @@ from spanhouse_query.filters.span_filter import SpanFilter, SpanKind, build_span
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.store_access.reader import Meta
+from spanhouse_query.thresholds import difference_variance
 from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH
 from spanhouse_query.traces.resources import read_resources
 
@@ -235,7 +236,7 @@ def compute_p_value(successes: int, trials: int, other_successes: int, other_tri
     if not trials or not other_trials:
         return 1.0
     pooled_share = (successes + other_successes) / (trials + other_trials)
-    variance = pooled_share * (1 - pooled_share) * (1 / trials + 1 / other_trials)
+    variance = difference_variance(pooled_share, trials, other_trials)
     if variance <= 0:
         return 1.0
     return math.erfc(abs(successes / trials - other_successes / other_trials) / math.sqrt(2 * variance))
