@@ -66,7 +66,9 @@ class Inspection:
             active = {Part(**row) for row in select(ACTIVE_PARTS)} if entries else set()
             entries = [updated for damage in entries if (updated := _update(damage, detached, active))]
             entries += self._set_aside(detached - {(each.part.table, each.directory) for each in entries})
-            entries += self._missing({(each.part.table, each.part.name) for each in entries})
+            # The report of an unreadable part ends when it is gone, so it cannot stand for a loss.
+            lost_parts = [damage.part for damage in entries if damage.state != "unreadable"]
+            entries += self._missing({(part.table, part.name) for part in lost_parts})
         register.replace(entries)
         with suppress(OSError):
             (self._engine / INVENTORY_FILE).unlink()

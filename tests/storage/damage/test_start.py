@@ -126,6 +126,23 @@ def test_missing_revocation_stops_each_start_also_after_a_crash(engine):
             open_engine(engine)
 
 
+def test_unreadable_revocation_that_is_removed_by_hand_stays_a_loss(engine):
+    def check():
+        with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=engine)), for_repair=True)) as store:
+            asyncio.run(verify(VerificationRequest(), store, print))
+            return [entry.state for entry in store.damage.entries]
+
+    part = active_parts(engine, "access_tokens")[0]
+    damage(largest_file(part), "zeroed")
+    assert check() == ["unreadable"]
+
+    shutil.rmtree(part)
+
+    assert check() == ["missing"]
+    with pytest.raises(AccessDamaged):
+        open_engine(engine)
+
+
 def test_files_without_rows_are_repaired(engine, caplog):
     definitions = sorted((engine / "metadata/default").glob("log*.sql"))[: len(WAYS)]
     texts = [path.read_text() for path in definitions]
