@@ -64,6 +64,8 @@ class Inspection:
                     command(f"SYSTEM WAIT LOADING PARTS {identifier(table)}")
             detached = {(row["table"], row["name"]) for row in select(detached_parts_sql())}
             active = {Part(**row) for row in select(ACTIVE_PARTS)} if entries else set()
+            # Of a part that was lost in a crash, only the name and the rows are known.
+            active |= {Part(part.table, part.name, part.rows) for part in active if self._was_added_after_stop(part)}
             entries = [updated for damage in entries if (updated := _update(damage, detached, active))]
             entries += self._set_aside(detached - {(each.part.table, each.directory) for each in entries})
             # The report of an unreadable part ends when it is gone, so it cannot stand for a loss.
@@ -88,6 +90,11 @@ class Inspection:
         if parts:
             with suppress(OSError):
                 write_inventory(self._engine, parts)
+
+    def _was_added_after_stop(self, part: Part) -> bool:
+        """Tell a part that was copied back from a new one, to which the engine can give the name of a lost part."""
+        names = self._inventory.names.get(part.table)
+        return names is not None and not is_covered(part.name, names)
 
     def _set_aside(self, detached: Collection[tuple[str, str]]) -> Iterator[Damage]:
         known = {(part.table, part.name): part for part in self._inventory.parts}
@@ -129,12 +136,10 @@ def _update(damage: Damage, detached: Collection[tuple[str, str]], active: Colle
     """Return an earlier entry as it is now. A completed copy can bring a part back, and a backup has none set aside."""
     if damage.state == "unreadable":
         return damage
-    part = damage.part  # without an inventory, only its name and its rows are known
-    is_back = any(part in (other, Part(other.table, other.name, other.rows)) for other in active)
-    is_loss = damage.is_loss and not is_back
-    if (part.table, damage.directory) in detached:
+    is_loss = damage.is_loss and damage.part not in active
+    if (damage.part.table, damage.directory) in detached:
         return damage if is_loss else replace(damage, state="replaced")
-    return Damage(part, "missing") if is_loss else None
+    return Damage(damage.part, "missing") if is_loss else None
 
 
 def _without_covered(names: Collection[PartName]) -> list[PartName]:

@@ -57,7 +57,8 @@ def read_inventory(engine: Path) -> Inventory:
         # An earlier version of Spanhouse may have run since, which keeps no inventory.
         logger.warning("%s is newer than the last inventory, so missing parts stay unnoticed at this start", new_part)
     parts = read_json(engine / _ACCESS_FILE, list[Part]) or []
-    return Inventory([part for part in parts if not 0 < part.expiry < time.time()])
+    unexpired = [part for part in parts if not 0 < part.expiry < time.time()]
+    return Inventory(unexpired, inventory.names if inventory else {})
 
 
 def _find_new_part(engine: Path, inventory: Inventory) -> Path | None:

@@ -21,6 +21,7 @@ ACCESS_TABLES = ("access_tokens", "access_users")
 
 ACTIVE_PARTS = """
 SELECT table, name, rows, bytes_on_disk AS bytes, toUnixTimestamp(delete_ttl_info_max) AS expiry,
+    hash_of_all_files AS checksum,
     greatest(toUnixTimestamp(min_time), toUInt16(min_date) * 86400) AS first,
     greatest(toUnixTimestamp(max_time), if(max_date > toDate(0), toUInt16(max_date) * 86400 + 86399, 0)) AS last
 FROM system.parts WHERE database = currentDatabase() AND active AND rows > 0
@@ -46,6 +47,7 @@ class Part:
     first: int = 0
     last: int = 0
     expiry: int = 0
+    checksum: str = ""
 
     @property
     def partition_range(self) -> tuple[int, int] | None:

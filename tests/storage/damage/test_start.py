@@ -233,6 +233,22 @@ def test_part_that_is_moved_back_is_not_reported(engine):
         assert (store.rows(COUNT), summarize(store)) == ([{"count": 35}], [])
 
 
+@pytest.mark.parametrize("has_crashed", [False, True])
+def test_new_part_with_the_name_of_a_lost_one_does_not_end_its_report(engine, has_crashed):
+    with open_engine(engine) as store:
+        store.command("INSERT INTO documents (tenant) VALUES ('a')")
+    if has_crashed:
+        crash(engine)
+    (part,) = active_parts(engine, "documents")
+    damage(largest_file(part), "cut")
+    with open_engine(engine) as store:
+        store.command("INSERT INTO documents (tenant) VALUES ('b')")
+    assert active_parts(engine, "documents") == [part]
+
+    with open_engine(engine) as store:
+        assert summarize(store) == [("documents", "set_aside", 1, None)]
+
+
 def test_part_of_any_size_is_set_aside(engine):
     with largest_file(active_parts(engine, "logs")[0]).open("r+b") as file:
         file.truncate(2 << 30)
