@@ -67,7 +67,8 @@ class DataDirectory:
 
     def require_database(self) -> None:
         """Raise StoreError if the embedded engine had a database here, and would now create an empty one."""
-        if self.engine_marker.exists() and not (self.promotion.is_dir() or find_databases(self.engine)):
+        is_promoted = (self.promotion / "plan.json").exists()  # written when a promotion switches to its target
+        if self.engine_marker.exists() and not (is_promoted or find_databases(self.engine)):
             raise StoreError(
                 f"the database in {self.engine} is missing; mount or copy it, restore a backup into a new directory, "
                 f"or delete {self.engine_marker} to start without its data"

@@ -18,6 +18,7 @@ from spanhouse_runtime.durable_files import sync_directory
 
 from spanhouse_storage.config import MIB, EmbeddedConfig, QueryLimits, ServerConfig, StoreConfig
 from spanhouse_storage.damage import checks
+from spanhouse_storage.damage.links import find_databases
 from spanhouse_storage.data_dir import DataDirectory
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import check_schema, migrate
@@ -191,7 +192,7 @@ class Move:
             self._save(error=message)
 
     def _open_other(self, engine: EmbeddedConfig | ServerConfig) -> tuple[Store, QueryPool]:
-        if isinstance(engine, EmbeddedConfig) and not engine.path.is_dir():  # opening would create an empty one
+        if isinstance(engine, EmbeddedConfig) and not find_databases(engine.path):  # opening would create an empty one
             raise StoreError(f"{engine.path} is missing, but has history that is not copied yet")
         store = open_store(replace(self._config, engine=engine))
         self._other = store, store.open_pool(1, _LIMITS)

@@ -41,6 +41,7 @@ class EnginePromotion:
 
     def request(self, urls: Sequence[str]) -> None:
         """Check the target in the settings, create its schema, and name it in the data directory."""
+        self._data.require_database()
         target, known = store_config(self._settings).engine, self._files.read_target()
         if not isinstance(target, ServerConfig):
             if known is None:

@@ -317,9 +317,10 @@ def test_directory_that_had_a_database_needs_it(engine):
 
     shutil.rmtree(engine)
     engine.mkdir()  # as an empty mount point
+    data.promotion.mkdir()  # of a move that has not switched yet
     with pytest.raises(StoreError, match=r"the database in .* is missing"):
         data.require_database()
-    for command in (("migrate",), ("tokens", "add", "new", "--role=viewer")):
+    for command in (("migrate",), ("promote",), ("tokens", "add", "new", "--role=viewer")):
         assert "is missing" in invoke_command(*command, f"--data-dir={data.path}").stderr
     assert not list(engine.iterdir())
 
