@@ -110,6 +110,7 @@ def test_problems_stand_out_without_choosing_a_measure(session: BrowserSession) 
 @pytest.mark.parametrize("width", [1440, 390])
 def test_map_fills_its_canvas_and_shows_figures(session: BrowserSession, width: int) -> None:
     session.page.set_viewport_size({"width": width, "height": 900})
+    session.page.clock.set_fixed_time(START / SECOND)  # on a phone, the dates of another day wrap the header
     page = session.open(f"/map?{RANGE}")
     expect(page.locator(".node .figure.tone-bad")).to_have_text("100%")
 
