@@ -101,12 +101,20 @@ demo: $(STAMP) ## Start Spanhouse and the demo shop, and print the URL of the we
 run: $(STAMP) ## Start Spanhouse, with OTLP on ports 4317 and 4318, and the web UI and API on port 8080
 	@exec $(BIN)/spanhouse up
 
+PATHS :=
+# Slow tests run with TEST_EFFORT=full, or if ARGS names a path.
+TIER = $(if $(filter full,$(TEST_EFFORT))$(filter tests tests/% ./tests/%,$(ARGS)),,-m "not slow")
+
 .PHONY: test
 # uv installs no bytecode. Without it, each process that a test starts compiles its imports for some seconds.
 test: export PYTHONDONTWRITEBYTECODE :=
-test: $(TOOLS) ## Run the tests in JOBS (2) processes; TEST_EFFORT=full includes slow ones, COVERAGE=1 reports coverage
-	$(BIN)/python -m pytest -n $(or $(JOBS),2) --dist loadfile --no-loadscope-reorder $(if $(filter full,$(TEST_EFFORT)),,-m "not slow") \
-		$(if $(COVERAGE),--cov --cov-report=term) $(ARGS)
+test: $(TOOLS) ## Run the main tests, or all in ARGS=PATH, in JOBS (2) processes; COVERAGE=1 reports coverage
+	$(BIN)/python -m pytest -n $(or $(JOBS),2) --dist loadfile --no-loadscope-reorder $(TIER) \
+		$(if $(COVERAGE),--cov --cov-report=term) $(PATHS) $(ARGS)
+
+.PHONY: test-all
+test-all: export TEST_EFFORT := full
+test-all: test ## Run all tests, also the slow ones
 
 .PHONY: test-kafka
 test-kafka: $(TOOLS) ## Test the agent's Kafka checks with a real broker, which Maven downloads; needs Java 17
@@ -121,7 +129,7 @@ TESTS := tests/query tests/promql_conformance tests/calls tests/monitors tests/a
 
 .PHONY: test-shards
 test-shards: export TEST_CLUSTER := shards
-test-shards: override ARGS += $(TESTS)
+test-shards: PATHS = $(TESTS)
 test-shards: test ## Run the tests of queries and rollups on two shards; TESTS selects directories
 
 .PHONY: test-cluster
