@@ -1,4 +1,5 @@
 import re
+from typing import get_args
 
 import pytest
 import yaml
@@ -7,8 +8,9 @@ from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_query.http_api.problems import store_problem
 from spanhouse_runtime.declared_metric import DeclaredMetric
 from spanhouse_storage import QueryTimeout, QueryTooLarge, StoreError, StoreUnavailable
+from spanhouse_storage.damage.parts import State
 
-from docs.tables import ALERTING_METRICS, COLLECTOR_METRICS, PROCESS_METRICS, QUERY_METRICS
+from docs.tables import ALERTING_METRICS, COLLECTOR_METRICS, DAMAGE_METRICS, PROCESS_METRICS, QUERY_METRICS
 from tests.deploy.conftest import DEPLOY, ROOT
 
 GROUPS = yaml.safe_load((DEPLOY / "prometheus" / "alerts.yaml").read_text())["groups"]
@@ -25,7 +27,7 @@ def sample_names(metric):
 
 METRICS = {
     name: metric
-    for metric in (*COLLECTOR_METRICS, *QUERY_METRICS, *ALERTING_METRICS, *PROCESS_METRICS, UP)
+    for metric in (*COLLECTOR_METRICS, *QUERY_METRICS, *ALERTING_METRICS, *DAMAGE_METRICS, *PROCESS_METRICS, UP)
     for name in sample_names(metric)
 }
 
@@ -34,6 +36,8 @@ def label_values(name, label):
     if name == "spanhouse_query_requests_failed_total":
         errors = (QueryTimeout(""), QueryTooLarge(""), StoreUnavailable(""), StoreError(""))
         return {store_problem(error, "").kind for error in errors}
+    if name == "spanhouse_damaged_rows":
+        return set(get_args(State))
     if name == "up":
         return {"spanhouse"}
     registry = CollectorRegistry()
@@ -45,7 +49,7 @@ def label_values(name, label):
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule["alert"])
 def test_metrics_labels_and_values_in_rules_exist(rule):
     names = re.findall(r"\b(?:spanhouse_\w+|up\b)", rule["expr"])
-    selectors = re.findall(r"\b(spanhouse_\w+|up)\{(\w+)(?:=|=~)\"([^\"]+)\"\}", rule["expr"])
+    selectors = re.findall(r"\b(spanhouse_\w+|up)\{(\w+)(?:=|=~|!=)\"([^\"]+)\"\}", rule["expr"])
     group_labels = {label.strip() for by in re.findall(r"by \(([^)]*)\)", rule["expr"]) for label in by.split(",")}
 
     assert names
