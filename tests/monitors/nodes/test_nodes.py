@@ -198,13 +198,9 @@ def test_node_stays_down_between_rare_checks_of_its_watchers(network):
 
 
 @pytest.fixture
-def get(network, monkeypatch):
-    monkeypatch.setattr(
-        "spanhouse_query.http_api.operations.time", type("Clock", (), {"time_ns": lambda: NOON * 10**6})
-    )
-    app = create_app(
-        network.store, registry=CollectorRegistry(), more_endpoints={EndpointAdapter: bind(ENDPOINTS, network.nodes)}
-    )
+def get(network):
+    endpoints = {EndpointAdapter: bind(ENDPOINTS, network.nodes)}
+    app = create_app(network.store, registry=CollectorRegistry(), more_endpoints=endpoints, clock=lambda: NOON * 10**6)
     with TestClient(app, "http://localhost") as client:
 
         def get(path, **parameters):
