@@ -170,10 +170,11 @@ def test_variables_csv_and_refresh_work_beside_a_failing_panel(session: BrowserS
 
 def test_several_values_are_selected_and_dependent_variables_follow(session: BrowserSession) -> None:
     calls = 'traces_spanmetrics_calls_total{service="$service"}'
+    series = f"count by (service) (count_over_time({calls}[1h]))"  # a series ends five minutes after its last span
     page = open_dashboard(
         session,
         {"type": "latency", "title": "Spans", "service": "$service", "group_by": "service"},
-        {"type": "table", "title": "Calls", "queries": [{"expr": f"count by (service) ({calls})"}]},
+        {"type": "table", "title": "Calls", "queries": [{"expr": series}]},
         {"type": "text", "title": "$service: $caller"},
         {"type": "service_map", "title": "Map", "service": "$service"},
         variables=[
