@@ -14,7 +14,10 @@ from tests.support.polling import eventually
 from tests.support.spans import request, span
 
 EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
-BODY = request({"stranger": [span()]}).SerializeToString()
+
+
+def request_body():
+    return request({"stranger": [span()]}).SerializeToString()
 
 
 @pytest.fixture
@@ -37,12 +40,12 @@ def send_span(service, exporter):
 
 def post(server, **headers):
     headers = {name.replace("_", "-"): text for name, text in headers.items()}
-    return server.post("/v1/traces", BODY, {"Content-Type": "application/x-protobuf", **headers})[0]
+    return server.post("/v1/traces", request_body(), {"Content-Type": "application/x-protobuf", **headers})[0]
 
 
 def export(server, *metadata):
     with grpc.insecure_channel(server.addresses["otlp_grpc"]) as channel:
-        return channel.unary_unary(EXPORT).future(BODY, metadata=metadata).code()
+        return channel.unary_unary(EXPORT).future(request_body(), metadata=metadata).code()
 
 
 def has_service(server, service, tenant):

@@ -1,8 +1,11 @@
 """Log records as libraries write them, with the columns that they must get."""
 
 import json
+from functools import partial
 
-from tests.support.logs import DEBUG, ERROR, FATAL, INFO, TRACE, WARN, record
+from tests.support import logs
+from tests.support.clock import NOW
+from tests.support.logs import DEBUG, ERROR, FATAL, INFO, TRACE, WARN
 
 TRACE_ID, SPAN_ID, OTHER_TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7", "ab" * 16
 IDS = {"trace_id": TRACE_ID, "span_id": SPAN_ID}
@@ -16,6 +19,8 @@ PYTHON_STACK = 'Traceback (most recent call last):\n  File "app.py", line 3, in 
 JAVA_STACK = "java.io.IOException: closed\n\tat shop.Cart.load(Cart.java:41) ~[shop.jar:1.0]\n"
 NODE_STACK = "TypeError: x is not a function\n    at /app/cart.js:4:11"
 DOTNET_STACK = "System.TimeoutException: late\r\n   at Shop.Cart.Load() in Cart.cs:line 9"
+
+record = partial(logs.record, at=NOW)
 
 
 def line(members):
