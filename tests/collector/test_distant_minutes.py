@@ -14,10 +14,13 @@ from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 
 from tests.support.distant_calls import HOST, HOUR, MINUTE, backdate_views, cases, store_side
 from tests.support.edge_rollup_rows import MINUTE_ROWS
+from tests.support.effort import combinations
 from tests.support.native import require_native
 from tests.support.spans import CLIENT, INTERNAL, SERVER, frame, request, span
 
 pytestmark = pytest.mark.slow
+
+SIDES = {"caller first": ("front", "back"), "callee first": ("back", "front")}
 
 
 def create_rollup(store):
@@ -44,23 +47,20 @@ def insert(store, path, tenant, spans, received_at=None):
     store.insert_segment(path, f"{tenant}-{path.name}")
 
 
-@pytest.fixture(scope="module", params=[False, True], ids=["native", "views"])
-def use_views(request):
-    if not request.param:
-        require_native()
-    return request.param
-
-
-@pytest.fixture(scope="module", params=[("front", "back"), ("back", "front")], ids=["caller first", "callee first"])
-def rolled_up(request, store, tmp_path_factory, use_views):
+@pytest.fixture(scope="module", params=combinations(["native", "views"], SIDES), ids="-".join)
+def rolled_up(request, store, tmp_path_factory):
     """Store and roll up one side of each case, and then the other. Return tenant and case by the name of the case."""
+    way, order = request.param
+    sides, use_views = SIDES[order], way == "views"
+    if not use_views:
+        require_native()
     named = {name: (secrets.token_hex(6), case) for name, case in cases().items()}
     by_tenant, folder = dict(named.values()), tmp_path_factory.mktemp("segments")
 
     async def run():
         rollup = create_rollup(store)
-        for side in request.param:
-            is_first = side == request.param[0]
+        for side in sides:
+            is_first = side == sides[0]
             store_side(store, folder, by_tenant, side, is_first=is_first, use_views=use_views)
             await rollup.step()
             if is_first and use_views:

@@ -20,7 +20,7 @@ from tests.collector.minute_rollups import (
 )
 from tests.support.call_graphs import call_graph, segments
 from tests.support.edge_rollup_rows import MINUTE_ROWS
-from tests.support.effort import IS_RELEASE
+from tests.support.effort import IS_RELEASE, combinations
 from tests.support.spans import (
     CLIENT,
     CONSUMER,
@@ -80,8 +80,9 @@ async def test_minute_is_computed_again_only_after_new_spans(store, insert):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("use_views", [(False, False), (False, True), (True, False)], ids=str)
-@pytest.mark.parametrize("order", [1, -1], ids=["producer first", "consumer first"])
+@pytest.mark.parametrize(
+    ("order", "use_views"), combinations([1, -1], [(False, False), (False, True), (True, False)]), ids=str
+)
 async def test_link_to_another_trace_changes_its_minute(store, insert, order, use_views):
     tenant, start = f"link-{order}-{use_views}", minutes_ago(10)
     producer = span("send", kind=PRODUCER, start=start)

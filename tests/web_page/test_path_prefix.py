@@ -13,6 +13,7 @@ from spanhouse_query.web.web_page import PAGE_PATHS
 from tests.access.guide import manage, nginx_with
 from tests.alerting.service.files import write_files
 from tests.support.command import running_server
+from tests.support.effort import IS_RELEASE
 from tests.support.logs import logs_request, record
 from tests.support.polling import eventually
 from tests.support.ports import free_port
@@ -83,6 +84,7 @@ def links_outside(page, site):
     return [url for url in urls if url.startswith(site.origin) and not url.startswith(f"{site.url}/")]
 
 
+@pytest.mark.parametrize("proxy", PROXIES if IS_RELEASE else ["kept"], indirect=True, scope="module")
 def test_all_pages_stay_below_the_prefix(site, visitor):
     assert visitor.page.request.post(f"{site.url}/api/v1/sign-in", data={"token": site.token}).ok
     incident = eventually(lambda: site.client.get("/api/v1/incidents")["incidents"])[0]
