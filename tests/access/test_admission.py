@@ -63,6 +63,7 @@ def test_endpoint_without_a_permission_cannot_be_declared(options):
         Endpoint("GET /new", healthz, "A new endpoint", **options)
 
 
+@pytest.mark.slow
 def test_only_files_of_the_page_are_missing_in_the_openapi_document(shared_store, access):
     client = serve(shared_store, access)
     undeclared = {route.path_format for route in client.app.routes} - set(client.get("/openapi.json").json()["paths"])
@@ -95,6 +96,7 @@ def test_open_reads_do_not_depend_on_credentials_or_their_store(shared_store, to
         assert client.get("/metrics", headers=tokens["viewer@shop"]).status_code == 200
 
 
+@pytest.mark.slow
 def test_change_is_not_made_without_its_record(shared_store, access, tokens, monkeypatch):
     with serve(shared_store, access) as client:
         client.post("/api/v1/sign-in", json=SIGN_IN)
@@ -104,6 +106,7 @@ def test_change_is_not_made_without_its_record(shared_store, access, tokens, mon
         assert client.get("/api/v1/views").json()["views"] == []
 
 
+@pytest.mark.slow
 def test_wrong_token_is_recorded(shared_store, access, tokens):
     with serve(shared_store, access) as client:
         for headers in ({}, {"Authorization": f"Bearer spanhouse_{'a' * 43}"}):
@@ -114,6 +117,7 @@ def test_wrong_token_is_recorded(shared_store, access, tokens):
     assert refusals == [{"address": "127.0.0.1", "action": "wrong_credentials", "count": 1}]
 
 
+@pytest.mark.slow
 def test_refused_requests_cause_no_inserts(shared_store, access, tokens):
     queries = []
 

@@ -18,6 +18,7 @@ def bearer(secret):
     return {"authorization": f"Bearer {secret}"}
 
 
+@pytest.mark.slow
 async def test_revoked_token_is_refused_by_other_processes_and_stays_revoked(start, clock, shared_store):
     first, second = start(), start()
     secret = await first.owner.add_token("Grafana", roles("viewer@shop"))
@@ -36,6 +37,7 @@ async def test_revoked_token_is_refused_by_other_processes_and_stays_revoked(sta
     assert secret not in str([shared_store.rows(f"SELECT * FROM {table}") for table in ("access_tokens", "audit_log")])
 
 
+@pytest.mark.slow
 async def test_token_expires_and_frees_its_name(start, clock):
     process = start()
     secret = await process.owner.add_token("ci", roles("sender"), 3600)
@@ -76,6 +78,7 @@ async def test_new_password_ends_other_sessions(start, clock):
     assert not (await second.identify_session(old)).is_known
 
 
+@pytest.mark.slow
 async def test_session_ends_after_a_week_without_use_or_at_its_lifetime(start, clock):
     process = start(session_lifetime=15 * 86_400)
     used, idle = await process.add_signed_in_user("alice"), await process.sessions.sign_in("ALICE ", PASSWORD, "")
@@ -104,6 +107,7 @@ async def test_sessions_do_not_return_with_their_user(start):
     assert [(await process.identify_session(session)).is_known for session in (disabled, deleted)] == [False, False]
 
 
+@pytest.mark.slow
 async def test_wrong_passwords_slow_down_the_address_but_not_the_user(start):
     process = start()
     await process.add_signed_in_user("alice")
@@ -169,6 +173,7 @@ async def test_session_counts_behind_a_proxy_that_passes_on_its_own_password(sta
         await process.identify(bearer(session.secret[:-1]))
 
 
+@pytest.mark.slow
 async def test_names_of_all_scripts_and_of_directories_can_be_users(start):
     process = start()
     for name in ("İpek", "प्रिया", "สมศักดิ์", "O\u2019Brien", "CORP\\nina", "ann_example.com#EXT#@example.org"):
@@ -194,6 +199,7 @@ async def test_only_trusted_proxies_and_certificates_name_users(start):
         await process.identify(headers, peer="10.0.0.2")
 
 
+@pytest.mark.slow
 async def test_owner_token_works_only_on_this_machine(start):
     process = start()
     headers = bearer(process.authentication.owner_token)

@@ -6,6 +6,7 @@ from spanhouse_access.throttle import Throttle
 from tests.access.installation import HOUR, MINUTE
 
 
+@pytest.mark.slow
 def test_hash_accepts_the_password_in_any_unicode_form():
     stored = hash_password("caf\u00e9 au lait tous les jours")
 
@@ -43,6 +44,7 @@ def test_strong_password_is_accepted(password):
     assert check_new_password(password, "alice") is None
 
 
+@pytest.mark.slow
 def test_an_hour_of_guessing_evaluates_at_most_70_passwords(clock):
     throttle, evaluated = Throttle(clock), 0
     for attempt in range(10_000):

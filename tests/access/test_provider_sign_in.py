@@ -14,6 +14,8 @@ from tests.support.command import running_server
 from tests.support.polling import MAX_SECONDS
 from tests.support.ports import free_port
 
+pytestmark = pytest.mark.slow
+
 USERS = {
     "ida": {"preferred_username": "ida", "groups": ["ops"]},
     "otto": {"preferred_username": "otto", "_claim_names": {"groups": "src1"}},

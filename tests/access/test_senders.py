@@ -57,6 +57,7 @@ async def collector(shared_store, start, monkeypatch):
     await asyncio.wait([task])
 
 
+@pytest.mark.slow
 async def test_roles_and_header_determine_the_tenant(collector):
     one = await collector.add_token("one", "sender@shop", "viewer@bank")
     two = await collector.add_token("two", "sender@shop", "sender@bank")
@@ -75,6 +76,7 @@ async def test_roles_and_header_determine_the_tenant(collector):
             await collector.send(secret, tenant)
 
 
+@pytest.mark.slow
 async def test_expired_and_revoked_tokens_and_sessions_are_refused(collector, clock):
     expiring = await collector.add_token("expiring", "sender", seconds=60)
     revoked = await collector.add_token("revoked", "sender")
@@ -89,6 +91,7 @@ async def test_expired_and_revoked_tokens_and_sessions_are_refused(collector, cl
             await collector.send(secret)
 
 
+@pytest.mark.slow
 async def test_tokens_from_a_replica_that_lags_are_read_again(collector, clock, monkeypatch):
     token = await collector.add_token("old", "sender")
     await collector.send(token)
@@ -108,6 +111,7 @@ async def test_tokens_from_a_replica_that_lags_are_read_again(collector, clock, 
         await collector.send(token)
 
 
+@pytest.mark.slow
 async def test_token_that_is_newer_than_a_running_read_is_accepted(collector):
     collector.gate.clear()
     reads, earlier = collector.reads, asyncio.create_task(collector.senders.refresh())
@@ -151,6 +155,7 @@ async def test_only_unknown_senders_must_retry_while_the_store_fails_or_hangs(co
     assert await collector.send(new) == "default"
 
 
+@pytest.mark.slow
 async def test_use_is_recorded_once_an_hour(collector, clock):
     token, first_use = await collector.add_token("used", "sender"), clock.now
     for elapsed, expected in ((0, 0), (HOUR - 1, 0), (HOUR, HOUR)):

@@ -19,6 +19,8 @@ from benchmarks.spanhouse_process import run_spanhouse
 from benchmarks.store_contents import read_store
 from tests.support.children import Child
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True, scope="module")
 def _change_to_repository():
@@ -33,7 +35,6 @@ def small_spanhouse():
         yield target
 
 
-@pytest.mark.slow
 def test_stored_spans_match_fingerprint_of_requests(tmp_path):
     with run_spanhouse(directory=tmp_path, idle_seconds=0.2) as target:
         fingerprints = []
@@ -50,7 +51,6 @@ def test_stored_spans_match_fingerprint_of_requests(tmp_path):
     assert contents.table_sizes["spans_v2" if native.is_available() else "spans"] > 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("transport", ["gRPC", "HTTP"])
 def test_full_log_leads_to_retryable_rejections(small_spanhouse, transport):
     small_spanhouse.wait_until_stored()
@@ -61,7 +61,6 @@ def test_full_log_leads_to_retryable_rejections(small_spanhouse, transport):
     assert result.responses.total() == len(result.latencies) == len(requests)
 
 
-@pytest.mark.slow
 def test_response_time_excludes_the_wait_for_a_connection(small_spanhouse):
     requests = Scenario("mesh", "SDK").requests(cycle=2000, spans=2000)
     result = send(small_spanhouse, requests, "HTTP", connections=1, per_second=1e12)
@@ -69,7 +68,6 @@ def test_response_time_excludes_the_wait_for_a_connection(small_spanhouse):
     assert result.sent_spans == sum(request.fingerprint.spans for request in requests)
 
 
-@pytest.mark.slow
 def test_permanent_rejection_is_reported_with_status(small_spanhouse):
     requests = Scenario("mesh", "SDK").requests(cycle=2000, spans=1)
     assert set(send(small_spanhouse, requests, "HTTP", gzip=True).responses) == {"HTTP 400"}

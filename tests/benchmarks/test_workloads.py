@@ -10,6 +10,8 @@ from benchmarks.workloads import WORKLOADS, Edge, Operation
 from benchmarks.workloads.workload import KIND_NAMES
 from tests.support.reference_calls import reference
 
+pytestmark = pytest.mark.slow
+
 SPANS = 2_000
 NOW = 1_795_000_000_000_000_000
 MASK = IdMask.random(np.random.default_rng(5))
@@ -38,7 +40,6 @@ def remove_duplicates(spans):
     return list({(span.trace_id, span.span_id): (service, span) for service, span in spans}.values())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", WORKLOADS)
 @pytest.mark.parametrize("packaging", PACKAGINGS)
 def test_expected_calls_match_spans(name, packaging):
@@ -51,7 +52,6 @@ def test_expected_calls_match_spans(name, packaging):
     assert workload.expected.calls == calls
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", WORKLOADS)
 def test_expected_durations_match_spans(name):
     workload = WORKLOADS[name](1, SPANS)
@@ -64,7 +64,6 @@ def test_expected_durations_match_spans(name):
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", WORKLOADS)
 def test_same_seed_creates_same_requests(name):
     first, second = (
@@ -73,7 +72,6 @@ def test_same_seed_creates_same_requests(name):
     assert first == second
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("packaging", PACKAGINGS)
 def test_encoding_matches_protobuf_library(packaging):
     for name in WORKLOADS:

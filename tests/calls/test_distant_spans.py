@@ -45,6 +45,7 @@ def searches_regions(statements):
     return any("toStartOfFiveMinutes" in sql for sql in statements)
 
 
+@pytest.mark.slow
 def test_ordinary_spans_without_counterparts_cost_one_statement(embedded, tmp_path):
     now = time.time_ns()
     statements = statements_for(embedded, tmp_path / "ordinary", unmatched_spans(now), now)
@@ -52,12 +53,14 @@ def test_ordinary_spans_without_counterparts_cost_one_statement(embedded, tmp_pa
     assert not searches_regions(statements)
 
 
+@pytest.mark.slow
 def test_long_span_that_is_alone_in_its_trace_searches_no_spans(embedded, tmp_path):
     end = time.time_ns() - SECOND
     statements = statements_for(embedded, tmp_path / "alone", unmatched_spans(end - DAY, DAY), end)
     assert not searches_regions(statements)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "is_searched"), [(6, True), (5, False)])
 def test_only_small_imports_are_searched(embedded, tmp_path, monkeypatch, limit, is_searched):
     monkeypatch.setattr("spanhouse_calls.distant_spans.MAX_IMPORTED_SPANS", limit)
@@ -71,6 +74,7 @@ def test_minutes_of_an_import_do_not_displace_those_of_wrong_clocks():
     assert smallest_minutes(np.array([60, 60, 120, 180]), np.array([half, half, 3, 1])).tolist() == [120, 180]
 
 
+@pytest.mark.slow
 def test_region_with_many_gaps_has_all_its_minutes(embedded):
     source, first = PARENT_TABLES[0], int(time.time()) // 60 * 60 - 86_400
     minutes = first + 60 * np.cumsum(np.arange(200) % 5 + 1)
@@ -82,6 +86,7 @@ def test_region_with_many_gaps_has_all_its_minutes(embedded):
     assert sorted(row["minute"] for row in rows) == minutes.tolist()
 
 
+@pytest.mark.slow
 @pytest.mark.not_on_cluster
 @pytest.mark.parametrize("source", PARENT_TABLES, ids=["spans_v2", "spans"])
 def test_region_does_not_read_the_minutes_between_its_own(embedded, source):

@@ -2,6 +2,8 @@ import numpy as np
 import pytest
 from spanhouse_calls.regions import array_sql
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.anyio
 @pytest.mark.parametrize("keys", [3, 140_000])

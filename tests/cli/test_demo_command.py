@@ -22,6 +22,7 @@ def temporary_dir(tmp_path, monkeypatch):
     return path
 
 
+@pytest.mark.slow
 def test_missing_server_is_reported():
     address = f"127.0.0.1:{free_port()}"
     result = run_command("demo", f"--otlp-grpc={address}", f"--otlp-http={address}")
@@ -29,12 +30,14 @@ def test_missing_server_is_reported():
     assert f"no OTLP endpoint answers at http://{address}" in result.stderr
 
 
+@pytest.mark.slow
 def test_unused_data_dir_does_not_lead_to_another_server(tmp_path):
     result = run_command("demo", f"--data-dir={tmp_path}/absent")
     assert result.returncode == 1
     assert result.stderr.startswith(f"Error: no Spanhouse runs on {tmp_path}/absent")
 
 
+@pytest.mark.slow
 def test_address_flags_override_the_server_on_the_data_dir(tmp_path):
     (tmp_path / "spanhouse.json").write_text(json.dumps({"pid": 1, "tls_cert": "/somewhere.pem"}))
     address = f"127.0.0.1:{free_port()}"
@@ -53,6 +56,7 @@ def test_address_of_a_running_server_has_its_path_prefix(tmp_path, monkeypatch):
     assert invoke_command("demo", f"--data-dir={tmp_path}", "--http=127.0.0.1:2").stdout == "http://127.0.0.1:2\n"
 
 
+@pytest.mark.slow
 def test_invalid_rate_is_reported():
     result = run_command("demo", "--rate=0")
     assert (result.returncode, "Traceback" in result.stderr) == (2, False)
@@ -67,6 +71,7 @@ def test_help_describes_each_fault():
         assert f"{name} {FAULTS[name].about}" in text
 
 
+@pytest.mark.slow
 def test_up_runs_server_and_shop_and_leaves_no_files(temporary_dir):
     public_url = "https://ops.example.org/spanhouse/"
     result = run_command("demo", "--up", "--journeys=5", "--rate=50", *FREE_PORTS, SPANHOUSE_PUBLIC_URL=public_url)

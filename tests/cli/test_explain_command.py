@@ -32,6 +32,7 @@ def lines_of(text):
     return [" ".join(line.split()) for line in text.splitlines()]
 
 
+@pytest.mark.slow
 def test_text_has_the_answer_of_the_api(server, explain):
     now = int(time.time())
     answer = server.get_json("/api/v1/explain", "delay", from_=now - 900, to=now - 60)
@@ -61,6 +62,7 @@ def test_text_has_the_answer_of_the_api(server, explain):
     ]
 
 
+@pytest.mark.slow
 def test_options_are_parameters_of_the_api(explain):
     now = int(time.time())
     times = {"baseline-from": now - 2400, "baseline-to": now - 1200, "from": now - 600, "to": now - 60}
@@ -86,10 +88,12 @@ def test_log_evidence_has_its_filter_with_escaped_text():
     assert lines_of(_format_evidence(evidence))[1:] == ["evidence logs, z = 6.0", 'logs pattern = "a\\u009b2J *"']
 
 
+@pytest.mark.slow
 def test_changed_mix_is_shown(explain):
     assert re.search(r"^traffic mix +.*GET /report", explain("mix"), re.MULTILINE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("tenant", "verdict"), [("steady", "no_change"), ("empty", "no_data")])
 def test_answer_without_causes_has_its_verdict(explain, tenant, verdict):
     lines = lines_of(explain(tenant))
@@ -97,6 +101,7 @@ def test_answer_without_causes_has_its_verdict(explain, tenant, verdict):
     assert lines.count("") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flags", [[], ["--json"]])
 def test_control_characters_are_escaped(explain, flags):
     text = explain("odd", *flags)

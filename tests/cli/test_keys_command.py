@@ -73,6 +73,7 @@ def test_only_senders_with_a_key_can_send_and_only_for_its_tenant(tmp_path, keys
         assert not any(has_service(server, "stranger", tenant) for tenant in ("shop", "default"))
 
 
+@pytest.mark.slow
 def test_running_server_reloads_changed_keys(tmp_path, keys_file):
     add_key(keys_file, "first")
     with running_server("up", tmp_path / "data", f"--keys-file={keys_file}") as server:
@@ -92,6 +93,7 @@ def test_keys_are_listed_by_name_and_stored_as_hashes(keys_file):
     assert (result.returncode, "already has a key named 'a'" in result.stderr, result.stdout) == (1, True, "")
 
 
+@pytest.mark.slow
 def test_server_does_not_start_without_its_keys_file(tmp_path, keys_file):
     result = run_command("up", f"--data-dir={tmp_path}/data", *FREE_PORTS, f"--keys-file={keys_file}")
     assert (result.returncode, "Traceback" in result.stderr) == (2, False)
@@ -104,6 +106,7 @@ def test_missing_option_is_reported():
     assert (result.returncode, "--keys-file, SPANHOUSE_KEYS_FILE" in result.stderr) == (2, True)
 
 
+@pytest.mark.slow
 def test_public_addresses_without_keys_or_encryption_cause_warnings(tmp_path, keys_file):
     add_key(keys_file, "a")
     public = ("--otlp-grpc=0.0.0.0:0", "--otlp-http=0.0.0.0:0")

@@ -27,6 +27,7 @@ def test_escaped_json_has_the_same_value():
     assert escape_control_characters(text.replace("\n", "")) == text.replace("\n", "")
 
 
+@pytest.mark.slow
 def test_tables_and_errors_are_escaped():
     assert format_table([("message", HOSTILE), ("next", "cell")]) == f"message  {ESCAPED}\nnext     cell"
     error = CommandError("first line\n\x1b]0;title\x07 x")
@@ -55,6 +56,7 @@ def server():
         thread.join()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flags", [(), ("--json",)])
 def test_status_command_escapes_text_of_clients(server, flags):
     output = invoke_command("status", f"--http={server}", *flags).stdout
@@ -64,6 +66,7 @@ def test_status_command_escapes_text_of_clients(server, flags):
     )
 
 
+@pytest.mark.slow
 def test_status_command_shows_age_of_last_refusal(server):
     lines = invoke_command("status", f"--http={server}").stdout.splitlines()
     assert ["ingest.last_refusal.at", "2 h ago"] in [line.split(maxsplit=1) for line in lines]

@@ -46,18 +46,21 @@ def test_embedded_engine_is_rejected(role):
     assert "spanhouse up" in result.stderr
 
 
+@pytest.mark.slow
 def test_query_service_does_not_start_without_tables(store_flags):
     result = run_command("query", *store_flags, "--http=127.0.0.1:0")
     assert (result.returncode, "Traceback" in result.stderr) == (1, False)
     assert "no Spanhouse schema yet; run `spanhouse migrate`" in result.stderr
 
 
+@pytest.mark.slow
 def test_unavailable_clickhouse_server_is_reported(closed_url):
     result = run_command("query", f"--store={closed_url}", "--store-wait=0s", "--http=127.0.0.1:0")
     assert (result.returncode, "Traceback" in result.stderr) == (1, False)
     assert f"Error: cannot open the store at {closed_url}" in result.stderr
 
 
+@pytest.mark.slow
 def test_waiting_for_clickhouse_is_logged_once_and_ends_on_a_signal(closed_url, tmp_path):
     log = tmp_path / "log"
     with running_command(log, "query", f"--store={closed_url}", "--http=127.0.0.1:0") as process:

@@ -44,6 +44,7 @@ def error_of(result):
     return error
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("state", "config", "zone", "offset"),
     [
@@ -97,6 +98,7 @@ def test_path_that_cannot_be_examined_is_named():
     assert "for data_dir: File name too long" in result.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["engine", "log", "quarantine"])
 def test_file_in_place_of_a_directory_is_named(tmp_path, name):
     (tmp_path / name).touch()
@@ -104,6 +106,7 @@ def test_file_in_place_of_a_directory_is_named(tmp_path, name):
     assert f"{tmp_path / name} is not a directory" in error_of(run_command("up", f"--data-dir={tmp_path}", *FREE_PORTS))
 
 
+@pytest.mark.slow
 def test_directory_in_place_of_a_file_is_named(tmp_path):
     (tmp_path / "spanhouse.json").mkdir()
 
@@ -133,6 +136,7 @@ def has_owner_permissions(path, bits):
     return path.exists() and (path.stat().st_mode >> 6) & bits == bits
 
 
+@pytest.mark.slow
 @needs_root
 def test_root_does_not_start_on_the_data_of_another_user(home):
     (home / "engine").mkdir()

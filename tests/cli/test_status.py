@@ -64,6 +64,7 @@ def test_address_flag_overrides_data_dir(closed_address, tmp_path):
     assert f"no Spanhouse answers at http://{closed_address}" in result.stderr
 
 
+@pytest.mark.slow
 def test_other_server_is_recognized(other_server):
     result = invoke_command("status", f"--http={other_server}")
     assert (result.returncode, result.stdout) == (1, "")
@@ -87,6 +88,7 @@ def test_response_that_is_not_http_is_not_printed():
     assert result.stderr.startswith(f"Error: no Spanhouse answers at http://{address} (the response is not HTTP)")
 
 
+@pytest.mark.slow
 def test_http_proxies_are_ignored(closed_address, other_server):
     proxy = f"http://{other_server}"
     result = invoke_command("status", f"--http={closed_address}", HTTP_PROXY=proxy, http_proxy=proxy)

@@ -83,12 +83,14 @@ def test_log_contains_the_data_dir(server):
     assert f"data_dir={server.data_dir}" in line
 
 
+@pytest.mark.slow
 def test_queries_return_sent_spans(server):
     trace_id = send_span(server, "first-service")
     eventually(lambda: is_stored(server, trace_id))
     eventually(lambda: "first-service" in get_services(server))
 
 
+@pytest.mark.slow
 def test_status_finds_the_server_by_its_data_dir(server):
     result = run_command("status", f"--data-dir={server.data_dir}")
     assert (result.returncode, result.stderr) == (0, "")
@@ -106,12 +108,14 @@ def test_status_connects_to_loopback_if_the_address_is_all_interfaces(server):
     assert json.loads(result.stdout)["ingest"]["state"] == "ready"
 
 
+@pytest.mark.slow
 def test_traces_of_the_server_belong_to_a_separate_tenant(server):
     get_services(server)
     eventually(lambda: "spanhouse" in get_services(server, "_spanhouse"))
     assert "spanhouse" not in get_services(server)
 
 
+@pytest.mark.slow
 def test_second_server_on_the_data_dir_reports_the_first(server):
     exit_code, message = run_failing_command("up", f"--data-dir={server.data_dir}", *FREE_PORTS)
     assert exit_code == 1
@@ -119,6 +123,7 @@ def test_second_server_on_the_data_dir_reports_the_first(server):
     assert server.get("/readyz")[0] == 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["otlp_grpc", "otlp_http", "http"])
 def test_address_in_use_is_reported_with_its_option(server, tmp_path, option):
     flag = f"--{option.replace('_', '-')}"
@@ -175,6 +180,7 @@ def test_second_ctrl_c_ends_the_server_at_once(tmp_path):
         assert "Stopping at once." in server.log
 
 
+@pytest.mark.slow
 def test_incomplete_request_does_not_prevent_the_shutdown(tmp_path):
     with running_server("up", tmp_path / "data") as server, incomplete_request(server):
         assert server.stop() == 0
@@ -190,12 +196,14 @@ def test_newer_schema_is_rejected(tmp_path):
     assert "the database schema has version 999" in message
 
 
+@pytest.mark.slow
 def test_public_address_causes_a_warning(tmp_path):
     with running_server("up", tmp_path / "data", "--http=0.0.0.0:0", "--no-self-tracing") as server:
         (warning,) = server.warnings
         assert f"http listens on {server.addresses['http']}, which other machines can reach" in warning
 
 
+@pytest.mark.slow
 def test_json_log_has_an_object_on_each_line(tmp_path):
     with running_server("up", tmp_path / "data", SPANHOUSE_LOG_FORMAT="json") as server:
         assert server.stop() == 0
@@ -212,6 +220,7 @@ def test_invalid_option_prevents_the_start(tmp_path):
     assert "--query-timeout: invalid value '10' for query_timeout; expected a time from 1ms to 1h" in result.stderr
 
 
+@pytest.mark.slow
 def test_data_dir_that_cannot_be_created_is_reported(tmp_path):
     (tmp_path / "file").write_text("")
     exit_code, message = run_failing_command("up", f"--data-dir={tmp_path}/file/data", *FREE_PORTS)
@@ -234,6 +243,7 @@ def test_opentelemetry_variables_do_not_prevent_the_start(tmp_path, variables, i
         assert ("cannot trace Spanhouse itself" in server.log) == (not is_traced)
 
 
+@pytest.mark.slow
 def test_request_with_too_many_spans_is_rejected(tmp_path):
     with running_server("up", tmp_path / "data", "--max-items=2") as server:
         bodies = [request({"cart": [span() for _ in range(count)]}).SerializeToString() for count in (2, 3)]
@@ -248,6 +258,7 @@ def test_first_start_logs_one_line_about_the_schema(server):
     assert "changed the retention" not in server.log
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["/v1/traces", "/v1/metrics"])
 def test_query_port_names_the_otlp_address(server, path):
     status, body = server.post(path, b"", PROTOBUF, "http")

@@ -13,6 +13,8 @@ from backports import zstd
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import DatabaseError
 
+pytestmark = pytest.mark.slow
+
 SCHEMA = """syntax = "proto3";
 message Item { bytes id = 1; fixed64 weight = 2; }
 message Batch { repeated Item items = 1; }

@@ -11,8 +11,9 @@ from tests.clickhouse_front.process import running_front
 from tests.support.polling import eventually
 from tests.support.ports import free_port
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 def test_data_survives_restart_on_same_port(tmp_path: Path) -> None:
     port = free_port()
     with running_front(tmp_path, port=port) as url, connect(url) as client:

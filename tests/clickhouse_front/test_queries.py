@@ -11,6 +11,7 @@ from tests.clickhouse_front.clients import ENDLESS_QUERY, connect, count_running
 from tests.support.polling import eventually
 
 
+@pytest.mark.slow
 def test_driver_negotiates_protocol_and_compression(front: str) -> None:
     with connect(front) as client:
         assert client.ping()
@@ -18,6 +19,7 @@ def test_driver_negotiates_protocol_and_compression(front: str) -> None:
         assert client.compression == "lz4,zstd,gzip,deflate"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("compress", [True, False, "lz4", "zstd", "gzip"])
 def test_query_returns_inserted_rows(front: str, client: Client, compress: bool | str) -> None:
     client.command("CREATE TABLE t (id UInt64, text LowCardinality(String), tags Map(String, String)) ORDER BY id")
@@ -30,10 +32,12 @@ def test_query_returns_inserted_rows(front: str, client: Client, compress: bool 
     assert result.summary["read_rows"] == "2"
 
 
+@pytest.mark.slow
 def test_empty_result_has_columns(client: Client) -> None:
     assert client.query("SELECT 1 AS one, 'x' AS two LIMIT 0").column_names == ("one", "two")
 
 
+@pytest.mark.slow
 def test_commands_distinguish_empty_result_from_no_result(client: Client) -> None:
     assert client.command("SELECT 1 WHERE 0") == ""
     assert client.command("CREATE TABLE t (id UInt64) ORDER BY id") != ""
@@ -41,6 +45,7 @@ def test_commands_distinguish_empty_result_from_no_result(client: Client) -> Non
     assert client.query("DESCRIBE TABLE t").result_rows[0][:2] == ("id", "UInt64")
 
 
+@pytest.mark.slow
 def test_parameters_are_bound_by_engine(client: Client) -> None:
     sql = "SELECT {text:String}, {list:Array(String)}, {number:UInt64} + 1 FROM {table:Identifier}"
     parameters = {"text": "it's\ta \\ 'test'", "list": ["a'b", "c"], "number": 41, "table": "a table"}
@@ -48,17 +53,20 @@ def test_parameters_are_bound_by_engine(client: Client) -> None:
     assert client.query(sql, parameters=parameters).result_rows == [("it's\ta \\ 'test'", ["a'b", "c"], 42)]
 
 
+@pytest.mark.slow
 def test_long_parameters_are_sent_as_form(client: Client) -> None:
     result = client.query("SELECT length({long:String}), {n:UInt8}", parameters={"long": "x" * 100_000, "n": 1})
     assert result.result_rows == [(100_000, 1)]
 
 
+@pytest.mark.slow
 def test_settings_apply_to_one_query(client: Client) -> None:
     sql = "SELECT getSetting('max_threads'), getSetting('log_comment')"
     assert client.query(sql, settings={"max_threads": 1, "log_comment": "it's"}).result_rows == [(1, "it's")]
     assert client.query(sql).result_rows[0][1] == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sql", "settings", "code", "name"),
     [
@@ -79,6 +87,7 @@ def test_failed_query_has_error_code(
     assert (error_info.value.code, error_info.value.name) == (code, name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "status", "code"),
     [
@@ -103,6 +112,7 @@ def test_responses_have_query_id_format_and_time_zone(front: str) -> None:
     assert headers["x-clickhouse-timezone"]
 
 
+@pytest.mark.slow
 def test_large_result_is_streamed_in_blocks(client: Client) -> None:
     with client.query_row_block_stream("SELECT number, toString(number) FROM numbers(500000)") as stream:
         sizes = [len(block) for block in stream]
@@ -110,6 +120,7 @@ def test_large_result_is_streamed_in_blocks(client: Client) -> None:
     assert len(sizes) > 5
 
 
+@pytest.mark.slow
 def test_error_during_stream_is_raised(client: Client) -> None:
     sql = "SELECT number, throwIf(number = 900000) FROM numbers(1000000)"
     with (
@@ -120,6 +131,7 @@ def test_error_during_stream_is_raised(client: Client) -> None:
     assert error_info.value.code == 395
 
 
+@pytest.mark.slow
 def test_queries_run_concurrently(front: str, client: Client) -> None:
     with ThreadPoolExecutor(1) as threads, connect(front) as other:
         future = threads.submit(client.query, ENDLESS_QUERY + " /* side */", settings={"log_comment": "side"})
@@ -131,6 +143,7 @@ def test_queries_run_concurrently(front: str, client: Client) -> None:
     assert error_info.value.code == 394
 
 
+@pytest.mark.slow
 def test_query_is_killed_by_client_query_id(front: str, client: Client) -> None:
     with ThreadPoolExecutor(1) as threads, connect(front) as other:
         future = threads.submit(client.query, ENDLESS_QUERY + " /* by id */", settings={"query_id": "the-id"})
@@ -141,6 +154,7 @@ def test_query_is_killed_by_client_query_id(front: str, client: Client) -> None:
     assert error_info.value.code == 394
 
 
+@pytest.mark.slow
 def test_session_runs_one_query_at_a_time(front: str, client: Client) -> None:
     with ThreadPoolExecutor(1) as threads:
         future = threads.submit(

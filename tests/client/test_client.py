@@ -59,6 +59,7 @@ def test_lists_become_data_frames(spanhouse, trace_id):
     assert set(latency["service"]) == {"cart", "web"}
 
 
+@pytest.mark.slow
 def test_traces_are_read_from_several_pages(spanhouse, shop, monkeypatch):
     for _ in range(4):
         expect_trace(spanhouse, visit(shop), SHAPE)
@@ -70,6 +71,7 @@ def test_traces_are_read_from_several_pages(spanhouse, shop, monkeypatch):
     assert len({trace["trace_id"] for trace in all_}) == len(all_) == all_.meta["total"] >= 4
 
 
+@pytest.mark.slow
 def test_trace_is_a_tree(spanhouse, trace_id):
     trace = spanhouse.trace(trace_id)
 
@@ -81,6 +83,7 @@ def test_trace_is_a_tree(spanhouse, trace_id):
     ]
 
 
+@pytest.mark.slow
 def test_explain_names_the_cause(running):
     store_changed_traffic(running, "delay")
     spanhouse = Spanhouse(running.url, tenant="delay")

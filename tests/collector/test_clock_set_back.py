@@ -31,6 +31,7 @@ def insert(store, tmp_path):
     return insert_request
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_embedded", [True, False])
 @pytest.mark.parametrize("restarts", [False, True])
 async def test_map_gets_the_spans_that_arrive_afterwards(store, insert, monkeypatch, caplog, restarts, is_embedded):
@@ -51,6 +52,7 @@ async def test_map_gets_the_spans_that_arrive_afterwards(store, insert, monkeypa
     assert caplog.text.count("the clock was set back: the rollup of the service map") == 1
 
 
+@pytest.mark.slow
 async def test_spans_that_arrived_in_the_future_are_rolled_up_once(store):
     minute, rollup = minutes_ago(10) // 10**9, create_rollup(store)
     store.command(

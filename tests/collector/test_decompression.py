@@ -13,6 +13,7 @@ COMPRESS = {"gzip": gzip.compress, "zstd": zstd.compress}
 ENCODINGS = pytest.mark.parametrize("encoding", ["gzip", "zstd"])
 
 
+@pytest.mark.slow
 @ENCODINGS
 @given(parts=st.lists(st.binary(max_size=200), min_size=1, max_size=5))
 def test_body_may_have_several_compressed_parts(encoding, parts):
@@ -20,6 +21,7 @@ def test_body_may_have_several_compressed_parts(encoding, parts):
     assert decompress(body, encoding, 1000) == b"".join(parts)
 
 
+@pytest.mark.slow
 @ENCODINGS
 def test_limit_applies_after_decompression(encoding):
     content = random.Random(1).randbytes(9 * MIB)

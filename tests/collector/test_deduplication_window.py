@@ -53,6 +53,7 @@ def store_segments(window, directory, numbers):
         window.remove_stored(stored_segment)
 
 
+@pytest.mark.slow
 def test_segments_stored_since_the_first_attempt_are_counted_across_restarts(directory):
     window = open_window(directory)
     assert window.record_attempt(segment_number(directory, 5000)) == 0
@@ -88,6 +89,7 @@ def test_discarded_attempt_is_removed_from_the_file(directory):
     assert (directory.parent / "stored").read_text() == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("token", ["00000000000000000001-aaaaaaaa", "00000000000000009999-aaaaaaaa"])
 async def test_stored_segment_beyond_the_window_is_quarantined(start, store, data, caplog, token):
     original = write_segment(data, segment([request_body(), request_body()]), token)
@@ -101,6 +103,7 @@ async def test_stored_segment_beyond_the_window_is_quarantined(start, store, dat
     assert json.loads(path.with_suffix(".json").read_text())["kind"] == "partial"
 
 
+@pytest.mark.slow
 async def test_segment_beyond_the_window_that_was_never_stored_is_stored(start, data):
     token = "00000000000000000001-aaaaaaaa"
     write_segment(data, segment([request_body(), request_body()]), token)

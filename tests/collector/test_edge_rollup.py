@@ -32,7 +32,7 @@ from tests.support.spans import (
     span,
 )
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 @pytest.fixture
@@ -47,7 +47,6 @@ def insert(store, tmp_path):
     return insert_segment
 
 
-@pytest.mark.slow
 async def test_edges_equal_those_of_one_query(store, insert):
     rnd = random.Random(3)
     rollup = create_rollup(store)
@@ -60,7 +59,6 @@ async def test_edges_equal_those_of_one_query(store, insert):
     await assert_complete(store, "steps")
 
 
-@pytest.mark.slow
 async def test_minute_is_computed_again_only_after_new_spans(store, insert):
     rollup = create_rollup(store)
     await rollup.step()
@@ -79,7 +77,6 @@ async def test_minute_is_computed_again_only_after_new_spans(store, insert):
     await assert_complete(store, "once")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("order", "use_views"), combinations([1, -1], [(False, False), (False, True), (True, False)]), ids=str
 )
@@ -99,7 +96,6 @@ async def test_link_to_another_trace_changes_its_minute(store, insert, order, us
     assert [(edge["client"], edge["server"]) for edge in edges_with_calls(store, tenant)] == [("web", "mail")]
 
 
-@pytest.mark.slow
 async def test_other_calls_of_a_long_trace_are_not_computed_again(store, insert):
     rollup, start = create_rollup(store), minutes_ago(10)
     root = span(kind=SERVER, start=start)
@@ -109,7 +105,6 @@ async def test_other_calls_of_a_long_trace_are_not_computed_again(store, insert)
     assert await roll_up(rollup, "long") == [start // SECOND + 60]
 
 
-@pytest.mark.slow
 async def test_search_waits_while_many_spans_arrive_and_no_minute_is_due(store, insert, monkeypatch):
     monkeypatch.setattr("spanhouse_collector.edges.rollup._MANY_SPANS", 1)
     start = minutes_ago(10)
@@ -131,7 +126,6 @@ async def test_current_minute_is_not_computed(store, insert):
     assert store.rows(MINUTE_ROWS, {"tenant": "current"}) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("age", [6, 40])
 async def test_internal_parent_may_arrive_after_its_child(store, insert, age):
     tenant = f"late-{age}"
@@ -145,7 +139,6 @@ async def test_internal_parent_may_arrive_after_its_child(store, insert, age):
     assert (edge["client"], edge["server"], edge["connection"], edge["found"]) == ("web", "stock", "rpc", 1)
 
 
-@pytest.mark.slow
 async def test_internal_parent_may_arrive_while_the_collector_is_stopped(store, insert):
     start = minutes_ago(50)
     parent, child = internal_parent_and_child(start)
@@ -193,7 +186,6 @@ class ProcessKilled(StoreUnavailable):
     pass
 
 
-@pytest.mark.slow
 async def test_interrupted_steps_lose_and_repeat_nothing(store, insert, monkeypatch):
     rnd = random.Random(8)
     spans = [sent for _ in range(8) for sent in call_graph(rnd, minutes=2, skew=1)]

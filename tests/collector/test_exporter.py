@@ -42,6 +42,7 @@ async def test_segment_that_cannot_be_removed_is_stored_once(start, monkeypatch)
         assert (running.count_new_spans(), current_error(running)) == (2, None)
 
 
+@pytest.mark.slow
 async def test_unexpected_exception_is_logged_and_the_segment_retried(start, monkeypatch, caplog):
     async with start(segment_age=0.05) as running:
         with monkeypatch.context() as patch:
@@ -53,6 +54,7 @@ async def test_unexpected_exception_is_logged_and_the_segment_retried(start, mon
         assert (running.count_new_spans(), current_error(running)) == (1, None)
 
 
+@pytest.mark.slow
 async def test_refused_request_is_truncated_before_export(start, data, monkeypatch):
     async with start(segment_age=3600) as running:
         await running.export(request_body("accepted"))
@@ -65,6 +67,7 @@ async def test_refused_request_is_truncated_before_export(start, data, monkeypat
     assert list((data.log / "traces").iterdir()) == []
 
 
+@pytest.mark.slow
 async def test_impossible_duration_counts_as_thirty_days(start, store):
     tenant = secrets.token_hex(8)
     spans = [span(start=begin, duration=time.time_ns()) for begin in (0, 0, 1)]

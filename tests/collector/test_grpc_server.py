@@ -17,14 +17,13 @@ from spanhouse_collector.signals import TRACES
 from tests.collector.conftest import EXPORT
 from tests.support.spans import request, span
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 BODY = request({"web": [span("one")]}).SerializeToString()
 SERVING = health_pb2.HealthCheckResponse.SERVING
 NOT_SERVING = health_pb2.HealthCheckResponse.NOT_SERVING
 
 
-@pytest.mark.slow
 async def test_health_service_reports_not_serving_while_draining(start):
     async with start() as running:
         health = health_pb2_grpc.HealthStub(running.channel)
@@ -68,7 +67,6 @@ async def test_connection_is_closed_at_its_maximum_age(start):
         assert await running.export(BODY) == b""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("encoding", "status"), [(b"gzip", b"0"), (b"deflate", b"0"), (b"zstd", b"13"), (b"snappy", b"13")]
 )

@@ -16,7 +16,7 @@ from tests.collector.own_metrics import GaugeReader
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.spans import SECOND, SERVER, segment, span
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 @pytest.fixture

@@ -67,6 +67,7 @@ def count_structure(value):
     return tuple(map(sum, zip(own, *map(count_structure, value.values() if is_object else value), strict=True)))
 
 
+@pytest.mark.slow
 @given(DOCUMENTS, st.sampled_from([1, 2, 3, 5, 1 << 20]))
 def test_counts_are_those_of_the_parsed_document_wherever_a_chunk_ends(document, chunk_size):
     limit, (objects, attributes, commas) = DensityLimit(0), count_structure(document)

@@ -98,6 +98,7 @@ async def test_all_protocols_store_the_valid_records_once(start, store, tenant, 
     assert_stored_once(store, tenant, 4)
 
 
+@pytest.mark.slow
 async def test_logs_get_the_service_name_of_their_spans(start, store, tenant):
     spans = request({"web": [span()]})
     spans.resource_spans[0].resource.attributes.add(key="service.namespace").value.string_value = "shop"
@@ -112,6 +113,7 @@ async def test_logs_get_the_service_name_of_their_spans(start, store, tenant):
     assert read(store, tenant, "body, service") == [("bank", "bank/web"), ("early", "web"), ("shop", "web")]
 
 
+@pytest.mark.slow
 async def test_equal_requests_without_a_time_are_no_repetitions(start, store, tenant, either_way):
     failure = record("backup failed")
     failure.time_unix_nano = failure.observed_time_unix_nano = 0
@@ -122,6 +124,7 @@ async def test_equal_requests_without_a_time_are_no_repetitions(start, store, te
     assert read(store, tenant, "body, service") == [("backup failed", "web")] * 3
 
 
+@pytest.mark.slow
 async def test_spans_are_accepted_while_logs_are_at_their_quota(start, store, tenant, monkeypatch):
     quota = 100_000
     async with start(log_quota=quota) as running:
@@ -137,6 +140,7 @@ async def test_spans_are_accepted_while_logs_are_at_their_quota(start, store, te
     assert_stored_once(store, tenant, 5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rate", [Rate(records=1), Rate(bytes=50)], ids=["records", "bytes"])
 async def test_logs_beyond_their_rate_leave_the_spans_of_the_tenant_alone(start, rate):
     async with start(tenant_rates={"*": rate}) as running:
@@ -176,6 +180,7 @@ async def test_interrupted_insert_of_blocks_is_completed(start, store, data, ten
     assert read(store, tenant, "DISTINCT scope::String, key", "attribute_keys") == [("log", "tags")]
 
 
+@pytest.mark.slow
 async def test_partly_stored_block_is_quarantined_without_the_module(start, store, data, tenant, monkeypatch):
     require_native()
     content = logs_segment([logs_request({"web": [record(), record(at=time.time_ns() - 3 * DAY)]})], tenant=tenant)
@@ -186,6 +191,7 @@ async def test_partly_stored_block_is_quarantined_without_the_module(start, stor
     assert read(store, tenant, "count()") == [(1,)]
 
 
+@pytest.mark.slow
 async def test_refused_request_is_quarantined_and_the_others_count_once(start, store, data, tenant, either_way):
     texts = ("stored", "refused")
     content = b"".join(logs_segment([logs_request({"web": [record(text)]})], tenant=tenant) for text in texts)

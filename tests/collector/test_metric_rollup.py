@@ -282,6 +282,7 @@ async def test_clock_that_is_behind_removes_no_summaries_whose_points_have_expir
     assert caplog.text.count("the clock was set back") == 1
 
 
+@pytest.mark.slow
 async def test_current_hour_is_not_rolled_up(store, insert):
     now = int(time.time() - START) * 1000
     insert(store, [Point("gauge", now, 1.0), Point("gauge", now - 2 * HOUR * 1000, 1.0)])
@@ -322,11 +323,13 @@ async def test_windows_keep_expired_points_when_late_points_arrive(store, insert
     assert all(window_counts(store, "1d")[until] >= count for until, count in days.items())
 
 
+@pytest.mark.slow
 async def test_late_points_are_rolled_up_within_their_retention(store, insert):
     insert(store, [Point("gauge", -20 * DAY * 1000 + 1, 1.0)])
     assert await create_rollup(store).step() == 1 + 1
 
 
+@pytest.mark.slow
 async def test_point_less_than_a_millisecond_after_an_hour_belongs_to_it(store, tmp_path):
     path = tmp_path / "one.frames"
     point = gauge("gauge", number(1.0, at=START * SECOND + 999_999))
@@ -338,6 +341,7 @@ async def test_point_less_than_a_millisecond_after_an_hour_belongs_to_it(store, 
     assert window_counts(store, "1h") == {START: 1}
 
 
+@pytest.mark.slow
 async def test_rollup_continues_after_unexpected_exceptions(store, monkeypatch, caplog):
     fail_calls(monkeypatch, QueryPool, "rows", error=RuntimeError("unforeseen"))
     registry = CollectorRegistry()

@@ -57,6 +57,7 @@ async def cancel_during_fsync(running, fsync_started):
     await scrape_until(running, lambda samples: not samples["spanhouse_otlp_requests_running"])
 
 
+@pytest.mark.slow
 async def test_request_is_counted_although_its_client_disconnected(start, monkeypatch):
     original_fsync, fsync_started, may_finish = os.fsync, threading.Event(), threading.Event()
 
@@ -98,6 +99,7 @@ async def test_failed_request_of_a_disconnected_client_logs_no_traceback(start, 
     assert "never retrieved" not in caplog.text
 
 
+@pytest.mark.slow
 async def test_message_that_grpc_refuses_counts_as_too_large(start):
     too_large = 'spanhouse_otlp_requests_total{outcome="too_large",signal="traces",transport="grpc"}'
     async with start(max_body=1 << 20) as running:
@@ -107,6 +109,7 @@ async def test_message_that_grpc_refuses_counts_as_too_large(start):
         assert running.status["requests"] == {"too_large": 1}
 
 
+@pytest.mark.slow
 async def test_counters_start_at_zero(start):
     async with start() as running:
         samples = await scrape(running)
@@ -179,6 +182,7 @@ async def test_failed_syncs_are_counted_separately_from_failed_writes(start, mon
     assert samples["spanhouse_log_write_failures_total"] == 0
 
 
+@pytest.mark.slow
 async def test_edge_rollup_is_measured(start):
     async with start() as running:
         samples = await scrape_until(running, lambda samples: samples["spanhouse_edge_rollup_step_seconds_count"] >= 1)
@@ -188,6 +192,7 @@ async def test_edge_rollup_is_measured(start):
     assert samples["spanhouse_edge_minutes_waiting"] >= 0
 
 
+@pytest.mark.slow
 async def test_failed_edge_rollups_are_counted_and_increase_the_lag(start, monkeypatch):
     fail_calls(monkeypatch, EdgeRollup, "step", error=StoreUnavailable("down"))
     async with start() as running:

@@ -61,6 +61,7 @@ async def export(start):
         return running.status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("last_table", "has_module"), combinations(TABLES, [True, False]))
 async def test_interrupted_insert_of_blocks_is_completed(
     start, store, data, tmp_path, monkeypatch, last_table, has_module
@@ -75,6 +76,7 @@ async def test_interrupted_insert_of_blocks_is_completed(
     assert arrivals == [{"spans": 2, "call_spans": 2}]
 
 
+@pytest.mark.slow
 async def test_segment_for_the_module_is_stored_without_it(start, store, data, tmp_path, monkeypatch):
     content, tenant, reference = create_frames(store, tmp_path)
     write_segment(data, content)

@@ -43,6 +43,7 @@ def _put_hex(item, raw, upper):
             item[name] = value.hex().upper() if upper else value.hex()
 
 
+@pytest.mark.slow
 @given(st.lists(ATTRIBUTES, max_size=3), st.booleans())
 def test_json_converts_to_the_original_protobuf(batches, upper):
     spans = [
@@ -223,6 +224,7 @@ def test_many_attributes_without_values_are_refused_before_they_are_parsed():
         traces_from_json(body)
 
 
+@pytest.mark.slow
 def test_shortest_attributes_are_accepted():
     attributes = ",".join(['{"key":"a","value":{"intValue":1}}'] * 30_000)
     assert len(convert(request_with(f'"attributes":[{attributes}]'))[0].attributes) == 30_000

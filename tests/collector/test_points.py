@@ -130,6 +130,7 @@ def is_valid(metric, point, now):
             return point.zero_count + sum(counts) == point.count
 
 
+@pytest.mark.slow
 @given(requests())
 def test_rejected_points_are_counted_exactly(request):
     validity = [is_valid(metric, point, NOW) for metric, point in points_of(request)]
@@ -225,6 +226,7 @@ async def test_points_are_counted_separately_from_spans(start):
     assert status["spans"]["accepted"] == {}
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_points_are_equal_over_grpc_and_in_json(start):
     exemplar = Exemplar(time_unix_nano=NOW, as_double=0.5, trace_id=b"t" * 16, span_id=b"s" * 8)

@@ -96,6 +96,7 @@ async def test_large_requests_do_not_block_others(start):
         assert [(await task).status_code for task in large_requests] == [413, 413, 413, 200]
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_max_items_applies_to_json(start):
     document = {"resourceSpans": [{"scopeSpans": [{"spans": [{}, {}, {}]}]}]}
@@ -104,6 +105,7 @@ async def test_max_items_applies_to_json(start):
         assert (response.status_code, "more than 2 spans" in response.json()["message"]) == (413, True)
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_errors_have_no_traceback_that_keeps_the_body_in_memory(start, monkeypatch):
     errors = []
@@ -166,6 +168,7 @@ async def wait_for_reserved_bytes(running, size):
     await wait_until(lambda: running.collector._receiver.limiter.reserved_bytes == size)
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_unfinished_bodies_count_towards_the_memory_limit(start):
     async with start(pending_bytes=MIB) as running:
@@ -217,6 +220,7 @@ async def test_grpc_call_is_refused_before_its_message_arrives(start):
             call.cancel()
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_slow_body_gets_a_retryable_error(start, monkeypatch):
     monkeypatch.setattr(receiver, "_READ_TIMEOUT", 0.1)
@@ -229,6 +233,7 @@ async def test_slow_body_gets_a_retryable_error(start, monkeypatch):
         await client.disconnect()
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_disconnect_releases_memory_and_logs_no_error(start, caplog):
     async with start() as running:
@@ -240,6 +245,7 @@ async def test_disconnect_releases_memory_and_logs_no_error(start, caplog):
     assert [record for record in caplog.records if record.levelname == "ERROR"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_unexpected_exception_is_retryable_and_logged_once(start, monkeypatch, caplog):
     async with start() as running:

@@ -14,7 +14,7 @@ from tests.support.metrics import counter, gauge, histogram, metrics_request, me
 from tests.support.past_series import move_series_to_past
 from tests.support.spans import key_values
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 MAX_SERIES = 10
 
 
@@ -60,7 +60,6 @@ def count_points(store, sql, tenant="t"):
     return {row["metric"]: row["points"] for row in store.rows(sql, {"tenant": tenant})}
 
 
-@pytest.mark.slow
 async def test_only_new_series_of_a_full_metric_are_dropped(store, insert):
     limits = SeriesLimits(store, MAX_SERIES)
     insert(series=MAX_SERIES)
@@ -109,7 +108,6 @@ async def test_metric_accepts_new_series_after_others_have_ended(store, insert):
     assert count_points(store, REFUSED_POINTS) == {}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("days", "refused_points"), [(2, 0), (8, 2)])
 async def test_series_counts_as_existing_for_a_week(store, insert, days, refused_points):
     limits = SeriesLimits(store, MAX_SERIES)

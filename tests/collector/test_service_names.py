@@ -97,6 +97,7 @@ def test_names_beyond_the_limit_are_not_remembered(monkeypatch, caplog):
 
 
 # This test comes first of those with the store, which must have no claims yet.
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_service_from_before_the_upgrade_keeps_its_name(start, store, tenant, tmp_path):
     (tmp_path / "old").write_bytes(segment([export("retail")], tenant=tenant))
@@ -124,6 +125,7 @@ async def test_names_survive_a_restart_and_metrics_keep_theirs(start, store, ten
     assert stored_services(store, tenant, "metric_series") == ["billing"]
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 @pytest.mark.parametrize(
     ("mode", "services"), [("always", ["retail/billing", "wholesale/billing"]), ("never", ["billing", "billing"])]
@@ -149,6 +151,7 @@ async def test_collectors_agree_on_the_earlier_claim(store, tenant, monkeypatch)
     assert [claims.claim(tenant, "billing", "retail") for claims in (early, late)] == ["wholesale"] * 2
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 @pytest.mark.not_on_cluster(reason="a replicated table cannot be detached like this")
 async def test_names_are_decided_without_the_table_and_saved_when_it_returns(start, store, tenant):

@@ -68,6 +68,7 @@ def service(open_shared_store, tmp_path):
         yield LimitedService(store, client, tmp_path)
 
 
+@pytest.mark.slow
 async def test_five_times_the_limit_leaves_the_newest_data_and_all_rollups(service, caplog):
     caplog.set_level("INFO")
     job, now = service.start(LIMIT), minutes_ago(0)
@@ -94,6 +95,7 @@ async def test_five_times_the_limit_leaves_the_newest_data_and_all_rollups(servi
     assert not job.is_due()
 
 
+@pytest.mark.slow
 async def test_spans_stay_until_the_rollup_has_processed_them(service, monkeypatch, caplog):
     async def fail(*_):
         raise StoreUnavailable("no rollup")
@@ -117,6 +119,7 @@ async def test_spans_stay_until_the_rollup_has_processed_them(service, monkeypat
     assert service.metric("excess_bytes") > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("can_copy", [True, False])
 async def test_important_traces_are_copied_first_but_cannot_block_a_deletion(service, can_copy):
     job, start = service.start(50_000), minutes_ago(30)
@@ -131,6 +134,7 @@ async def test_important_traces_are_copied_first_but_cannot_block_a_deletion(ser
     assert service.response(f"/api/v1/traces/{slowest.trace_id.hex()}").status_code == (200 if can_copy else 404)
 
 
+@pytest.mark.slow
 async def test_spans_keep_a_share_if_other_data_exceeds_the_limit(service, caplog):
     service.store.command(
         "INSERT INTO metric_numbers (tenant, ts, value) SELECT 'a', now(), rand64() FROM numbers(400000)"
@@ -146,6 +150,7 @@ async def test_spans_keep_a_share_if_other_data_exceeds_the_limit(service, caplo
     assert service.metric("excess_bytes") > 0
 
 
+@pytest.mark.slow
 async def test_next_process_finishes_a_deletion_and_keeps_its_edges(service, tmp_path):
     store, cutoff = service.store, minutes_ago(20)
     deleted, split = service.send(cutoff - 2 * SECOND, cutoff - SECOND, size=0)
@@ -171,6 +176,7 @@ async def test_next_process_finishes_a_deletion_and_keeps_its_edges(service, tmp
     assert store.rows(TABLE_SETTINGS) == settings
 
 
+@pytest.mark.slow
 async def test_late_calls_count_if_the_limit_leaves_only_minutes(service):
     rollup, start = create_rollup(service.store), minutes_ago(3)
     service.store.size_cutoff = (start - MINUTE) // SECOND
@@ -191,6 +197,7 @@ async def test_whole_days_are_deleted_without_space_for_a_rewrite(service, monke
     assert service.times() == service.times("logs") == [midnight]
 
 
+@pytest.mark.slow
 def test_limited_tables_have_a_partition_for_each_day(service):
     rows = service.store.rows("SELECT name FROM system.tables WHERE match(partition_key, '^(day$|toDate[(])')")
     assert set(LIMITED_TABLES) <= {row["name"] for row in rows if not row["name"].startswith("important_")}

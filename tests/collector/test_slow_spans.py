@@ -51,6 +51,7 @@ async def test_exception_makes_a_span_with_the_error(exporter):
     assert [event.name for event in span.events] == ["exception"]
 
 
+@pytest.mark.slow
 async def test_repeated_failures_make_one_span(start, exporter, monkeypatch):
     async def fail(_):
         raise StoreUnavailable("down")

@@ -31,6 +31,7 @@ def test_max_items_is_exact():
         validate_traces(body, 999)
 
 
+@pytest.mark.slow
 def test_each_span_may_have_its_own_resource():
     message = request({f"service-{number}": [span()] for number in range(1000)})
     for resource_spans in message.resource_spans:
@@ -60,6 +61,7 @@ def test_parts_have_the_content_of_the_request(size):
     assert len(parts) >= 1600 // size
 
 
+@pytest.mark.slow
 def test_splitting_small_resources_needs_little_memory():
     body = nested_fields(1, content=b"\x1a\x0c" + b"u" * 12) * 50_000
     tracemalloc.start()

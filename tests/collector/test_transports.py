@@ -15,7 +15,7 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from tests.collector.traces import request_body
 from tests.support.spans import request, span
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 BODY = request({"web": [span("one"), span("two")]}).SerializeToString()
 PARTLY_VALID_BODY = request({"web": [span("valid"), span("invalid", trace_id=b"short")]}).SerializeToString()
@@ -23,7 +23,6 @@ JSON_EXAMPLE = (Path(__file__).parent / "data" / "trace.json").read_bytes()
 MIB = 1 << 20
 
 
-@pytest.mark.slow
 async def test_all_protocols_and_encodings_are_stored(start):
     async with start() as running:
         responses = [
@@ -88,7 +87,6 @@ async def test_repeated_request_is_acknowledged_and_stored_once_per_tenant(start
         await running.wait_for_spans(4)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "headers", "status", "message"),
     [
@@ -139,7 +137,6 @@ async def test_error_for_unknown_path_lists_the_endpoints(start, method, path, s
         assert "POST /v1/traces, /v1/metrics, /v1/logs, /api/v2/spans" in response.json()["message"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "gzip", "code"),
     [

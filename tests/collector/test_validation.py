@@ -19,6 +19,7 @@ DAY = 86_400 * 10**9
 SPAN_IDS = st.sampled_from([b"s" * 8, bytes(8), b"", b"s" * 7, b"s" * 16])
 
 
+@pytest.mark.slow
 @given(st.lists(st.lists(st.tuples(TRACE_IDS, SPAN_IDS), max_size=5), max_size=4))
 def test_spans_with_invalid_ids_are_counted_exactly(batches):
     spans = {f"s{index}": [span(trace_id=t, span_id=s) for t, s in batch] for index, batch in enumerate(batches)}

@@ -17,6 +17,7 @@ def run(*command, **environment):
     return subprocess.run(command, env={**os.environ, **environment}, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.slow
 def test_missing_endpoint_is_reported_with_a_hint(sink):
     with socket.socket() as closed_socket:
         closed_socket.bind(("127.0.0.1", 0))  # bound, but nobody listens
@@ -28,6 +29,7 @@ def test_missing_endpoint_is_reported_with_a_hint(sink):
     assert sink.spans == []
 
 
+@pytest.mark.slow
 def test_url_without_port_is_rejected():
     result = run(*MODULE, "--otlp-http-url", "localhost:4318")
 
@@ -35,6 +37,7 @@ def test_url_without_port_is_rejected():
     assert "'localhost:4318' is not an OTLP endpoint, expected a URL such as http://127.0.0.1:4317" in result.stderr
 
 
+@pytest.mark.slow
 def test_missing_extra_is_reported_with_a_hint(tmp_path):
     for package in (click, spanhouse_demo):
         source = Path(str(package.__file__)).parent
@@ -47,6 +50,7 @@ def test_missing_extra_is_reported_with_a_hint(tmp_path):
     assert "flask" in result.stderr
 
 
+@pytest.mark.slow
 def test_help_names_the_options():
     result = run(*MODULE, "--help")
 

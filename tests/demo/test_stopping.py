@@ -11,6 +11,8 @@ from tests.demo.otlp_sink import otlp_sink
 from tests.demo.shop_process import is_alive, shop
 from tests.support.polling import eventually
 
+pytestmark = pytest.mark.slow
+
 OPEN = "The shop is open"
 
 
@@ -24,7 +26,6 @@ def await_traffic(process, sink):
     return services
 
 
-@pytest.mark.slow
 def test_ctrl_c_stops_the_shop_in_time_without_losing_spans(tmp_path, sink):
     with shop(tmp_path, sink, "--rate", "20") as process:
         services = await_traffic(process, sink)
@@ -39,7 +40,6 @@ def test_ctrl_c_stops_the_shop_in_time_without_losing_spans(tmp_path, sink):
             assert [edge.client, "->", edge.server, edge.connection, str(count)] in lines, process.output
 
 
-@pytest.mark.slow
 def test_hanging_service_does_not_prevent_the_stop(tmp_path, sink):
     with shop(tmp_path, sink) as process:
         services = await_traffic(process, sink)
@@ -61,7 +61,6 @@ def test_services_end_when_the_supervisor_is_killed(tmp_path, sink):
         assert list(process.scratch.iterdir()) == []
 
 
-@pytest.mark.slow
 def test_crashed_service_ends_the_shop(tmp_path, sink):
     with shop(tmp_path, sink) as process:
         services = await_traffic(process, sink)

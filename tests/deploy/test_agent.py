@@ -28,6 +28,7 @@ def unit_command():
     return shlex.split(line.removeprefix("ExecStart="))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", [OLDEST_VERSION, NEWEST_VERSION])
 def test_overlay_matches_the_schemas(version):
     manifests = load_manifests(OVERLAY)
@@ -36,6 +37,7 @@ def test_overlay_matches_the_schemas(version):
         kubernetes_validate.validate(manifest, version, strict=True)
 
 
+@pytest.mark.slow
 def test_options_of_the_overlay_exist_and_match_its_volumes_and_the_collector(pod, caplog):
     (config_map,) = yaml.safe_load((OVERLAY / "kustomization.yaml").read_text())["configMapGenerator"]
     (container,) = pod["containers"]
@@ -63,6 +65,7 @@ def test_flags_of_the_unit_exist(tmp_path, capsys):
     assert f"no agent uses {tmp_path}" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(find_program("systemd-analyze") is None, reason="systemd is not installed")
 def test_systemd_accepts_the_unit(tmp_path):
     # The program must exist.

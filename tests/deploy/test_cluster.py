@@ -21,6 +21,8 @@ from tests.deploy.manifests import (
 )
 from tests.support.command import invoke_command
 
+pytestmark = pytest.mark.slow
+
 README = (DEPLOY / "README.md").read_text()
 SHARDS = ["clickhouse-01", "clickhouse-02"]
 SERVER, USERS, KEEPER = (

@@ -2,11 +2,14 @@ import importlib.metadata
 import subprocess
 import sys
 
+import pytest
+
 from tests.deploy.conftest import DEPLOY, ROOT
 
 COMPOSE = f"{DEPLOY}/compose.yaml"
 
 
+@pytest.mark.slow
 def test_file_matches_the_compose_specification():
     command = [sys.executable, "-m", "check_jsonschema", "--builtin-schema", "vendor.compose-spec", COMPOSE]
     result = subprocess.run(command, capture_output=True, text=True)

@@ -14,6 +14,8 @@ from tests.deploy.manifests import (
     workloads,
 )
 
+pytestmark = pytest.mark.slow
+
 EXTERNAL_SECRETS = {"spanhouse-store"}  # created by the operator
 
 

@@ -26,6 +26,7 @@ DEFAULT_TABLES = [
 ]
 
 
+@pytest.mark.slow
 def test_each_system_log_is_removed_or_expires(tmp_path):
     (tmp_path / "config.d").mkdir()
     shutil.copy(LOGGING, tmp_path / "config.d")
@@ -51,6 +52,7 @@ def test_compose_mounts_the_file_and_limits_the_output_of_all_services(compose):
     assert all("max-size" in service["logging"]["options"] for service in compose["services"].values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("directory", [SINGLE_NODE, CLUSTER], ids=["single-node", "cluster"])
 def test_overlay_mounts_the_file_in_each_server(directory):
     manifests = build_manifests(directory)

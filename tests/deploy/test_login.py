@@ -33,6 +33,7 @@ def test_env_file_is_private_and_is_not_overwritten(tmp_path):
     assert (tmp_path / "deploy/.env").stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES)
 def test_only_new_installations_require_a_login(service, tmp_path):
     access = write_env_file(tmp_path)["SPANHOUSE_ACCESS"]

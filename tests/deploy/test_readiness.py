@@ -13,6 +13,8 @@ from tests.deploy.engine import query, running_engine
 from tests.deploy.manifests import CLUSTER
 from tests.support.ports import free_port
 
+pytestmark = pytest.mark.slow
+
 HOUR, READY = 3600, "ready"
 FETCHING = "the server is still fetching data"
 

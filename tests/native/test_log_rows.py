@@ -32,6 +32,8 @@ from tests.support.effort import IS_FUZZING, examples
 from tests.support.logs import logs_request, logs_segment, record
 from tests.support.spans import SECOND, key_values
 
+pytestmark = pytest.mark.slow
+
 spanhouse_native = pytest.importorskip("spanhouse_native")
 
 DAY = 86_400 * SECOND

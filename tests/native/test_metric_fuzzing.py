@@ -89,6 +89,7 @@ def test_check_leaves_points_with_invalid_times_to_python(arrival, is_valid):
     assert (METRICS.validate_natively(body, arrival) is not None) == is_valid
 
 
+@pytest.mark.slow
 def test_rows_are_those_of_the_request_that_protobuf_reads():
     """Requests with attributes are not compared, because values are hashed as they were sent."""
     comparisons = 0
@@ -128,6 +129,7 @@ def test_unusual_encodings_have_the_rows_of_usual_ones(data):
     assert convert(body) == convert(canonicalize_request(METRICS, body))
 
 
+@pytest.mark.slow
 def test_damaged_segments_are_refused_or_converted():
     frames = [encode_frame("tenant", NOW, body) for body in create_seeds(has_attributes=True)]
     converted = 0

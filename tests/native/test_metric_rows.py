@@ -18,6 +18,8 @@ from tests.support.effort import IS_RELEASE
 from tests.support.metrics import counter, gauge, metrics_request, metrics_segment, number
 from tests.support.spans import MILLISECOND, SECOND
 
+pytestmark = pytest.mark.slow
+
 HOUR = 3600 * SECOND
 NOW = clock.NOW // HOUR * HOUR
 ROWS = {
@@ -93,7 +95,6 @@ def test_full_metrics_refuse_only_new_series(embedded, tmp_path):
     assert embedded.rows(sql, {"tenant": tenants[0]}) == [{"inserter": embedded.inserter, "points": 14}]
 
 
-@pytest.mark.slow
 def test_retries_after_a_failure_before_each_table_store_all_rows_once(embedded, tmp_path, monkeypatch):
     tenant, _ = create_tenants()
     path = tmp_path / tenant
@@ -181,7 +182,6 @@ resources = merged(
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=30 if IS_RELEASE else 6, deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.lists(resources, min_size=1, max_size=3))
 def test_generated_requests(embedded, tmp_path, resource_metrics):

@@ -14,6 +14,7 @@ SHARDS = 5
 SHARD = f"jumpConsistentHash(cityHash64(trace_id), {SHARDS})"
 
 
+@pytest.mark.slow
 def test_shards_have_whole_traces_and_together_all_rows(embedded, tmp_path):
     requests, now = Scenario("shop", "gateway").requests(cycle=500, spans=500), time.time_ns()
     whole, sharded = (

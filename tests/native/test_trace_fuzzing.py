@@ -39,6 +39,7 @@ def is_parsed(body):
     return True
 
 
+@pytest.mark.slow
 def test_check_accepts_only_what_protobuf_accepts_and_counts_alike():
     outcomes = Counter()
     for number, body in enumerate(mutations(PROTOBUF_SEEDS)):
@@ -52,6 +53,7 @@ def test_check_accepts_only_what_protobuf_accepts_and_counts_alike():
     assert outcomes[True, True] > 20 * outcomes[False, True]
 
 
+@pytest.mark.slow
 def test_rows_are_those_of_the_request_that_protobuf_reads():
     comparisons = 0
     for body in mutations([without_nested_values(SEEDS[0])]):
@@ -94,6 +96,7 @@ def values_of(message):
                 yield from values_of(child)
 
 
+@pytest.mark.slow
 def test_damaged_segments_are_refused_or_converted():
     frames = [encode_frame("tenant", START, body) for body in PROTOBUF_SEEDS]
     converted = 0

@@ -15,6 +15,8 @@ from tests.collector.fuzz.bodies import PROTOBUF_SEEDS
 from tests.native.trace_tables import assert_both_ways_store_the_same
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 HOUR = 3600 * SECOND
 DAY = 24 * HOUR
 LIMIT = 65_536

@@ -6,6 +6,8 @@ from benchmarks.load.requests import Scenario
 from benchmarks.workloads import WORKLOADS
 from tests.native.trace_tables import assert_both_ways_store_the_same
 
+pytestmark = pytest.mark.slow
+
 SPANS = 1000
 
 

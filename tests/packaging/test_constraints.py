@@ -58,6 +58,7 @@ def direct_dependencies():
     return {name: [Requirement(entry) for entry in table if isinstance(entry, str)] for name, table in tables.items()}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", FILES)
 def test_files_contain_no_registry(file):
     text = (ROOT / file).read_text()
@@ -76,6 +77,7 @@ def test_versions_are_exact_with_sha256_hashes(file):
     assert invalid_pins == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("python", SUPPORTED)
 def test_direct_dependencies_are_pinned_in_their_range(python):
     available = {file: pinned_versions(file, python) for file in FILES}
@@ -89,6 +91,7 @@ def test_direct_dependencies_are_pinned_in_their_range(python):
     assert errors == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("python", SUPPORTED)
 @pytest.mark.parametrize("file", [AGENT, SERVER, CLUSTER, BUILD, DEMO])
 def test_shipped_versions_are_tested_versions(file, python):
@@ -112,6 +115,7 @@ def test_crates_are_documented():
     assert re.findall(r"^\| `([^`]+)` \|", section, re.MULTILINE) == sorted(crates)
 
 
+@pytest.mark.slow
 def test_direct_dependencies_are_documented_with_their_range():
     rows = re.findall(r"^\| `([^`]+)` \| `([^`]+)` \|", (ROOT / "docs/dependencies.md").read_text(), re.MULTILINE)
     documentation = {(canonicalize_name(name), str(Requirement(f"x{versions}").specifier)) for name, versions in rows}

@@ -67,6 +67,7 @@ def test_links_lead_to_existing_files_and_headings(page):
     assert [link for link in links(page) if not exists(link, page)] == []
 
 
+@pytest.mark.slow
 def test_references_in_all_files_lead_to_existing_files_and_headings():
     references = [
         (str(path.relative_to(ROOT)), reference)
@@ -79,12 +80,14 @@ def test_references_in_all_files_lead_to_existing_files_and_headings():
     assert [(path, reference) for path, reference in references if not exists(reference)] == []
 
 
+@pytest.mark.slow
 def test_index_lists_every_page():
     index, decisions = DOCS / "README.md", set(DOCS.glob("adr/*.md"))
     assert set(DOCS.rglob("*.md")) - decisions - linked_files(index) == {index}
     assert decisions <= linked_files(DOCS / "internals/architecture.md")
 
 
+@pytest.mark.slow
 def test_every_image_is_shown():
     assert set(DOCS.glob("images/*")).difference(*map(linked_files, PAGES)) == set()
 

@@ -56,6 +56,7 @@ def programs(tmp_path):
     return directory
 
 
+@pytest.mark.slow
 def test_newest_working_python_is_selected(checkout, programs):
     write_script(programs / "python3.13", "echo 'command not found' >&2; exit 127")
     write_script(programs / "python3.12", f'exec {sys.executable} "$@"')
@@ -63,6 +64,7 @@ def test_newest_working_python_is_selected(checkout, programs):
     assert make(checkout, "--file=choice.mk", "choice", path=f"{programs}").stdout == "python3.12\n"
 
 
+@pytest.mark.slow
 def test_python3_is_used_without_versioned_names(checkout, programs):
     write_script(programs / "python3", f'exec {sys.executable} "$@"')
     assert make(checkout, "--file=choice.mk", "choice", path=f"{programs}").stdout == "python3\n"
@@ -113,6 +115,7 @@ def make_with_crate(checkout, programs):
     return run
 
 
+@pytest.mark.slow
 def test_missing_cargo_is_reported_in_one_line(make_with_crate):
     result, calls = make_with_crate("install")
     assert result.returncode == 0
@@ -122,6 +125,7 @@ def test_missing_cargo_is_reported_in_one_line(make_with_crate):
     assert make_with_crate("install", "NATIVE_BUILD=required")[0].returncode != 0
 
 
+@pytest.mark.slow
 def test_native_module_is_built_when_cargo_appears_and_after_changes(make_with_crate, checkout, programs):
     make_with_crate("install")
     write_script(programs / "cargo", "exit 0")
@@ -136,6 +140,7 @@ def test_native_module_is_built_when_cargo_appears_and_after_changes(make_with_c
     assert "--editable" not in calls
 
 
+@pytest.mark.slow
 def test_removed_native_module_is_installed_again(make_with_crate, checkout, programs):
     write_script(programs / "cargo", "exit 0")
     make_with_crate("install")
@@ -143,6 +148,7 @@ def test_removed_native_module_is_installed_again(make_with_crate, checkout, pro
     assert "--reinstall .venv/native/" in make_with_crate("install")[1]
 
 
+@pytest.mark.slow
 def test_failed_native_build_stops_the_installation_only_if_it_is_required(make_with_crate, programs):
     write_script(programs / "cargo", '[ "$1" = --version ] || { echo "linker not found" >&2; exit 1; }')
     result, calls = make_with_crate("install")
@@ -182,6 +188,7 @@ def test_bench_and_its_aliases_run_their_module(arguments, command):
     assert plan_benchmark(*arguments.split()).stdout.endswith(f" -m benchmarks.{command} --flag\n")
 
 
+@pytest.mark.slow
 def test_unknown_benchmark_lists_names_that_exist():
     names = re.search(r"one of: (.+)\.  ", plan_benchmark("bench", "NAME=other").stderr)[1].split()
     for name in names:

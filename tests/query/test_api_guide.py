@@ -27,6 +27,7 @@ FILTERS, TRACE_FILTERS, LOG_FILTERS = (
 )
 
 
+@pytest.mark.slow
 def test_every_path_and_parameter_is_documented(service):
     paths = service.get("/openapi.json")["paths"]
     parameters = {
@@ -42,6 +43,7 @@ def test_every_path_and_parameter_is_documented(service):
     assert undocumented == []
 
 
+@pytest.mark.slow
 def test_every_type_of_error_is_documented():
     sources = "".join(path.read_text("utf-8") for path in DOCS.parent.glob("*/spanhouse_*/**/*.py"))
     types = set(re.findall(r'Problem\(\s*\d+,\s*"([a-z-]+)"', sources)) - {"malformed"}  # only over gRPC
@@ -49,6 +51,7 @@ def test_every_type_of_error_is_documented():
     assert set(re.findall("`(.*?)`", "".join(row.split("|")[2] for row in table.strip().splitlines()))) == types
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", EXAMPLES)
 def test_documented_example_is_valid(service, command):
     # Examples may name a trace, service or edge that does not exist here.

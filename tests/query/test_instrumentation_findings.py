@@ -170,6 +170,7 @@ def types(answer):
     return [finding["type"] for finding in answer["findings"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("scenario", "expected"), FAULTS.values(), ids=FAULTS)
 def test_fault_has_one_finding(examine, service, tenant, scenario, expected):
     (finding,) = examine(scenario)["findings"]
@@ -179,6 +180,7 @@ def test_fault_has_one_finding(examine, service, tenant, scenario, expected):
     assert (finding["example_span"] or finding["service"]) in example
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scenario", HARMLESS.values(), ids=HARMLESS)
 def test_harmless_traces_have_no_finding(examine, scenario):
     answer = examine(scenario)
@@ -187,6 +189,7 @@ def test_harmless_traces_have_no_finding(examine, scenario):
     assert (answer["findings"], answer["unsettled_traces"]) == ([], 0)
 
 
+@pytest.mark.slow
 def test_spans_from_views_have_findings(examine):
     answer = examine(lambda t: (new_trace(t), orphan(t)), use_views=True)
 
@@ -194,6 +197,7 @@ def test_spans_from_views_have_findings(examine):
     assert examine(limit=1)["meta"] == {"total": 2, "truncated": True}
 
 
+@pytest.mark.slow
 def test_spans_in_flight_are_not_missing(examine):
     now = (current_time() - START) // MILLISECOND
 
@@ -206,6 +210,7 @@ def test_spans_in_flight_are_not_missing(examine):
     assert (answer["findings"], answer["unsettled_traces"]) == ([], 6)
 
 
+@pytest.mark.slow
 def test_parent_outside_of_the_range_is_not_missing(examine):
     def workflow(t):
         root = t.add("web", SERVER, at=-900_000, ms=1_000_000)

@@ -3,9 +3,12 @@
 import ast
 from pathlib import Path
 
+import pytest
 import spanhouse_alerting
 import spanhouse_monitors
 from spanhouse_query import interface
+
+pytestmark = pytest.mark.slow
 
 
 def imports_in(package):

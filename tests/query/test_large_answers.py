@@ -8,6 +8,8 @@ from tests.support.loop_work import calls_per_callback
 from tests.support.metrics import gauge, number
 from tests.support.spans import request, span
 
+pytestmark = pytest.mark.slow
+
 ITEMS = 3000
 LONG, WIDE = "1a" * 16, "2b" * 16
 

@@ -94,6 +94,7 @@ def test_service_says_that_sampled_calls_are_estimates(call, service, tenant, st
     assert "are estimates" in text
 
 
+@pytest.mark.slow
 def test_expiry_is_noted_once(call, service, tenant, start):
     service.feed([request({"web": [span(start=start, error=True)]})], tenant=tenant)
 

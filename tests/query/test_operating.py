@@ -17,6 +17,8 @@ from starlette.testclient import TestClient
 from tests.query.service import Service
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 INGEST = {"traces": {"accepted_spans": 3}}
 
 # For tests whose result does not depend on the engine.
@@ -203,7 +205,6 @@ def test_request_continues_trace_of_the_client(observed_service, exporter):
 NAMES = ["it's", 'a "b"', "back\\slash", "\\N", "tab\tnew\nline", "é😀", "{x:String}", "%s", "\x00nul\x00"]
 
 
-@pytest.mark.slow
 def test_service_name_may_have_any_characters(observed_service):
     observed_service.feed([request({name: [span(kind=SERVER)] for name in NAMES})], tenant="default")
 
@@ -213,7 +214,6 @@ def test_service_name_may_have_any_characters(observed_service):
         assert [series["n"] for series in observed_service.get("/api/v1/latency", {"service": name})["series"]] == [1]
 
 
-@pytest.mark.slow
 def test_ids_with_any_bytes_may_exceed_the_length_of_a_parameter(observed_service):
     start = time.time_ns() - 60 * SECOND
     trace_ids = [bytes([number % 256]) * 13 + (number + 1).to_bytes(3, "little") for number in range(1_200)]

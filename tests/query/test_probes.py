@@ -9,6 +9,8 @@ from spanhouse_storage import QueryLimits, StoreError
 
 from tests.support.polling import MAX_SECONDS
 
+pytestmark = pytest.mark.slow
+
 SLOW_SQL = "SELECT sum(sipHash64(number)) AS s FROM numbers(1000000000000)"
 RUNNING_SQL = "SELECT count() AS n FROM system.processes WHERE startsWith(query, 'SELECT sum(sipHash64')"
 

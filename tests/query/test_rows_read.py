@@ -60,6 +60,7 @@ def count_rows_read(service, path, parameters, tenant):
     return after["rows"] - before["rows"]
 
 
+@pytest.mark.slow
 def test_spans_in_the_time_range_are_read(service, tenant):
     parameters = {**RANGE, "from": RANGE["from"] - 7200, "q": "duration >= 0ms", "sort": "duration"}
     assert count_rows_read(service, "/api/v1/traces", parameters, tenant) >= OTHER_SPANS
@@ -74,6 +75,7 @@ def test_trace_is_read_without_other_spans(service, tenant):
     assert count_rows_read(service, f"/api/v1/traces/{TRACE_ID.hex()}", {}, tenant) < OTHER_SPANS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", TRACEQL)
 @pytest.mark.parametrize(("path", "suffix"), [("search", ""), ("metrics/query_range", " | rate()")])
 def test_traceql_does_not_read_other_spans(service, tenant, path, suffix, query):
@@ -96,6 +98,7 @@ def logs_tenant(service):
     return tenant
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "parameters"),
     [
@@ -117,6 +120,7 @@ def test_other_log_records_are_not_read(service, logs_tenant, path, parameters):
     assert count_rows_read(service, f"/api/v1/{path}", parameters, logs_tenant) < OTHER_SPANS / 4
 
 
+@pytest.mark.slow
 def test_newest_log_records_are_read_without_older_ones(service, logs_tenant):
     def rows_read(**parameters):
         return count_rows_read(service, "/api/v1/logs", {"from": "now-1d", **parameters}, logs_tenant)

@@ -3,10 +3,13 @@ import socket
 import threading
 
 import grpc
+import pytest
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 
 from tests.support.command import running_server
 from tests.support.spans import request, span
+
+pytestmark = pytest.mark.slow
 
 EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
 BODY = request({"shop": [span()]}).SerializeToString()

@@ -57,6 +57,7 @@ def heap():
     gc.enable()
 
 
+@pytest.mark.slow
 def test_small_heap_is_collected_completely(heap):
     garbage = heap.garbage_that_has_survived(1_300_000, at=0)
     heap.collect(1_300_000, at=1)
@@ -74,6 +75,7 @@ def test_collection_of_a_large_heap_visits_only_new_objects(heap):
     assert new_garbage() is None
 
 
+@pytest.mark.slow
 def test_frozen_garbage_is_collected_after_an_hour(heap):
     garbage = heap.garbage_that_has_survived(2_000_000, at=0)
     for at in (3500, 3599, 3600):

@@ -4,6 +4,8 @@ from tests.support.command import running_server
 from tests.support.polling import eventually
 from tests.support.spans import request, span
 
+pytestmark = pytest.mark.slow
+
 PORTS = ("http", "otlp_http", "zipkin")
 PROTOBUF = {"Content-Type": "application/x-protobuf"}
 

@@ -42,6 +42,7 @@ async def connect(app=echo):
             await servers.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("data", [b"", b"G", GET[:-2], GET + b"GET / HT"])
 async def test_connection_with_incomplete_headers_is_closed(monkeypatch, data):
     monkeypatch.setattr(protocol, "_HEADER_TIMEOUT", 0.2)
@@ -52,6 +53,7 @@ async def test_connection_with_incomplete_headers_is_closed(monkeypatch, data):
         assert responses.count(b"HTTP/1.1 200") == data.count(b"\r\n\r\n")
 
 
+@pytest.mark.slow
 async def test_header_timeout_does_not_close_idle_connections(monkeypatch):
     monkeypatch.setattr(protocol, "_HEADER_TIMEOUT", 0.2)
     async with connect() as (_, reader, writer):
@@ -76,6 +78,7 @@ async def test_draining_server_closes_connections_after_their_response():
     assert b"connection: close\r\n" in response
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "headers",
     [
@@ -104,6 +107,7 @@ async def test_pipelined_requests_with_upgrade_offers_are_answered_in_order():
         assert responses == [b"POST /%d %d|" % (number, number) for number in range(5)] + [b"GET / |"]
 
 
+@pytest.mark.slow
 async def test_pipelined_requests_are_read_as_fast_as_they_are_answered():
     count, pipeline_lengths = 5000, []
 
@@ -130,6 +134,7 @@ async def test_upgrade_offer_works_with_expect_continue():
         assert (await reader.readuntil(b"|")).endswith(b"POST / spans|")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("requested_path", "path"),
     [("/v1/traces/", "/v1/traces"), ("//v1/traces", "/v1/traces"), ("/", "/"), ("//", "/"), ("/a%2F/?b=/", "/a/")],
@@ -150,6 +155,7 @@ LARGE_REQUESTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("data", LARGE_REQUESTS.values(), ids=LARGE_REQUESTS)
 async def test_headers_above_64_kib_are_rejected_while_they_arrive(monkeypatch, data):
     monkeypatch.setattr(protocol, "_REJECTION_READ_SECONDS", 0.1)
@@ -162,6 +168,7 @@ async def test_headers_above_64_kib_are_rejected_while_they_arrive(monkeypatch, 
         assert await reader.read() == b""
 
 
+@pytest.mark.slow
 async def test_headers_below_64_kib_are_accepted():
     async with connect() as (_, reader, writer):
         writer.write(GET[:-2] + b"X: %s\r\n" % (b"x" * KIB) * 50 + b"\r\n")
@@ -176,6 +183,7 @@ async def test_long_url_is_rejected_with_an_alternative():
         assert b"as a form" in response
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("data", "hint"),
     [
@@ -200,6 +208,7 @@ async def test_requests_before_an_invalid_one_are_answered():
         assert responses.endswith(b"GET / |")
 
 
+@pytest.mark.slow
 async def test_trailers_are_not_added_to_the_headers():
     header_names = []
 
@@ -214,6 +223,7 @@ async def test_trailers_are_not_added_to_the_headers():
     assert header_names == [b"transfer-encoding"]
 
 
+@pytest.mark.slow
 async def test_responses_have_the_current_date(monkeypatch):
     async with connect() as (_, reader, writer):
         for now, date in ((0.5e9, b"Tue, 05 Nov 1985 00:53:20"), (1e9, b"Sun, 09 Sep 2001 01:46:40")):

@@ -1,9 +1,12 @@
 import grpc
+import pytest
 from spanhouse_query.compat.jaeger.messages import SERVICE, message_type
 
 from tests.support.command import running_server
 from tests.support.polling import eventually
 from tests.support.spans import request, span
+
+pytestmark = pytest.mark.slow
 
 PROTOBUF = {"Content-Type": "application/x-protobuf"}
 

@@ -8,6 +8,8 @@ from tests.support.command import run_command, running_command
 from tests.support.polling import eventually
 from tests.support.ports import free_port, free_ports
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def ports():

@@ -1,5 +1,6 @@
 from itertools import accumulate
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
@@ -59,6 +60,7 @@ def attributes_of(point):
     return [(attribute.key, attribute.value.string_value) for attribute in point.attributes]
 
 
+@pytest.mark.slow
 @given(counters, gauges, observations, bounds)
 def test_all_series_are_exported(counter_values, gauge_values, histogram_values, buckets):
     registry = CollectorRegistry()

@@ -5,6 +5,8 @@ import sys
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 ALLOCATE_REPEATEDLY = """
 import resource
 import numpy as np

@@ -13,6 +13,8 @@ from tests.support.clock import NOW
 from tests.support.command import running_server
 from tests.support.polling import eventually
 
+pytestmark = pytest.mark.slow
+
 PATH = "/v1/prometheus/write"
 API = "/prometheus/api/v1"
 START = (NOW // 10**9 - 60) * 1000

@@ -1,9 +1,12 @@
 import queue
 
+import pytest
 from spanhouse_instrumentation.sampling.strategies import Strategies, Strategy
 from spanhouse_instrumentation.sampling.strategy_poller import StrategyPoller
 
 from tests.support.command import FREE_PORTS, invoke_command, run_command, running_server
+
+pytestmark = pytest.mark.slow
 
 RATE_LIMIT = "default_strategy: {type: ratelimiting, param: 5}\n"
 

@@ -56,6 +56,7 @@ def registry_with_counter(value):
     return registry
 
 
+@pytest.mark.slow
 def test_running_server_exports_its_metrics(tmp_path, sink):
     body = request({"web": [span(), span()]}).SerializeToString()
     endpoint = f"--self-metrics-endpoint={sink.http_url}"
@@ -80,6 +81,7 @@ async def test_metrics_are_exported_at_the_end(sink):
     assert [value_of(message, "requests_total") for message in sink.metrics] == [5]
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_requests_have_headers_from_the_environment(sink, monkeypatch):
     monkeypatch.setenv("OTEL_EXPORTER_OTLP_HEADERS", "authorization=Bearer%20key")
@@ -91,6 +93,7 @@ async def test_requests_have_headers_from_the_environment(sink, monkeypatch):
     assert (headers["content-encoding"], headers["content-type"]) == ("gzip", "application/x-protobuf")
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 @pytest.mark.parametrize("status", [302, 404, 503])
 async def test_failing_export_is_logged_once_and_retried(sink, caplog, status):

@@ -79,6 +79,7 @@ def has_certificate_from(ca, address, files, client):
     return True
 
 
+@pytest.mark.slow
 def test_all_addresses_use_tls_with_a_certificate(tmp_path, files):
     with running_server("up", tmp_path / "data", *files.flags) as server:
         assert export(server, files) == (True, True)
@@ -90,6 +91,7 @@ def test_all_addresses_use_tls_with_a_certificate(tmp_path, files):
         assert server.stop() == 0
 
 
+@pytest.mark.slow
 def test_client_ca_requires_client_certificates(tmp_path, files):
     with running_server("up", tmp_path / "data", *files.mutual_flags) as server:
         client = files.write_client_certificate(CA)
@@ -103,6 +105,7 @@ def test_client_ca_requires_client_certificates(tmp_path, files):
         assert (status.returncode, "only for clients with a certificate" in status.stdout) == (0, True)
 
 
+@pytest.mark.slow
 def test_changed_files_are_reloaded_if_they_are_valid(tmp_path, files):
     with running_server("up", tmp_path / "data", "--jaeger-grpc=127.0.0.1:0", *files.mutual_flags) as server:
         client = files.write_client_certificate(CA)
@@ -120,6 +123,7 @@ def test_changed_files_are_reloaded_if_they_are_valid(tmp_path, files):
         assert server.log.count("cannot reload tls_cert") == 1
 
 
+@pytest.mark.slow
 def test_idle_tls_connections_do_not_delay_the_shutdown(tmp_path, files):
     with running_server("up", tmp_path / "data", *files.flags) as server, ExitStack() as stack:
         context = ssl.create_default_context(cafile=files.path / "ca.pem")
@@ -133,6 +137,7 @@ def test_idle_tls_connections_do_not_delay_the_shutdown(tmp_path, files):
         assert " ERROR " not in server.log
 
 
+@pytest.mark.slow
 def test_grpc_health_check_works_over_tls(tmp_path, files):
     with running_server("up", tmp_path / "data", *files.flags) as server:
         credentials = grpc.ssl_channel_credentials((files.path / "ca.pem").read_bytes())
@@ -141,6 +146,7 @@ def test_grpc_health_check_works_over_tls(tmp_path, files):
         assert response.status == health_pb2.HealthCheckResponse.SERVING
 
 
+@pytest.mark.slow
 def test_invalid_files_prevent_the_start(tmp_path, files):
     files.replace("key.pem", OTHER_CA.issue_cert("127.0.0.1").private_key_pem.bytes())
     result = run_command("up", f"--data-dir={tmp_path}/data", *FREE_PORTS, *files.flags)

@@ -56,6 +56,7 @@ def services(server, tenant="default"):
     return {name for name in ("grpc-client", "http-client", "spanhouse") if f'"{name}"'.encode() in body}
 
 
+@pytest.mark.slow
 def test_both_protocols_work_on_unix_sockets(tmp_path, socket_dir):
     paths = socket_dir / "grpc.sock", socket_dir / "http.sock"
     with running_server("up", tmp_path / "data", *address_flags(socket_dir), **FAST_SPAN_EXPORT) as server:
@@ -69,6 +70,7 @@ def test_both_protocols_work_on_unix_sockets(tmp_path, socket_dir):
     assert [path.exists() for path in paths] == [False, False]
 
 
+@pytest.mark.slow
 def test_socket_of_a_killed_process_is_replaced_but_not_one_in_use(tmp_path, socket_dir):
     flags = address_flags(socket_dir)
     with running_server("up", tmp_path / "data", *flags) as server:
@@ -95,6 +97,7 @@ def test_socket_of_another_process_is_not_removed(socket_dir):
     assert not path.exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flag", ["--otlp-grpc", "--otlp-http"])
 def test_other_files_are_not_replaced(tmp_path, socket_dir, flag):
     (socket_dir / "file").write_text("precious")

@@ -1,6 +1,7 @@
 import gzip
 import json
 
+import pytest
 from py_zipkin import Encoding, Kind
 from py_zipkin.request_helpers import create_http_headers, extract_zipkin_attrs_from_headers
 from py_zipkin.transport import SimpleHTTPTransport
@@ -8,6 +9,8 @@ from py_zipkin.zipkin import zipkin_span
 
 from tests.support.command import http_request, running_server
 from tests.support.polling import eventually
+
+pytestmark = pytest.mark.slow
 
 
 def fetch_calls(server):

@@ -16,6 +16,8 @@ from tests.storage.test_exporter_views import (  # noqa: F401 - pytest collects 
     test_views_are_read_only,
 )
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def store(session_shards, tmp_path_factory):

@@ -41,6 +41,7 @@ async def test_revision_that_is_not_visible_yet_is_neither_confirmed_nor_a_confl
         await documents.replace("shop", first.id, 1, "second")
 
 
+@pytest.mark.slow
 async def test_audit_records_that_a_replica_lacks_are_not_reported_as_deleted(shards, store, monkeypatch):
     process, query = Process(store, Clock(unix_milliseconds())), partial(shards.query, 0)
     for target in "abc":

@@ -13,6 +13,8 @@ from tests.support.shard_servers import DATABASE, SHARD_DATABASE
 from tests.support.spans import CLIENT, SECOND, SERVER, request, segment, span
 from tests.support.stores import LIMITS
 
+pytestmark = pytest.mark.slow
+
 RANGE = {"from": NOW - 300 * SECOND, "to": NOW + 300 * SECOND}
 RELATED = {**RANGE, "q": "{kind = client} >> {kind = server}"}
 _tokens = count()

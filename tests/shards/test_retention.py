@@ -17,6 +17,7 @@ SETTINGS = Settings(data_dir=Path("unused"))
 HAS_TTL = "SELECT 1 FROM system.tables WHERE name = 'spans_v2' AND engine_full LIKE '% TTL %'"
 
 
+@pytest.mark.slow
 async def test_retention_is_set_once_the_tables_are_free(store, monkeypatch, caplog):
     errors = [StoreUnavailable("an earlier change is not finished")]
 

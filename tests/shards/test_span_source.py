@@ -30,6 +30,7 @@ async def test_merge_table_is_only_read_if_it_is_needed(store, tmp_path):
     assert (await table(), await services(store)) == ("all_spans", ["native", "views"])
 
 
+@pytest.mark.slow
 async def test_spans_of_the_views_of_another_process_are_found(store, shards, tmp_path, monkeypatch):
     monkeypatch.setattr(span_source, "_CHECK_SECONDS", 0)
     assert await services(store) == []

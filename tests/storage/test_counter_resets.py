@@ -1,6 +1,7 @@
 from itertools import product
 
 import numpy as np
+import pytest
 from spanhouse_storage.counter_resets import (
     CounterPoint,
     has_new_start,
@@ -14,6 +15,7 @@ START_TIMES = (0, 5, EARLIER, 15, LATER)
 CASES = list(product(START_TIMES, START_TIMES, (1.0, 2.0), (1.0, 2.0)))
 
 
+@pytest.mark.slow
 def test_sql_and_numpy_agree_on_every_combination(empty_store):
     start, previous_start, value, previous_value = (np.array(column) for column in zip(*CASES, strict=True))
     points = CounterPoint(np.full(len(CASES), LATER), start, value)

@@ -17,6 +17,7 @@ def lock_in_other_process(path):
     return subprocess.run([sys.executable, "-c", LOCK, str(path)], capture_output=True, text=True, check=False)
 
 
+@pytest.mark.slow
 def test_second_process_gets_the_id_of_the_owner(tmp_path):
     data = DataDirectory(tmp_path / "data")
     data.lock()
@@ -26,6 +27,7 @@ def test_second_process_gets_the_id_of_the_owner(tmp_path):
         data.unlock()
 
 
+@pytest.mark.slow
 def test_unlocked_directory_can_be_locked_again(tmp_path):
     first = DataDirectory(tmp_path)
     first.lock()

@@ -1,6 +1,10 @@
 import shutil
 
+import pytest
+
 from tests.storage.repeated_inserts import SPANS, count_spans, insert_same_segment
+
+pytestmark = pytest.mark.slow
 
 
 def test_only_missing_parts_are_inserted_again(tmp_path, embedded_stores, spans_table):

@@ -94,6 +94,7 @@ def test_denied_access_is_not_retryable(code):
     assert type(open_error(driver_error(code), "http://server")) is StoreError
 
 
+@pytest.mark.slow
 def test_engine_reports_which_memory_limit_was_reached(tmp_path):
     config = StoreConfig(engine=EmbeddedConfig(path=tmp_path / "engine", memory=300 << 20))
     with closing(open_store(config)) as store:
@@ -108,6 +109,7 @@ def test_engine_reports_which_memory_limit_was_reached(tmp_path):
                 anyio.run(query, memory)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("original", "replacement"),
     [(b"\x0a\x03xyz", b"\x0a\x01x\x18\x01"), (b"\x10\x01", b"\x10\x4d")],
@@ -122,6 +124,7 @@ def test_data_that_only_the_engine_rejects_is_refused(store, tmp_path, original,
         store.insert_segment(path, "segment", use_views=True)
 
 
+@pytest.mark.slow
 def test_vanished_server_is_reported_briefly(tmp_path):
     segment = tmp_path / "segment"
     segment.write_bytes(frame(request({"web": [span()]}).SerializeToString()))

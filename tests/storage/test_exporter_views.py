@@ -22,6 +22,8 @@ from tests.support.metrics import (
 )
 from tests.support.spans import CLIENT, SECOND, SERVER, key_values, request, segment, span
 
+pytestmark = pytest.mark.slow
+
 NOW = clock.NOW // SECOND * SECOND
 TRACE = "0102030405060708090a0b0c0d0e0f10"
 TRACE_QUERY = """

@@ -1,3 +1,4 @@
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_storage.frame import DamagedRange, Frame, encode_frame, encode_header, hash_body, scan
@@ -24,6 +25,7 @@ def read(data):
     ]
 
 
+@pytest.mark.slow
 @given(st.lists(frames(), max_size=6))
 def test_scan_returns_encoded_frames(entries):
     segment = b"".join(data for data, *_ in entries)
@@ -35,6 +37,7 @@ def test_scan_returns_encoded_frames(entries):
     assert [segment[frame.start : frame.end] for frame in valid_frames] == [data for data, *_ in entries]
 
 
+@pytest.mark.slow
 @given(st.lists(frames(), min_size=1, max_size=5), st.data())
 def test_truncated_segment_keeps_its_whole_frames(entries, data):
     segment = b"".join(frame for frame, *_ in entries)
@@ -45,6 +48,7 @@ def test_truncated_segment_keeps_its_whole_frames(entries, data):
     assert bool(damage) == (size not in (0, *ends))
 
 
+@pytest.mark.slow
 @given(frames(), st.data())
 def test_every_changed_byte_is_detected(entry, data):
     frame, *_ = entry
@@ -55,6 +59,7 @@ def test_every_changed_byte_is_detected(entry, data):
     assert damage
 
 
+@pytest.mark.slow
 @given(st.lists(frames(), min_size=2, max_size=6), st.data())
 def test_damaged_frame_does_not_affect_others(entries, data):
     encoded_frames = [frame for frame, *_ in entries]

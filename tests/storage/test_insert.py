@@ -18,6 +18,7 @@ def select_row(store, sql):
     return row
 
 
+@pytest.mark.slow
 def test_span_is_stored_with_all_fields(store, tmp_path):
     server_span = span(
         "GET /", kind=SERVER, duration=7 * MILLISECOND, error=True, attributes={"http.route": "/", "n": 3}
@@ -43,6 +44,7 @@ def test_span_is_stored_with_all_fields(store, tmp_path):
     assert expected == {column: row[column] for column in expected}
 
 
+@pytest.mark.slow
 def test_attributes_are_indexed_after_a_merge(store, tmp_path, spans_table):
     parts = f"""SELECT count() AS parts, (
             SELECT data_compressed_bytes > 0 FROM system.data_skipping_indices
@@ -70,6 +72,7 @@ def test_repeated_token_is_ignored_in_all_tables(store, tmp_path):
     assert counts == {"spans": 2, "indexed": 2, "red": 2, "resources": 1}
 
 
+@pytest.mark.slow
 def test_same_data_with_other_token_is_inserted_again(store, tmp_path):
     data = segment([request({"web": [span()]}).SerializeToString()])
     insert(store, tmp_path, data, "first")
@@ -77,6 +80,7 @@ def test_same_data_with_other_token_is_inserted_again(store, tmp_path):
     assert select_row(store, "SELECT count() AS n FROM all_spans") == {"n": 2}
 
 
+@pytest.mark.slow
 def test_truncated_segment_is_refused_and_stores_nothing(store, tmp_path):
     data = segment([request({"web": [span()]}).SerializeToString()] * 3)
     with pytest.raises(DataRefused):
@@ -84,6 +88,7 @@ def test_truncated_segment_is_refused_and_stores_nothing(store, tmp_path):
     assert select_row(store, "SELECT count() AS n FROM all_spans") == {"n": 0}
 
 
+@pytest.mark.slow
 def test_implausible_start_time_is_replaced_and_can_be_restored(store, tmp_path):
     now = time.time_ns()
     starts = {
@@ -104,6 +109,7 @@ def test_implausible_start_time_is_replaced_and_can_be_restored(store, tmp_path)
     }
 
 
+@pytest.mark.slow
 def test_span_that_ends_before_its_start_has_no_duration(store, tmp_path):
     backwards = span()
     backwards.end_time_unix_nano = backwards.start_time_unix_nano - 5
@@ -111,6 +117,7 @@ def test_span_that_ends_before_its_start_has_no_duration(store, tmp_path):
     assert select_row(store, "SELECT duration, marks FROM all_spans") == {"duration": 0, "marks": 2}
 
 
+@pytest.mark.slow
 def test_spans_with_invalid_ids_are_rejected_and_listed(store, tmp_path):
     valid = span("valid")
     invalid = [span("short", trace_id=b"abc"), span("zero", span_id=bytes(8)), span("long", span_id=b"123456789")]
@@ -125,6 +132,7 @@ def test_spans_with_invalid_ids_are_rejected_and_listed(store, tmp_path):
     ]
 
 
+@pytest.mark.slow
 def test_trace_index_is_independent_of_the_order_of_spans(store, tmp_path):
     start = time.time_ns() - 60 * SECOND
     root = span("GET /", kind=SERVER, start=start, duration=2 * SECOND)
@@ -155,6 +163,7 @@ def test_trace_index_is_independent_of_the_order_of_spans(store, tmp_path):
     }
 
 
+@pytest.mark.slow
 def test_requests_errors_and_durations_are_counted_by_minute(store, tmp_path):
     minute = (time.time_ns() // (60 * SECOND) - 5) * 60 * SECOND
     durations = [0, 1, 2**20, 2**20 + 1]
@@ -186,12 +195,14 @@ def test_paths_with_other_special_characters_work(tmp_path, embedded_stores, nam
         assert store.rows("SELECT count() AS n FROM all_spans") == [{"n": 1}]
 
 
+@pytest.mark.slow
 def test_insert_of_a_segment_without_rows_fails(tmp_path, embedded_stores, spans_table):
     # Callers delete inserted segments, so this must not look like success.
     with embedded_stores.open(tmp_path / "engine") as store, pytest.raises(StoreError):
         insert(store, tmp_path, b"")
 
 
+@pytest.mark.slow
 def test_path_that_the_engine_would_read_as_a_pattern_fails(tmp_path, embedded_stores):
     path = tmp_path / "a{b}"
     path.write_bytes(segment([request({"web": [span()]}).SerializeToString()]))

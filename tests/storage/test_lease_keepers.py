@@ -23,6 +23,7 @@ def leader_of(store, name):
     return lease
 
 
+@pytest.mark.slow
 def test_keep_reports_the_start_of_each_term(store):
     now, other = 0.0, leader_of(store, "terms")
     replica = Replica(store, store.open_pool(1, LEASE_LIMITS))
@@ -38,6 +39,7 @@ def test_keep_reports_the_start_of_each_term(store):
     assert not lease.is_leading
 
 
+@pytest.mark.slow
 def test_blocking_keeper_waits_for_the_holder_and_releases_at_the_end(store, monkeypatch):
     monkeypatch.setattr(lease_keepers, "POLL_SECONDS", 0)
     other = leader_of(store, "blocking")

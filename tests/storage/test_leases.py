@@ -9,7 +9,7 @@ from spanhouse_storage.leases import HOLD_SECONDS, TAKEOVER_SECONDS, Lease
 
 from tests.support.replicas import Replica, create_alerting_tables, lose_request, lose_response
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 LIMITS = QueryLimits(seconds=600)
 
@@ -44,7 +44,6 @@ def stored_epochs(store):
     return [(row["epoch"], row["holder"]) for row in store.rows("SELECT epoch, holder FROM leases ORDER BY epoch")]
 
 
-@pytest.mark.slow
 async def test_concurrent_claims_store_one_row_for_each_epoch(store_config):
     winners = []
     for _ in range(2):

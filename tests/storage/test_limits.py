@@ -4,6 +4,8 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.support.spans import key_values, request, segment, span
 
+pytestmark = pytest.mark.slow
+
 LIMIT = 65_536
 
 
@@ -15,7 +17,6 @@ def insert_and_select(store, directory, large_span, *columns):
     return row
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "stored_value"),
     [

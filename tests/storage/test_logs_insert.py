@@ -8,6 +8,8 @@ from tests.support import clock
 from tests.support.logs import ERROR, INFO, logs_request, logs_segment, record, store_logs
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.slow
+
 DAY = 86_400 * SECOND
 NOW = clock.NOW // (60 * SECOND) * 60 * SECOND
 TIMES = [(NOW - 5, NOW - 1), (0, NOW - 1), (0, 0), (NOW - 31 * DAY, NOW), (NOW + DAY, 0)]

@@ -2,6 +2,7 @@ import math
 import struct
 import time
 
+import pytest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import (
     Exemplar,
     ExponentialHistogramDataPoint,
@@ -22,6 +23,8 @@ from tests.support.metrics import (
     summary,
 )
 from tests.support.spans import MILLISECOND, SECOND, key_values
+
+pytestmark = pytest.mark.slow
 
 Quantile = SummaryDataPoint.ValueAtQuantile
 Buckets = ExponentialHistogramDataPoint.Buckets

@@ -17,12 +17,14 @@ def test_migrations_have_consecutive_numbers():
     assert versions == list(range(1, len(versions) + 1))
 
 
+@pytest.mark.slow
 def test_migrations_are_applied_once_and_in_order(empty_store):
     assert migrate(empty_store, [FIRST]) == [FIRST]
     assert migrate(empty_store, [FIRST, SECOND]) == [SECOND]
     assert migrate(empty_store, [FIRST, SECOND]) == []
 
 
+@pytest.mark.slow
 def test_interrupted_migration_is_repeated(empty_store):
     failing_migration = Migration(1, "first", FIRST.script + "SELECT no_such_column;\n")
     with pytest.raises(Exception, match="no_such_column"):
@@ -30,12 +32,14 @@ def test_interrupted_migration_is_repeated(empty_store):
     assert migrate(empty_store, [FIRST]) == [FIRST]
 
 
+@pytest.mark.slow
 def test_newer_schema_is_rejected(empty_store):
     migrate(empty_store, [FIRST, SECOND])
     with pytest.raises(SchemaError, match=r"has version 2, .* up to 1"):
         migrate(empty_store, [FIRST])
 
 
+@pytest.mark.slow
 def test_schema_from_a_different_script_is_rejected(empty_store):
     migrate(empty_store, [FIRST])
     with pytest.raises(SchemaError, match="different content"):
@@ -54,6 +58,7 @@ def test_schema_check_requires_the_current_version(empty_store):
     check_schema(empty_store, or_newer=True)
 
 
+@pytest.mark.slow
 def test_all_tables_sync_new_and_merged_parts(store):
     settings = ("fsync_after_insert", "fsync_part_directory", "min_compressed_bytes_to_fsync_after_merge")
     tables = store.rows(
@@ -97,6 +102,7 @@ def test_statements_end_with_a_semicolon_at_a_line_end():
     assert statements(script) == ["-- why\nSELECT ';' AS a,\n2", "SELECT 3"]
 
 
+@pytest.mark.slow
 def test_literals_and_identifiers_are_escaped(empty_store):
     name, text = "a `b` \\ c", "it's \\ `quoted`\n\t\0 end"
     assert empty_store.rows(f"SELECT {literal(text)} AS {identifier(name)}") == [{name: text}]

@@ -10,6 +10,8 @@ from spanhouse_storage.promotion.plan import Step
 from spanhouse_storage.promotion.tables import read_tables
 from spanhouse_storage.tables import HISTORY, STATE, TABLES, TTLS
 
+pytestmark = pytest.mark.slow
+
 _TABLES = """
 SELECT name, engine, engine_full, sorting_key, partition_key FROM system.tables
 WHERE database = currentDatabase() AND engine NOT IN ('View', 'MaterializedView', 'Null', 'Merge')

@@ -24,17 +24,20 @@ ENDLESS = "SELECT sum(sipHash64(number)) AS s FROM numbers(1000000000000)"
 RUNNING = "SELECT count() AS n FROM system.processes WHERE startsWith(query, 'SELECT sum(sipHash64')"
 
 
+@pytest.mark.slow
 def test_values_are_bound_as_parameters(empty_store):
     hostile = "'; DROP TABLE spans; -- \\' \n\t\0"
     result = anyio.run(empty_store.queries.rows, "SELECT {value:String} AS value", {"value": hostile})
     assert result.rows == [{"value": hostile}]
 
 
+@pytest.mark.slow
 def test_result_has_the_number_of_rows_read(empty_store):
     result = anyio.run(empty_store.queries.rows, "SELECT sum(number) AS n FROM numbers(5000)")
     assert (result.rows, result.rows_read) == ([{"n": 12497500}], 5000)
 
 
+@pytest.mark.slow
 def test_embedded_engine_uses_all_allowed_threads(tmp_path):
     explain = "EXPLAIN PIPELINE SELECT sum(number) FROM numbers_mt(100000000)"
     with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=tmp_path)))) as store:
@@ -42,6 +45,7 @@ def test_embedded_engine_uses_all_allowed_threads(tmp_path):
     assert any(row["explain"].endswith(" 2") for row in result.rows)
 
 
+@pytest.mark.slow
 def test_raw_result_has_the_selected_format(empty_store):
     async def query():
         return await empty_store.queries.raw(
@@ -53,6 +57,7 @@ def test_raw_result_has_the_selected_format(empty_store):
     assert anyio.run(query) == b'{"n":"0"}\n{"n":"1"}\n'
 
 
+@pytest.mark.slow
 def test_columns_are_inserted_in_native_format(empty_store):
     texts = ("it's", "\\n", "", "ü" * 200)
     columns = {
@@ -69,6 +74,7 @@ def test_columns_are_inserted_in_native_format(empty_store):
     assert result == [{"text": text, "n": 2} for text in texts]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sql", "limits", "error"),
     [
@@ -86,6 +92,7 @@ def test_exceeded_limits_raise_specific_errors(empty_store, sql, limits, error):
         anyio.run(query)
 
 
+@pytest.mark.slow
 def test_partial_output_of_a_failed_query_is_not_in_later_results(empty_store):
     raw = empty_store.queries.raw
     slow_query = "SELECT number, sleepEachRow(0.01) FROM numbers(1000)"
@@ -98,6 +105,7 @@ def test_partial_output_of_a_failed_query_is_not_in_later_results(empty_store):
     assert anyio.run(query) == [b"0\n", b"1\n", b"2\n"]
 
 
+@pytest.mark.slow
 def test_cancelled_query_is_stopped_in_the_engine(empty_store):
     async def cancel():
         with anyio.CancelScope() as scope:
@@ -112,6 +120,7 @@ def test_cancelled_query_is_stopped_in_the_engine(empty_store):
     assert anyio.run(cancel) == (1, True, 0)
 
 
+@pytest.mark.slow
 def test_queries_wait_for_a_free_client(empty_store):
     async def query():
         values = []
@@ -128,6 +137,7 @@ def test_queries_wait_for_a_free_client(empty_store):
     assert anyio.run(query) == list(range(20))
 
 
+@pytest.mark.slow
 def test_close_cancels_running_queries(empty_store):
     async def close():
         errors = []
@@ -148,6 +158,7 @@ def test_close_cancels_running_queries(empty_store):
     assert [type(error) for error in anyio.run(close)] == [QueryCancelled]
 
 
+@pytest.mark.slow
 def test_cancellation_with_asyncio_stops_the_query(empty_store):
     async def cancel():
         task = asyncio.create_task(empty_store.queries.rows(ENDLESS))
@@ -175,6 +186,7 @@ class FailingClients:
         return self._open()
 
 
+@pytest.mark.slow
 def test_cancellation_works_if_the_engine_cannot_stop_the_query(empty_store):
     pool = QueryPool(FailingClients(empty_store, clients=1), size=1, limits=QueryLimits(seconds=1))
 
@@ -187,6 +199,7 @@ def test_cancellation_works_if_the_engine_cannot_stop_the_query(empty_store):
         assert anyio.run(cancel)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store_config", ["embedded"], indirect=True)
 def test_close_closes_all_clients_of_a_vanished_server(empty_store):
     pool = QueryPool(FailingClients(empty_store, clients=1), size=1, limits=QueryLimits(seconds=1))
@@ -204,6 +217,7 @@ def test_close_closes_all_clients_of_a_vanished_server(empty_store):
         client.command("SELECT 1")
 
 
+@pytest.mark.slow
 def test_running_and_waiting_queries_are_counted(empty_store):
     pool = QueryPool(empty_store.queries._open_client, size=1, limits=QueryLimits(seconds=60))
     before = pool.busy, pool.waiting
@@ -226,6 +240,7 @@ async def query_ignoring_errors(pool):
         await pool.rows(ENDLESS)
 
 
+@pytest.mark.slow
 def test_errors_are_not_wrapped_in_an_exception_group(empty_store):
     with pytest.raises(StoreUnavailable, match="cannot open"):
         anyio.run(QueryPool(FailingClients(empty_store, clients=0), size=1, limits=QueryLimits()).rows, "SELECT 1")
@@ -247,6 +262,7 @@ def test_unsupported_driver_version_is_rejected(fix):
         fix(SimpleNamespace(_backend=object()))
 
 
+@pytest.mark.slow
 def test_long_arrays_are_split_into_several_parameters(empty_store):
     names, numbers = [f"name {number}" for number in range(30_000)], list(range(10**18, 10**18 + 20_000))
     sql = """
@@ -257,6 +273,7 @@ SELECT length({names:Array(String)}) AS names, 'name 29999' IN {names:Array(Stri
     assert result.rows == [{"names": 30_000, "has_last": 1, "sum": sum(numbers) % 2**64 % 1000}]
 
 
+@pytest.mark.slow
 def test_earlier_query_with_two_filters_hides_no_rows(store):
     store.command("CREATE TABLE points (tenant String, metric String, id UInt64) ENGINE = MergeTree ORDER BY tenant")
     store.command("SYSTEM STOP MERGES points")

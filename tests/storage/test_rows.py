@@ -12,6 +12,7 @@ def anyio_backend():
     return "asyncio"
 
 
+@pytest.mark.slow
 async def test_rows_keep_their_values_and_order(empty_store):
     types = {"id": "UInt64", "size": "UInt32", "day": "Date", "time": "DateTime('UTC')", "flag": "Bool"}
     columns = ", ".join(map(" ".join, types.items()))
@@ -38,6 +39,7 @@ async def test_result_that_ends_early_is_an_outage(select):
         await select(StoppingServer(), "SELECT 1 AS one")
 
 
+@pytest.mark.slow
 async def test_result_beyond_the_memory_limit_is_read_only_on_request(empty_store):
     pool = empty_store.open_pool(1, QueryLimits(seconds=600, memory=24 << 20, threads=1))
     sql = "SELECT repeat(toString(number % 10), 100000) AS body FROM numbers(200) SETTINGS max_block_size = 5"

@@ -35,12 +35,14 @@ def config(url, *, password=PASSWORD, database="default"):
     return StoreConfig(engine=ServerConfig(url=url, user=USER, password=password, database=database))
 
 
+@pytest.mark.slow
 def test_wrong_password_is_not_retryable(protected_url):
     with pytest.raises(StoreError, match=r"cannot open the store at .*Authentication failed") as error:
         open_store(config(protected_url, password="wrong"))
     assert not isinstance(error.value, StoreUnavailable)
 
 
+@pytest.mark.slow
 def test_url_for_tests_can_contain_credentials(protected_url):
     clickhouse = ClickHouse.parse(protected_url.replace("://", f"://{USER}:{quote(PASSWORD, safe='')}@"))
     assert clickhouse == ClickHouse(protected_url, USER, PASSWORD)
@@ -48,6 +50,7 @@ def test_url_for_tests_can_contain_credentials(protected_url):
         assert store.rows("SELECT currentDatabase() AS name") == [{"name": "default"}]
 
 
+@pytest.mark.slow
 def test_old_server_is_rejected(protected_url, monkeypatch):
     monkeypatch.setattr(server, "MIN_VERSION", (99, 4))
     with pytest.raises(
@@ -63,6 +66,7 @@ def test_unavailable_server_is_retryable():
         open_store(config(url))
 
 
+@pytest.mark.slow
 def test_missing_database_is_only_created_on_request(protected_url):
     store_config = config(protected_url, database=f"test_{secrets.token_hex(6)}")
     for _ in range(2):
@@ -81,6 +85,7 @@ def test_url_with_password_is_rejected_without_repeating_it(url):
     assert "secret" not in str(error.value)
 
 
+@pytest.mark.slow
 def test_silent_server_causes_a_timeout():
     with closing(create_server(("127.0.0.1", 0))) as listener:
         url = f"http://127.0.0.1:{listener.getsockname()[1]}"
@@ -88,6 +93,7 @@ def test_silent_server_causes_a_timeout():
             ServerEngine(ServerConfig(url=url), receive_timeout=1).client()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [0.001, 10, 300, 3600])
 def test_receive_timeout_is_longer_than_the_query_timeout(seconds):
     assert receive_timeout(QueryLimits(seconds=seconds)) > seconds + 30

@@ -2,7 +2,7 @@ import pytest
 
 from tests.storage.tenant_queries import TABLES, assert_only_own_rows_are_read, insert_rows
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 WITHOUT_TENANT = {
     "schema_migrations",

@@ -10,6 +10,8 @@ from tests.clickhouse_front.process import running_front
 from tests.support.programs import require_program
 from tests.support.spans import request, segment, span
 
+pytestmark = pytest.mark.slow
+
 SUBJECT = ["-subj", "/CN=spanhouse-test", "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1"]
 
 

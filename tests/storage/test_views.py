@@ -41,12 +41,14 @@ def count_rows(store):
     return list(store.rows(f"SELECT [{', '.join(counts)}, count()] AS counts FROM call_halves")[0]["counts"])
 
 
+@pytest.mark.slow
 def test_every_view_of_the_schema_is_checked(store):
     views = store.rows("SELECT name FROM system.tables WHERE database = currentDatabase() AND engine LIKE 'Material%'")
 
     assert {view["name"] for view in views} == view_names(migration.script for migration in known_migrations())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_interrupted", [False, True])
 def test_view_of_a_new_database_is_created_with_its_last_query(database, monkeypatch, is_interrupted):
     statements, command = [], database.command

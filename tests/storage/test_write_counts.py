@@ -15,16 +15,19 @@ JOIN system.tables AS view ON view.name = source.view AND view.database = curren
 """
 
 
+@pytest.mark.slow
 def test_targets_are_those_of_the_schema(store):
     declared = {(source, target) for source, targets in VIEW_TARGETS.items() for target in targets}
 
     assert declared == {(row["source"], row["target"]) for row in store.rows(_VIEWS)}
 
 
+@pytest.mark.slow
 def test_only_the_embedded_engine_has_counts(store):
     assert (store.write_count("spans") is not None) == store.is_embedded
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "changed"),
     [
@@ -53,6 +56,7 @@ def test_failed_insert_counts_because_it_may_have_written_a_part(open_shared_sto
         assert store.write_count("arrivals") == before + 1
 
 
+@pytest.mark.slow
 def test_watch_reports_a_change_until_a_step_has_seen_all_writes(open_shared_store):
     with open_shared_store() as store:
         watch = TableWatch(store, "arrivals")

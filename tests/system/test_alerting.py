@@ -73,6 +73,7 @@ def test_pattern_without_a_match_is_reported_everywhere(server, tmp_path):
     assert (result.returncode, result.stdout.endswith("no file, but its directory has rules.yaml\n")) == (1, True)
 
 
+@pytest.mark.slow
 def test_misspelt_names_are_found_in_analyses_and_replays(server, tmp_path):
     server.export(request({"checkout": [span("GET /", kind=SERVER)]}))
     eventually(lambda: "checkout" in server.get_json("/prometheus/api/v1/label/service/values")["data"])
@@ -93,6 +94,7 @@ def test_misspelt_names_are_found_in_analyses_and_replays(server, tmp_path):
     assert "A: there is no metric typo" in alerts(server, "replay", str(path), "--from=now-5m").stderr
 
 
+@pytest.mark.slow
 def test_list_marks_silenced_alerts_and_recovering_incidents(server):
     def post(path, body):
         headers = {"Content-Type": "application/json", "X-Scope-OrgID": "marks"}
@@ -135,6 +137,7 @@ def test_capacities_are_analysed_on_request(server):
     assert (result.returncode, "disk" in result.stdout) == (0, True), result
 
 
+@pytest.mark.slow
 def test_invalid_file_stops_the_start(tmp_path):
     path = write_files(tmp_path, "http://127.0.0.1:1", fallback="nobody")
     addresses = [f"--{option}=127.0.0.1:0" for option in ("http", "otlp-grpc", "otlp-http")]

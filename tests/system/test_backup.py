@@ -19,7 +19,7 @@ from tests.system.api import get_spans, query_promql, wait_for_spans
 from tests.system.test_upgrade_with_state import READS, Upgrade, client_of, owner_of, read, store_state
 from tests.system.upgrade_data import CALLS, calls_on_map, create_calls
 
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 QUIET = ("--no-local-agent", "--no-self-metrics", "--no-self-tracing")
 MANIFEST = "spanhouse-manifest.json"
@@ -182,7 +182,6 @@ def test_admin_token_cannot_use_files_of_the_server(source, tmp_path):
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.slow
 def test_earlier_version_is_saved_and_restored_without_migration(tmp_path, earlier_source):
     state = Upgrade()
     with running_server("up", tmp_path / "old", cold=True, PYTHONPATH=earlier_source) as server:

@@ -14,6 +14,8 @@ from tests.alerting.service.files import write_files
 from tests.support.command import LONG_SEGMENT_AGE, invoke_command, run_command, running_command, running_server
 from tests.support.polling import eventually
 
+pytestmark = pytest.mark.slow
+
 
 def write_checks(directory, **checks):
     path = directory / "checks.yaml"
@@ -32,7 +34,6 @@ def has_ended(process):
         return True
 
 
-@pytest.mark.slow
 def test_failing_target_causes_a_notification_with_its_trace(tmp_path):
     def shop():
         return server.get_json("/api/v1/checks/shop")["check"]
@@ -76,7 +77,6 @@ def test_failing_target_causes_a_notification_with_its_trace(tmp_path):
             assert " ERROR " not in server.log
 
 
-@pytest.mark.slow
 def test_local_agent_has_a_private_port_and_ends_with_a_killed_server(tmp_path):
     with http_recipient() as target:
         flag = f"--checks-file={write_checks(tmp_path, shop={'http': target.url})}"
@@ -90,7 +90,6 @@ def test_local_agent_has_a_private_port_and_ends_with_a_killed_server(tmp_path):
             eventually(lambda: has_ended(agent))
 
 
-@pytest.mark.slow
 def test_watchers_report_the_agent_that_they_cannot_reach(tmp_path):
     def watchers():
         nodes = server.get_json("/api/v1/nodes")["nodes"]

@@ -23,7 +23,7 @@ from tests.system.damaged_data import CALLS, PERSON, QUIET, create_directory, da
 from tests.system.soak_damage import run_soak
 from tests.system.test_upgrade_with_state import client_of, owner_of
 
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 
 @pytest.fixture(scope="module")
@@ -146,7 +146,6 @@ def test_backup_of_a_damaged_store_keeps_the_complete_one(directory, data, tmp_p
         assert (len(answer["traces"]), bool(answer["meta"]["damage"])) == (CALLS, True)
 
 
-@pytest.mark.slow
 def test_restore_leaves_out_a_part_that_was_damaged_in_the_backup(data, tmp_path):
     backup, file = tmp_path / "backup.zip", largest_file(first_span_part(data))
     command(data, "backup", backup)
@@ -161,7 +160,6 @@ def test_restore_leaves_out_a_part_that_was_damaged_in_the_backup(data, tmp_path
     assert "Damaged parts: 1." in command(tmp_path / "new", "verify", exit_code=1)
 
 
-@pytest.mark.slow
 def test_promotion_waits_until_the_loss_is_accepted(data, clickhouse, tmp_path):
     damage(largest_file(first_span_part(data)), "zeroed")
     arguments = "promote", f"--data-dir={data}", *clickhouse.flags(f"test_{secrets.token_hex(6)}", tmp_path)
@@ -199,7 +197,6 @@ def test_lost_revocation_stops_spanhouse_until_all_tokens_are_revoked(directory,
         assert damaged_parts(server) == []
 
 
-@pytest.mark.slow
 def test_damaged_users_are_disabled_and_lose_their_passwords(directory, data):
     command(data, "users", "disable", "ada")
     damage(largest_file(active_parts(data / "engine", "access_users")[-1]), "zeroed", 0)
@@ -211,7 +208,6 @@ def test_damaged_users_are_disabled_and_lose_their_passwords(directory, data):
         assert sign_in(server, token=directory.state.tokens["grafana"]) == 204
 
 
-@pytest.mark.slow
 def test_random_damage_gives_complete_answers_or_is_reported(directory, tmp_path):
     outcomes, failures = run_soak(tmp_path, directory, examples(6), seed=2)
 

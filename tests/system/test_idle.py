@@ -64,6 +64,7 @@ def statements_of_three_evaluations(server):
     return statements(server)[count:]
 
 
+@pytest.mark.slow
 def test_alert_for_missing_data_fires_without_any_arrival(server, webhook, last_heartbeat):
     eventually(lambda: any(POINTS_STORED.search(statement) for statement in statements(server)))
     due = last_heartbeat + WINDOW

@@ -98,6 +98,7 @@ async def connect(installation, transport, mode):
             yield client
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("mode", "version"), [("2026-07-28", "2026-07-28"), ("legacy", "2025-11-25")])
 @pytest.mark.parametrize("transport", ["http", "stdio"])
 async def test_official_client_calls_every_tool(installation, failure, transport, mode, version):
@@ -129,6 +130,7 @@ async def test_official_client_calls_every_tool(installation, failure, transport
         assert re.fullmatch(f"Web UI: {installation.server.url}/.*tenant=shop", block.text.splitlines()[-1])
 
 
+@pytest.mark.slow
 async def test_definitions_are_short_flat_and_read_only(installation):
     async with connect(installation, "http", "auto") as client:
         tools, instructions = await client.list_tools(), client.instructions
@@ -174,6 +176,7 @@ def test_large_trace_fits_and_shows_the_origin_of_its_failure(installation):
     assert f"({50_000 - text.count(' internal +'):,} more rows: raise max_chars" in text
 
 
+@pytest.mark.slow
 def test_long_value_is_complete_in_a_large_size_and_hides_nothing_in_a_small_one(installation, failure):
     small, large = (call_tool(installation, "get_trace", vars(failure) | {"max_chars": n})[0] for n in (3000, 40_000))
 
@@ -182,6 +185,7 @@ def test_long_value_is_complete_in_a_large_size_and_hides_nothing_in_a_small_one
     assert '"order.id" = 4711\n(17 more rows' in small
 
 
+@pytest.mark.slow
 def test_long_stack_trace_keeps_both_ends(installation):
     failed = span(start=time.time_ns() - 60 * SECOND, error=True)
     exception = {"exception.stacktrace": f"outermost{LONG_VALUE}innermost", "exception.type": "KeyError"}
@@ -195,6 +199,7 @@ def test_long_stack_trace_keeps_both_ends(installation):
     assert {"outermost", "innermost", "KeyError", "more"} <= set(re.findall("[a-zA-Z]+", text))
 
 
+@pytest.mark.slow
 def test_overview_says_that_sampled_figures_are_estimates(installation):
     sampled = span(kind=SERVER, start=time.time_ns() - 120 * SECOND)
     sampled.trace_state = "ot=th:c"
@@ -207,6 +212,7 @@ def test_overview_says_that_sampled_figures_are_estimates(installation):
     assert "are estimates" in text
 
 
+@pytest.mark.slow
 def test_explain_points_out_failures_that_the_baseline_has_too(installation):
     traces = Shop(bad_release=True).export(BASELINE)
     traces.MergeFrom(Shop(bad_release=True, zone_b=150).export(WINDOW))
@@ -238,12 +244,14 @@ def test_result_and_link_follow_the_arguments(installation, failure, tool, argum
     assert re.search(pattern, unquote_plus(call_tool(installation, tool, arguments)[0]))
 
 
+@pytest.mark.slow
 def test_request_needs_no_accept_header(installation):
     with installation.client("viewer") as client:
         del client.headers["Accept"]
         assert client.post("/mcp", json=LIST_TOOLS).status_code == 200
 
 
+@pytest.mark.slow
 def test_log_body_cannot_create_rows(installation, failure):
     text, _ = call_tool(installation, "search_logs", {"view": "records"})
 
@@ -252,6 +260,7 @@ def test_log_body_cannot_create_rows(installation, failure):
     assert json.loads(re.search(r'"payment" (".*") trace_id', row)[1]) == FORGED_BODY
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tool", "arguments", "correction", "is_error"),
     [
@@ -278,6 +287,7 @@ def test_mistake_gets_a_correction(installation, failure, tool, arguments, corre
     assert (has_failed, len(text) <= 2000) == (is_error, True)
 
 
+@pytest.mark.slow
 def test_access_follows_roles_tenants_and_origins(installation, failure):
     def status(role, tenant="shop", **headers):
         with installation.client(role, **headers) as client:
@@ -293,6 +303,7 @@ def test_access_follows_roles_tenants_and_origins(installation, failure):
     assert status(None, Authorization=f"Bearer {token}") == 401
 
 
+@pytest.mark.slow
 async def test_command_prefers_the_token_to_that_of_the_owner(installation):
     server = command(installation.server.data_dir, "--tenant=bank", SPANHOUSE_TOKEN=installation.tokens["viewer@shop"])
     async with Client(server, mode="legacy") as client:
@@ -302,6 +313,7 @@ async def test_command_prefers_the_token_to_that_of_the_owner(installation):
     assert "403" in result.content[0].text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "code"),
     [
@@ -316,6 +328,7 @@ def test_invalid_message_gets_a_protocol_error(installation, body, code):
         assert client.post("/mcp", content=body).json()["error"]["code"] == code
 
 
+@pytest.mark.slow
 def test_command_without_a_server_prints_only_messages_and_says_how_to_start_one(tmp_path):
     start = {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {"name": "test", "version": "1"}}
     arguments = [sys.executable, *command(tmp_path).args]

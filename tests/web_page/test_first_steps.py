@@ -11,6 +11,8 @@ from tests.support.command import RunningServer, running_server
 from tests.support.spans import request, span
 from tests.web_page.browsing import BrowserSession
 
+pytestmark = pytest.mark.slow
+
 RECORD_REVISION = """SharedWorker = class extends SharedWorker {
     constructor(...options) {
         super(...options);

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
 from playwright.sync_api import Browser
 
 from tests.support.command import RunningServer
+
+pytestmark = pytest.mark.slow
 
 # Returns how each attempt has ended. An opaque response has reached the server.
 _WRITE = """async (url) => {

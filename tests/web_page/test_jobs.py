@@ -17,6 +17,8 @@ from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.shop_incidents import DAY, shop_requests
 from tests.web_page.user import Device, User
 
+pytestmark = pytest.mark.slow
+
 # Each pair of width, input and theme occurs.
 DEVICES = [
     Device(1440, 900, "mouse", "light"),

@@ -13,6 +13,7 @@ from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.page_checks import choose
 
 
+@pytest.mark.slow
 def test_data_is_requested_once_and_document_names_all_scripts(session: BrowserSession, server: RunningServer) -> None:
     trace = json.loads(server.get("/api/v1/traces?limit=1")[1])["traces"][0]
     end = int(trace["start"]) + 60 * 10**9
@@ -48,6 +49,7 @@ def test_service_list_links_to_service(session: BrowserSession) -> None:
     expect(page.get_by_role("heading", name="Services", level=1)).to_be_visible()
 
 
+@pytest.mark.slow
 def test_charts_have_space_between_them(session: BrowserSession) -> None:
     page = session.open("/services/cart")
     wait_until_loaded(page)
@@ -60,6 +62,7 @@ def test_charts_have_space_between_them(session: BrowserSession) -> None:
     assert lower["y"] - (upper["y"] + upper["height"]) >= 16
 
 
+@pytest.mark.slow
 def test_url_keeps_range_and_sort_order(session: BrowserSession) -> None:
     page = session.open("/services")
     choose(page, "Time range", "Last 6 hours")
@@ -72,6 +75,7 @@ def test_url_keeps_range_and_sort_order(session: BrowserSession) -> None:
     expect(page.get_by_role("columnheader", name="Rate")).to_have_attribute("aria-sort", "descending")
 
 
+@pytest.mark.slow
 def test_zooming_into_chart_clears_selection(session: BrowserSession, server: RunningServer) -> None:
     start = int(json.loads(server.get("/api/v1/traces?limit=1")[1])["traces"][0]["start"])
     hour = 3600 * 10**9
@@ -89,6 +93,7 @@ def test_zooming_into_chart_clears_selection(session: BrowserSession, server: Ru
     expect(page.locator(".chart .u-select").first).to_have_css("width", "0px")
 
 
+@pytest.mark.slow
 def test_every_page_is_reachable_by_keyboard(session: BrowserSession) -> None:
     page = session.open()
     for title in ("Map", "Traces", "Errors", "Incidents", "Checks", "Hosts", "Metrics"):
@@ -97,6 +102,7 @@ def test_every_page_is_reachable_by_keyboard(session: BrowserSession) -> None:
         expect(page.get_by_role("heading", name=title, exact=True, level=1)).to_be_visible()
 
 
+@pytest.mark.slow
 def test_status_shows_received_spans(session: BrowserSession) -> None:
     page = session.open("/status")
 
@@ -105,6 +111,7 @@ def test_status_shows_received_spans(session: BrowserSession) -> None:
     expect(page.get_by_role("row", name=re.compile(r"^Spans [1-9]"))).to_be_visible()
 
 
+@pytest.mark.slow
 def test_unknown_service_and_path_are_reported(session: BrowserSession) -> None:
     page = session.open("/services/crat")
     expect(page.get_by_text("No service of this name")).to_be_visible()
@@ -117,6 +124,7 @@ def test_unknown_service_and_path_are_reported(session: BrowserSession) -> None:
     assert page.goto(f"{session.url}/api/v1/nowhere").json()["type"] == "not-found"  # type: ignore[union-attr]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("page_path", "paths"), [("/", ["/api/v1/services?", "/api/v1/queues?"]), ("/map", ["/api/v1/service-map?"])]
 )

@@ -13,6 +13,8 @@ from tests.support.command import RunningServer
 from tests.web_page.browsing import BrowserSession
 from tests.web_page.page_checks import violations
 
+pytestmark = pytest.mark.slow
+
 SECRET = "h00k-s3cret"
 
 

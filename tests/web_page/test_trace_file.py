@@ -16,6 +16,8 @@ from tests.support.spans import CLIENT, MILLISECOND, SERVER, request, span
 from tests.web_page.conftest import exception_event
 from tests.web_page.page_checks import fits, violations
 
+pytestmark = pytest.mark.slow
+
 OLD = 1_500_000_000_123_456_000
 ATTRIBUTES = {"http.request.method": "GET", "rows": 7, "share": 0.5, "hit": True}
 DROP = """([name, text]) => {

@@ -12,6 +12,8 @@ from tests.support.command import invoke_command, running_server
 from tests.support.polling import eventually
 from tests.support.spans import request, span
 
+pytestmark = pytest.mark.slow
+
 FLAGS = ("--access=required", "--disk-reserve=0")
 SIGN_IN = {"name": "erin", "password": PASSWORD}
 SILENCE = {
@@ -73,7 +75,6 @@ def test_admin_signs_in_revokes_a_token_and_sees_the_cause(disk):
         assert admin.put("/api/v1/dashboards/orders", json={"name": "Orders"}).is_success
 
 
-@pytest.mark.slow
 def test_server_starts_on_a_full_disk_and_names_the_cause_once_the_spare_space_is_gone(disk):
     with running_installation(disk, *FLAGS) as first:
         eventually(lambda: spare_bytes(disk) >= SPARE_BYTES)

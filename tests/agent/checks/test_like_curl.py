@@ -49,6 +49,7 @@ def sites(authority, monkeypatch):
         yield sites
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cipher", ["AES256-GCM-SHA384", "AES128-SHA", "ECDHE-RSA-AES256-SHA"])
 def test_old_cipher_is_offered(authority, cipher):
     certificate = authority.issue_cert("127.0.0.1", key_type=trustme.KeyType.RSA)

@@ -74,6 +74,7 @@ def test_second_collector_gets_the_data_that_the_first_refuses(stack, start, col
     assert {headers["x-scope-orgid"] for _, headers in fallback.requests} == {"shop"}
 
 
+@pytest.mark.slow
 def test_list_that_hangs_delays_no_copy_and_gets_its_data_later(stack, start, collector):
     copy = stack.enter_context(running_collector())
     collector.is_responding.clear()
@@ -86,6 +87,7 @@ def test_list_that_hangs_delays_no_copy_and_gets_its_data_later(stack, start, co
     eventually(lambda: values_at(collector) == [0, 1, 2])
 
 
+@pytest.mark.slow
 def test_data_waits_on_disk_until_the_key_file_is_corrected(start, collector, tmp_path):
     collector.key = "right"
     (key_file := tmp_path / "key").write_text("revoked\n")
@@ -126,6 +128,7 @@ def test_claimed_file_of_a_killed_agent_goes_to_a_new_collector_in_parts(stack, 
     eventually(lambda: values_at(other) == [0, 1, 2, 3, 4])
 
 
+@pytest.mark.slow
 def test_close_stores_a_request_without_response_and_the_queue(start, collector, tmp_path):
     collector.is_responding.clear()
     delivery = start([collector])
@@ -141,6 +144,7 @@ def create_spool(directory, max_size=1 << 20):
     return Spool(directory, "0" * 12, max_size=max_size, max_age=1e9, claim_duration=3600, counts=ExportCounts())
 
 
+@pytest.mark.slow
 def test_two_weeks_of_full_reports_fit_into_the_default_spool_in_whole_blocks(tmp_path):
     spool, numbers, reports = create_spool(tmp_path / "spool"), random.Random(1), 96
     metrics = [Metric(f"system.metric.{number}", "By", f"Description {numbers.random()}") for number in range(25)]

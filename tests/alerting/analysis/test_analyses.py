@@ -147,6 +147,7 @@ async def test_capacity_alerts_for_series_that_will_reach_limit(tenant):
     assert (insight.labels, insight.end) == ({"mount": "/filling"}, END + 50 * MINUTE_MS)
 
 
+@pytest.mark.slow
 async def test_span_counts_once_in_minute_of_its_end(tenant):
     resent, sampled = payment("visa", END - 1), payment("amex", END + 1)
     sampled.trace_state = "ot=th:c"
@@ -165,6 +166,7 @@ async def test_span_counts_once_in_minute_of_its_end(tenant):
     assert totals == [{"visa": 0}, {"visa": 1, "amex": 0}, {"visa": 1, "amex": 4}, {"visa": 2, "amex": 4}]
 
 
+@pytest.mark.slow
 async def test_count_of_logs_has_matching_records_by_minute(tenant):
     count = Count(
         name="locks", signal="logs", q='severity >= warn and "deadlock"', group_by=["severity", "service.version"]
@@ -182,6 +184,7 @@ async def test_count_of_logs_has_matching_records_by_minute(tenant):
     assert totals == [{"7": 2}, {"7": 3}]
 
 
+@pytest.mark.slow
 async def test_groups_beyond_limit_are_counted_together(tenant):
     providers = {END - 1: "a", END + 1: "abccddd"}
     tenant.add_spans({"payment": [payment(name, end) for end, names in providers.items() for name in names]})
@@ -205,6 +208,7 @@ async def test_count_waits_for_received_spans_only_if_it_is_due(tenant):
     assert (await tenant.values("declined_total", NOW), len(calls)) == ({"declined_total": 1}, 1)
 
 
+@pytest.mark.slow
 async def test_count_without_spans_is_zero_and_runs_once_a_minute(tenant):
     count = Count(name="failures_total", q="status = error")
 

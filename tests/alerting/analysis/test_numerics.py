@@ -48,6 +48,7 @@ def simulate(traffic):
     return false_alarms, detected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("traffic", TRAFFIC)
 def test_false_alarms_are_rare_and_drop_by_half_is_detected(traffic):
     false_alarms, detected = simulate(TRAFFIC[traffic])
@@ -56,6 +57,7 @@ def test_false_alarms_are_rare_and_drop_by_half_is_detected(traffic):
     assert detected >= 90
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("traffic", "documented"),
     [

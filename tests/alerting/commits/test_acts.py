@@ -4,7 +4,7 @@ from spanhouse_storage import StoreUnavailable
 from tests.alerting.commits.processes import TENANT, Item
 from tests.support.replicas import lose_response
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 async def test_later_act_wins_although_its_clock_is_behind(cluster):

@@ -8,7 +8,7 @@ from spanhouse_storage import StoreUnavailable
 from tests.alerting.commits.processes import TENANT, Item
 from tests.support.replicas import lose_request, lose_response
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 async def test_followers_and_the_next_leader_get_all_commits(cluster):

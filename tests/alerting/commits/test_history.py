@@ -4,7 +4,7 @@ from spanhouse_runtime.units import unix_milliseconds
 
 from tests.alerting.commits.processes import TENANT, Item
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 HOUR, DAY = 3_600_000, 86_400_000
 START = 1_700_000_000_000
@@ -51,7 +51,6 @@ async def test_past_versions_are_in_the_history_and_never_current(cluster):
     assert await leader.history(TENANT, Item, START + HOUR + 1, START + HOUR + 1, limit=9) == [versions[1]]
 
 
-@pytest.mark.slow
 async def test_current_records_outlive_the_retention_and_their_epochs(cluster):
     long_ago = unix_milliseconds() - 200 * DAY
     leader = await cluster.leader(now=long_ago, is_only_process=True)
@@ -79,7 +78,6 @@ async def test_current_records_outlive_the_retention_and_their_epochs(cluster):
     assert await cluster.loaded_values() == await paused.refreshed_values() == expected
 
 
-@pytest.mark.slow
 async def test_loading_does_not_read_the_history(cluster, monkeypatch):
     leader = await cluster.leader(now=START, is_only_process=True)
     for table in ("alert_changes", "alert_acts"):

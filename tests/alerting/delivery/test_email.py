@@ -124,6 +124,7 @@ def test_accepted_email_is_delivered_although_quit_hangs():
         assert mailbox.send().is_delivered
 
 
+@pytest.mark.slow
 def test_slow_server_is_given_up_at_the_time_limit():
     class Slow(Mailbox):
         async def handle_DATA(self, server, session, envelope):
@@ -164,6 +165,7 @@ def test_secret_from_a_file_answers_the_challenge_of_cram_md5(tmp_path):
         assert mailbox.send(auth_username="me", auth_secret="wrong").response.startswith("535")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reply", ["450 greylisted", "552 too many recipients", "554 5.7.1 relay access denied"])
 def test_retry_goes_only_to_the_recipients_that_were_put_off(reply):
     class Greylisting(Mailbox):
@@ -180,6 +182,7 @@ def test_retry_goes_only_to_the_recipients_that_were_put_off(reply):
     assert [envelope.rcpt_tos for envelope in mailbox.envelopes] == [["a@x.test"], ["b@x.test"]]
 
 
+@pytest.mark.slow
 def test_email_is_shortened_only_to_the_size_limit_of_the_server(mailbox):
     message = notification(*(alert(f"Größe{number}") for number in range(400)))
     with serve(data_size_limit=10_000) as small:

@@ -135,6 +135,7 @@ def test_default_message_names_the_incident_and_its_cause(post, service):
     assert "version 2.4.1" in payload
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "keys"),
     [
@@ -191,6 +192,7 @@ def test_discord_allows_only_the_mentions_of_the_template(post):
     assert payload["content"] == "<@&1> x@\u200beveryone <@\u200b&2> [a]\u200b(b)"
 
 
+@pytest.mark.slow
 def test_pagerduty_resolves_what_it_triggered(post):
     trigger = post("pagerduty")
     resolve = post("pagerduty", notification(alert(state="resolved"), id="n2", reason="resolved"))
@@ -300,6 +302,7 @@ def test_pagerduty_details_can_be_nested(post):
     assert (received["where"], received["labels"]) == ({"service": "ledger"}, alert().labels)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("service", ["slack", "discord", "pagerduty"])
 def test_shortened_message_names_the_size_of_its_group(post, service):
     message = notification(*(alert(f"A{number}", annotations={"summary": "x" * 3000}) for number in range(200)))

@@ -86,6 +86,7 @@ def test_redirect_is_not_followed_if_that_is_disabled(server):
     assert len(server.requests) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("scheme", "beginning"),
     [
@@ -100,6 +101,7 @@ def test_request_to_a_trickling_server_ends_at_the_time_limit(trusted, scheme, b
     assert (attempt.response, attempt.is_delivered, attempt.is_permanent) == ("no response within 0.3 s", False, False)
 
 
+@pytest.mark.slow
 def test_time_limit_begins_with_the_first_connection(server):
     running = exchange.Exchange(0.2, rendering_seconds=3600)
     time.sleep(0.25)
@@ -163,6 +165,7 @@ def test_certificate_of_the_server_is_verified(server_tls, trusted):
             assert webhook(server.url, tls_config=tls_config).is_delivered
 
 
+@pytest.mark.slow
 def test_client_certificate_is_presented(server_tls, authority, trusted, tmp_path):
     authority.configure_trust(server_tls)
     server_tls.verify_mode = ssl.CERT_REQUIRED
@@ -173,6 +176,7 @@ def test_client_certificate_is_presented(server_tls, authority, trusted, tmp_pat
         assert webhook(server.url, tls_config={**trusted, "cert_file": path, "key_file": path}).is_delivered
 
 
+@pytest.mark.slow
 def test_requests_go_through_the_proxy(server, server_tls, trusted):
     proxy_url = server.url.replace("//", "//me:secret@")
     with http_recipient() as plain, http_recipient(server_tls) as encrypted:

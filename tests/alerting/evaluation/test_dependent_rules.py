@@ -5,7 +5,7 @@ from spanhouse_query.metrics.series import Steps
 
 from tests.alerting.evaluation.scenario import at, episode, group, series
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 HIGH = {"alert": "High", "expr": "load > 5"}
 COPY = {"record": "shop:load", "expr": "load"}

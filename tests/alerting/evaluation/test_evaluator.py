@@ -12,12 +12,11 @@ from spanhouse_query.metrics.series import Steps
 
 from tests.alerting.evaluation.scenario import Scenario, at, episode, group, minute_of, series
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 HIGH = {"alert": "High", "expr": "load > 5"}
 
 
-@pytest.mark.slow
 async def test_alert_fires_at_the_same_instant_after_ten_minutes_without_leader(store, tenant):
     steady, interrupted = Scenario(store, tenant), Scenario(store, tenant)
     await steady.store(series("load", "0 0 " + "9 " * 18 + "0"))

@@ -28,6 +28,7 @@ async def replayed(scenario, *rules, **groups):
     return ends(result.alerts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "rules",
     [
@@ -50,6 +51,7 @@ async def test_recorded_series_is_missing_only_without_the_input_of_its_rule(roo
     assert await replayed(rooms, *rules) == ENDS
 
 
+@pytest.mark.slow
 async def test_rule_of_another_group_counts_live_and_in_replays(rooms):
     records = group(HOT, name="records", interval="2m")
     assert await replayed(rooms, ALERT, other_groups=[records]) == ENDS

@@ -13,7 +13,7 @@ from tests.support.metrics import gauge, metrics_request, metrics_segment, numbe
 HOUR = 3_600_000
 START = NOON
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 async def test_recorded_series_keep_their_names_and_labels_on_both_insert_paths(store, tenant, spans_table):
@@ -49,7 +49,6 @@ async def test_series_are_recorded_while_the_collector_inserts(store, tenant, tm
     assert sorted(row["metric"] for row in rows) == ["a", "b", "received"]
 
 
-@pytest.mark.slow
 async def test_series_are_recorded_on_a_server(server_store, tenant, spans_table):
     await store_series(server_store, tenant, [({"__name__": "shop:load"}, START, 2.5)])
 

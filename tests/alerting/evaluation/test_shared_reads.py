@@ -123,6 +123,7 @@ async def test_shared_reads_equal_single_queries(scenario, evaluations):
     await compare_with_single_queries(scenario.queries, results)
 
 
+@pytest.mark.slow
 async def test_shared_reads_have_the_resource_labels_that_rules_name(scenario):
     scenario.queries.store.insert_metrics(scenario.queries.tenant, request())
     expressions = [
@@ -168,6 +169,7 @@ async def test_slow_rule_is_isolated_and_paused(scenario, evaluations):
     assert scenario.episodes("RuleGroupFailing") == [(3, 3, None)]
 
 
+@pytest.mark.slow
 async def test_other_groups_are_committed_before_one_that_timed_out(scenario, evaluations):
     await scenario.store(series("fast", "0 9 9"), series("slow", "9 9 9"))
     scenario.groups = {name: group({"alert": name, "expr": f"{name} > 5"}) for name in ("slow", "fast")}

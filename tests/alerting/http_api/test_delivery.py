@@ -10,6 +10,8 @@ from tests.alerting.delivery.recipients import http_recipient
 from tests.alerting.http_api.api import HOUR, running_api
 from tests.support.polling import MAX_SECONDS
 
+pytestmark = pytest.mark.slow
+
 ALERTS = "/alertmanager/api/v2/alerts"
 OWN_URL = "http://127.0.0.1:1/own"
 

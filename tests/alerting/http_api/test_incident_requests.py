@@ -6,6 +6,8 @@ from spanhouse_query.explain.answer import Evidence
 
 from tests.alerting.http_api.api import MINUTE, nanoseconds
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def incident(api):

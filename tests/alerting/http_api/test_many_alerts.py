@@ -10,6 +10,8 @@ from spanhouse_alerting.routing.silence import Silence
 from tests.alerting.http_api.api import MINUTE
 from tests.support.loop_work import calls_per_callback
 
+pytestmark = pytest.mark.slow
+
 ALERTS = 600
 POST = "/alertmanager/api/v2/alerts"
 

@@ -154,6 +154,7 @@ def test_receiver_without_a_severity_notifies_only_once_a_rule_names_it(api, url
     assert state() == (True, True)
 
 
+@pytest.mark.slow
 def test_list_has_stored_receivers_of_the_tenant_and_those_of_the_file(api, url):
     put(api, "chat", "slack", api_url=f"{url}/{TOKEN}", channel="#ops")
     rules = [{"alert": "Down", "expr": "up == 0", "labels": {"receiver": "chat"}}]
@@ -192,6 +193,7 @@ def test_stored_receiver_that_the_file_defines_too_is_reported_and_not_used(api,
     assert api.post("/api/v1/notifications/test", {"receiver": "team"})["attempts"][0]["integration"] == "log[0]"
 
 
+@pytest.mark.slow
 def test_corrected_address_gets_the_waiting_notification_and_a_deleted_receiver_gets_nothing(api, recipient, url):
     recipient.respond = lambda request: (200 if request.path == "/right" else 404, "")
     for name in ("corrected", "deleted"):
@@ -210,6 +212,7 @@ def test_corrected_address_gets_the_waiting_notification_and_a_deleted_receiver_
     assert "deleted" not in listed(api)
 
 
+@pytest.mark.slow
 def test_other_processes_see_changes_and_spanhouse_itself_has_the_receivers_of_default(api, store, url):
     options = AlertingOptions(configuration=Configuration(None), is_only_process=False, clock=api.alerting.clock)
     other, default = Alerting(store, options, CollectorRegistry()), replace(api, tenant="default")
@@ -231,6 +234,7 @@ def test_other_processes_see_changes_and_spanhouse_itself_has_the_receivers_of_d
     assert receivers("default") == ["log"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("type_", "key", "settings"),
     [
@@ -285,6 +289,7 @@ MAIL = {"to": "a@x.test", "from": "s@x.test", "smarthost": "public.test:587"}
 LOGIN = {**MAIL, "auth_username": "me"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("type_", "before", "after", "secret"),
     [
@@ -344,6 +349,7 @@ def test_name_must_fit_into_the_label_of_a_rule(api, url, name):
     assert put(api, name, url=url, status=400)["parameter"] == "name"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("host", ["inside.test", "2130706433", "0x7f.1"])
 def test_name_with_a_forbidden_address_is_not_called(api, network, servers, host):
     put(api, "own", url=f"http://{host}:{servers[0].server_port}")
@@ -354,6 +360,7 @@ def test_name_with_a_forbidden_address_is_not_called(api, network, servers, host
     assert network.connected == []
 
 
+@pytest.mark.slow
 def test_email_is_sent_without_the_password_of_the_file(api, network, servers):
     assert try_draft(api, "email", **MAIL | {"smarthost": f"public.test:{servers[1].port}"}, require_tls=False)[
         "delivered"
@@ -371,6 +378,7 @@ def test_redirect_to_a_forbidden_address_is_not_followed(api, network, recipient
     assert network.connected == [PUBLIC]
 
 
+@pytest.mark.slow
 def test_connection_uses_the_address_that_was_checked(api, network, url):
     class ChangingNames(dict):
         def get(self, host, default):
@@ -389,6 +397,7 @@ def test_proxy_of_the_environment_is_not_used(api, network, recipient, url, monk
     assert (network.connected, recipient.requests[0].path) == ([PUBLIC], "/direct")
 
 
+@pytest.mark.slow
 def test_receivers_of_the_file_are_not_restricted(api, network, recipient, url):
     put(api, "own", url=url)
 

@@ -36,6 +36,7 @@ def listed(api, search):
     return [rule for group in api.get(RULES, {"search": search})["groups"] for rule in group["rules"]]
 
 
+@pytest.mark.slow
 def test_simple_rules_measure_requests_and_describe_their_alerts(shop):
     put(shop, "slow", SLOW)
     put(shop, "median", SLOW | {"percentile": 50})
@@ -84,12 +85,14 @@ def test_rule_is_renamed_and_deleted_but_replaces_nothing_by_mistake(api):
     assert listed(replace(api, tenant="other"), "mine-") == []
 
 
+@pytest.mark.slow
 def test_rule_lists_the_receivers_that_it_names_and_reaches(api):
     rule = put(api, "slow", SLOW | {"receivers": ["team"], "severity": "critical", "paused": True})
 
     assert (rule["named_receivers"], rule["receivers"]) == (["team"], ["on-call"])
 
 
+@pytest.mark.slow
 def test_series_keep_their_own_label_receiver(api):
     series = [f'label_replace(vector(1), "receiver", "{name}", "", "")' for name in ("otlp", "zipkin", "")]
     put(api, "refused", {"measure": "promql", "query": " or ".join(series), "receivers": ["team"]})
@@ -135,6 +138,7 @@ def test_preview_has_a_rule_file_and_a_group_for_replay(shop):
     assert replayed(shop.post(PREVIEW, {"id": failing["id"]})["group"]) == []
 
 
+@pytest.mark.slow
 def test_builtin_rule_gets_another_threshold_and_is_switched_off_and_restored(shop):
     def failing():
         return shop.alerting.rule_groups(shop.tenant).get("builtin;services-failing")

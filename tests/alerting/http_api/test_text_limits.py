@@ -4,6 +4,8 @@ import anyio
 import pytest
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = "analysis: true"
 SHORT, LONG = "n" * 1000, "n" * 20_000
 SLO = {"objective": 99.5, "service": "till"}

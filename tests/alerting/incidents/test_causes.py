@@ -18,6 +18,7 @@ APART = Traffic({"web": ["search"], "admin": ["reports"]}, ("web", "admin"))
 FORK = Traffic({"web": ["search", "cart"]}, ("web",))
 
 
+@pytest.mark.slow
 def test_thirty_alerts_of_ten_services_are_one_incident_with_its_cause(system):
     system.break_down(USUAL, failures={"ledger": 0.6}, versions={"ledger": "2.4.1"})
 
@@ -57,6 +58,7 @@ def test_cause_is_right_for_nine_of_ten_faults(service):
     assert sum(causes == [(node, "likely")] for causes, node in results) >= 9, results
 
 
+@pytest.mark.slow
 def test_faults_in_unrelated_services_are_two_incidents(system):
     system.break_down(APART, failures={"search": 0.8, "reports": 0.8})
 
@@ -68,6 +70,7 @@ def test_faults_in_unrelated_services_are_two_incidents(system):
     ]
 
 
+@pytest.mark.slow
 def test_unchanged_edge_connects_nothing_and_usual_failures_explain_nothing(system):
     system.break_down(Traffic({"web": ["api"]}, ("web",), {"api": 0.2}), count=60)
 
@@ -79,6 +82,7 @@ def test_unchanged_edge_connects_nothing_and_usual_failures_explain_nothing(syst
     ]
 
 
+@pytest.mark.slow
 def test_two_origins_below_one_alert_are_unclear(system):
     system.break_down(FORK, failures={"search": 0.7, "cart": 0.7})
 
@@ -89,6 +93,7 @@ def test_two_origins_below_one_alert_are_unclear(system):
     assert {candidate.node for candidate in incident.cause.candidates} == {"search", "cart"}
 
 
+@pytest.mark.slow
 def test_later_alert_of_a_shared_caller_joins_one_of_two_incidents(system):
     system.break_down(FORK, failures={"search": 0.7, "cart": 0.7})
     system.correlate(firing("Errors", "search", at=NOW - SECOND), firing("Errors", "cart"))
@@ -98,6 +103,7 @@ def test_later_alert_of_a_shared_caller_joins_one_of_two_incidents(system):
     assert [incident.title for incident in system.incidents] == ["cart fails", "search fails, and with it web"]
 
 
+@pytest.mark.slow
 def test_installation_without_history_names_the_cause_and_nothing_as_new(system):
     system.run(Traffic(CHAIN.calls, CHAIN.roots, {"api": 0.4}), NOW - 50 * SECOND, count=18)
 
@@ -107,6 +113,7 @@ def test_installation_without_history_names_the_cause_and_nothing_as_new(system)
     assert (incident.title, incident.cause.changes, incident.cause.new_edges) == ("api fails, and with it web", (), ())
 
 
+@pytest.mark.slow
 def test_database_without_spans_is_a_cause(system, spans_table):
     system.break_down(CHAIN, failures={DATABASE: 0.8}, versions={"api": "2.0"})
 
@@ -117,6 +124,7 @@ def test_database_without_spans_is_a_cause(system, spans_table):
     assert [change.version for change in incident.cause.changes] == ["2.0"]
 
 
+@pytest.mark.slow
 def test_rollback_is_a_change(system):
     start = NOW - 50 * SECOND
     system.send(CHAIN.spans(NOW - 100 * MINUTE, 1, 1), NOW - 100 * MINUTE)
@@ -129,6 +137,7 @@ def test_rollback_is_a_change(system):
     assert incident.cause.changes[0] == NewVersion(service="api", version="1.0", since=start)
 
 
+@pytest.mark.slow
 def test_release_has_the_time_of_its_spans_although_they_arrive_late(system):
     start = NOW - 10 * MINUTE
     system.run(CHAIN, NOW - 40 * MINUTE)
@@ -142,6 +151,7 @@ def test_release_has_the_time_of_its_spans_although_they_arrive_late(system):
     assert start <= release.since < start + SECOND
 
 
+@pytest.mark.slow
 def test_failures_that_began_long_before_their_alert_are_not_blamed_on_a_later_slowdown(system):
     system.run(FORK, NOW - 90 * MINUTE, seed=5)
     system.break_down(replace(FORK, failures={"cart": 0.8}), delays={"search": 300})
@@ -151,6 +161,7 @@ def test_failures_that_began_long_before_their_alert_are_not_blamed_on_a_later_s
     assert [incident.title for incident in system.incidents] == ["cart fails, and with it web"]
 
 
+@pytest.mark.slow
 def test_failures_that_began_long_before_an_alert_of_an_objective_have_a_cause(system):
     system.run(FORK, NOW - 90 * MINUTE, seed=5)
     system.break_down(replace(FORK, failures={"cart": 0.8}))
@@ -170,6 +181,7 @@ def test_services_that_wait_for_the_same_database_are_one_incident(system):
     assert incident.cause.added_ms == pytest.approx(300, abs=2)
 
 
+@pytest.mark.slow
 def test_new_edge_is_evidence(system):
     system.break_down(FORK, calls={"web": ["search", "cart", "ads"]}, failures={"ads": 0.9})
 
@@ -188,6 +200,7 @@ def test_without_failed_traces_the_cause_is_the_node_that_the_others_call(system
     assert (incident.cause.node, incident.cause.verdict, incident.cause.basis) == ("ledger", "likely", "alerts")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("server_ms", "server_fails"), [(5, True), (900, False)], ids=["unmarked span", "timeout"])
 def test_failure_begins_at_the_deepest_span(system, server_ms, server_fails):
     spans = []
@@ -205,6 +218,7 @@ def test_failure_begins_at_the_deepest_span(system, server_ms, server_fails):
     assert [candidate.node for candidate in system.incidents[0].cause.candidates] == ["api"]
 
 
+@pytest.mark.slow
 def test_incidents_are_merged_and_explained_after_queries_were_too_slow(system, caplog):
     system.break_down(CHAIN, failures={"api": 1})
     system.correlate(firing("Errors", "web"), firing("Errors", "api"), query_seconds=0)
@@ -221,6 +235,7 @@ def test_incidents_are_merged_and_explained_after_queries_were_too_slow(system, 
     assert [note.text for note in incident.notes] == [f"Merged with {part.id}: {part.title}"]
 
 
+@pytest.mark.slow
 def test_evidence_remains_when_the_failures_are_over(system):
     system.break_down(CHAIN, failures={"api": 1})
     system.correlate(firing("Errors", "web"))
@@ -231,6 +246,7 @@ def test_evidence_remains_when_the_failures_are_over(system):
     assert [(incident.examined_at, incident.cause.node) for incident in system.incidents] == [(NOW + 7 * MINUTE, "api")]
 
 
+@pytest.mark.slow
 def test_service_that_is_down_is_the_cause_instead_of_its_address(system):
     def visit(start, *, is_down):
         server = span(kind=SERVER, start=start * MILLISECOND, error=is_down)
@@ -248,6 +264,7 @@ def test_service_that_is_down_is_the_cause_instead_of_its_address(system):
     assert (incident.cause.node, incident.cause.began_here) == ("search", 25)
 
 
+@pytest.mark.slow
 def test_logged_error_is_part_of_the_cause_as_one_line_of_text(system):
     records, error = [], "ERROR <!channel> @here https://example.com \x1b denied\nsecond line"
     for start, traffic in ((NOW - 40 * MINUTE, CHAIN), (NOW - 50 * SECOND, replace(CHAIN, failures={"api": 0.7}))):

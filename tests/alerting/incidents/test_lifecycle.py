@@ -89,6 +89,7 @@ def test_alert_of_the_same_node_joins_for_five_minutes(system, delay, incidents)
     assert len(system.incidents) == incidents
 
 
+@pytest.mark.slow
 def test_severity_is_the_highest_and_rises_with_three_alerts_of_a_node(system):
     severities = []
     for name, severity in [("A", "warning"), ("B", "info"), ("C", "info"), ("D", "critical")]:
@@ -110,6 +111,7 @@ def test_same_alert_in_five_places_is_one_incident(system, label):
     assert (len(incident.alerts), incident.cause) == (5, None)
 
 
+@pytest.mark.slow
 def test_different_alerts_of_one_type_in_five_places_are_one_incident(system):
     system.correlate(*(firing(f"Rule{number}", f"peer-{number}", type="security-threat") for number in range(4)))
     system.correlate(firing("Slow", "web", type="high-latency"))
@@ -120,6 +122,7 @@ def test_different_alerts_of_one_type_in_five_places_are_one_incident(system):
     assert sorted(len(incident.alerts) for incident in system.incidents) == [1, 5]
 
 
+@pytest.mark.slow
 def test_incident_ends_five_minutes_after_its_last_alert(system):
     first, second = firing("Memory", "web"), firing("Errors", "web")
     system.correlate(first, second)
@@ -157,6 +160,7 @@ def test_alert_that_fired_and_resolved_during_a_gap_gets_an_incident(system):
     assert system.state[Incident][current(system, alert).incident].ended_at == NOW - 10 * MINUTE
 
 
+@pytest.mark.slow
 def test_failed_search_for_the_cause_is_retried_with_backoff_and_a_longer_limit(system, monkeypatch):
     limits, context = [], TenantQueries.context
     monkeypatch.setattr(
@@ -295,6 +299,7 @@ def test_late_alert_of_an_objective_joins_the_outage(system, alert_type, end, de
     assert system.state[Incident][current(system, late).incident].status == "firing"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("minutes", "incidents"), [(30, 1), (31, 2)])
 def test_early_alert_of_an_objective_accepts_others_for_longer(system, minutes, incidents):
     system.correlate(burn("checkout", NOW))
@@ -314,6 +319,7 @@ def test_incident_of_an_earlier_version_is_read():
     assert not incident.awaits_examination
 
 
+@pytest.mark.slow
 def test_work_grows_linearly_with_alerts_that_fire_at_once():
     system, alerts = create_system(), [firing("HostCpuHigh", f"host-{number}") for number in range(500)]
     with mock.patch.object(grouping, "nodes_of", wraps=nodes_of) as counted:

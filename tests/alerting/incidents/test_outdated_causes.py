@@ -34,6 +34,7 @@ def system(service, queries):
     return System(service, queries)
 
 
+@pytest.mark.slow
 def test_cause_is_outdated_from_a_new_alert_until_an_analysis_succeeds(system):
     system.correlate(CHECKOUT)
     (first,) = system.incidents
@@ -73,6 +74,7 @@ def test_late_notification_says_when_the_cause_was_determined():
     assert cause.summary_at(6 * MINUTE) == "Likely cause: web. It waits. Determined at Jan 01 00:01 UTC."
 
 
+@pytest.mark.slow
 def test_result_is_outdated_if_an_alert_joins_while_the_analysis_runs(system):
     system.run_round(CHECKOUT)
     result = system.examine(NOW)
@@ -85,6 +87,7 @@ def test_result_is_outdated_if_an_alert_joins_while_the_analysis_runs(system):
     assert incident.awaits_examination
 
 
+@pytest.mark.slow
 def test_failed_analysis_alone_removes_likely_and_a_user_can_ask_for_another(system):
     system.correlate(CHECKOUT)
     system.correlate(now=NOW + MINUTE, query_seconds=0)
@@ -96,6 +99,7 @@ def test_failed_analysis_alone_removes_likely_and_a_user_can_ask_for_another(sys
     assert system.incidents[0].cause.summary.startswith("Likely cause: checkout (")
 
 
+@pytest.mark.slow
 def test_cause_is_searched_once_a_minute_until_no_alert_can_join(system):
     system.correlate(firing("Memory", "printer"))
     examinations = []
@@ -107,6 +111,7 @@ def test_cause_is_searched_once_a_minute_until_no_alert_can_join(system):
     assert examinations == [1, 2, 3, 4, 5]
 
 
+@pytest.mark.slow
 def test_shared_caller_neither_merges_two_problems_nor_mixes_their_causes(system):
     system.correlate(CHECKOUT, CATALOG)
 
@@ -118,6 +123,7 @@ def test_shared_caller_neither_merges_two_problems_nor_mixes_their_causes(system
     ]
 
 
+@pytest.mark.slow
 def test_late_alert_of_the_objective_of_a_caller_joins_the_incident_of_the_cause(system):
     system.correlate(CHECKOUT)
     later = NOW + 50 * MINUTE

@@ -1,11 +1,14 @@
 import subprocess
 from pathlib import Path
 
+import pytest
 import yaml
 from spanhouse_alerting import rules
 from spanhouse_alerting.rules import builtin_groups
 
 from tests.support.programs import require_program
+
+pytestmark = pytest.mark.slow
 
 DIRECTORY = Path(rules.__file__).parent
 ZERO, GROWING = "0x120", "0+60x120"

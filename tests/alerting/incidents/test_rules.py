@@ -40,6 +40,7 @@ def reported(system, rule, label):
     return {labels[label] for labels in results_of(rule, system.queries, AT)}
 
 
+@pytest.mark.slow
 def test_service_that_fails_most_requests_is_reported_without_history(system):
     spans = [
         *requests("broken", RECENT, 15, errors=10),
@@ -54,6 +55,7 @@ def test_service_that_fails_most_requests_is_reported_without_history(system):
     assert reported(system, "ServiceFailing", "service") == {"broken", "worker"}
 
 
+@pytest.mark.slow
 def test_service_that_fails_after_a_long_time_is_reported(system):
     spans = []
     for seconds in (30, 61, 130, 3 * 3600):
@@ -71,6 +73,7 @@ def test_service_whose_nested_server_spans_fail_is_reported(system):
     assert reported(system, "ServiceFailing", "service") == {"graph"}
 
 
+@pytest.mark.slow
 def test_errors_are_compared_with_the_usual_ratio(system):
     # Requests and errors, earlier and now.
     services = {
@@ -107,6 +110,7 @@ def test_latency_is_compared_with_the_usual_percentile(system):
     assert reported(system, "ServiceSlow", "service") == {"slow"}
 
 
+@pytest.mark.slow
 def test_only_a_steady_service_is_silent_and_only_while_others_run(system):
     yesterday, night = RECENT - 24 * HOUR, RECENT - 12 * HOUR
     spans = requests("daily job", yesterday, 101) + requests("imported", EARLIER, 101)
@@ -120,6 +124,7 @@ def test_only_a_steady_service_is_silent_and_only_while_others_run(system):
     assert reported(system, "ServiceSilent", "service") == {"down"}
 
 
+@pytest.mark.slow
 def test_queue_grows_if_less_than_its_usual_share_is_received(system):
     # Sent and received messages, earlier and now.
     queues = {
@@ -172,6 +177,7 @@ def test_muted_error_is_no_new_exception(system):
     assert reported(system, "NewExceptionAfterRelease", "exception_type") == {"OSError"}
 
 
+@pytest.mark.slow
 def test_exception_is_new_if_earlier_versions_did_not_raise_it(system):
     earlier = AT - 2 * HOUR
     spans = requests("web", earlier, 100) + raising("web", earlier, 1, "TimeoutError") + requests("rare", earlier, 5)
@@ -189,6 +195,7 @@ def test_exception_is_new_if_earlier_versions_did_not_raise_it(system):
         assert results_of("NewExceptionAfterRelease", system.queries, AT + minutes * MINUTE) == expected
 
 
+@pytest.mark.slow
 def test_logged_exception_is_new_if_earlier_logs_lack_it(system):
     def log(service, at, version, *types):
         records = [record(at=at * MILLISECOND, attributes={"exception.type": name}) for name in types]
@@ -318,6 +325,7 @@ def hosts(service):
     return system
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rule", "jobs"),
     [
@@ -342,6 +350,7 @@ def test_rules_on_received_metrics(hosts, rule, jobs):
     assert reported(hosts, rule, "job") == jobs
 
 
+@pytest.mark.slow
 def test_large_message_is_described_with_its_size(hosts):
     def query(expression):
         matrix = anyio.run(evaluate_expression, hosts.queries, expression, Steps.at(AT), NOW)
@@ -352,6 +361,7 @@ def test_large_message_is_described_with_its_size(hosts):
     assert expand_rule_template(text, labels, 3.1, query=query, now=AT).endswith(" had 310B.")
 
 
+@pytest.mark.slow
 def test_instrumentation_sends_all_metrics_that_rules_for_peers_read(service, system):
     reader = InMemoryMetricReader()
     provider = MeterProvider([reader], shutdown_on_exit=False)

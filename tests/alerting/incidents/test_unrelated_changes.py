@@ -2,10 +2,13 @@
 
 from dataclasses import replace
 
+import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.request import IncidentRequest
 
 from tests.alerting.incidents.system import DATABASE, MINUTE, NOW, SECOND, Traffic, firing, resolved
+
+pytestmark = pytest.mark.slow
 
 USUAL = Traffic({"storefront": ["catalog", "checkout"], "checkout": ["payments"]}, ("storefront",))
 CHANGES = {"failures": {"checkout": 0.7}, "delays": {"catalog": 400}}

@@ -1,3 +1,4 @@
+import pytest
 from spanhouse_alerting.routing import backlog
 
 from tests.alerting.routing.timeline import Timeline
@@ -35,6 +36,7 @@ def test_resolution_does_not_supersede_the_firing():
     assert [item.status for item in timeline.undelivered] == ["firing", "resolved"] * 2
 
 
+@pytest.mark.slow
 def test_queue_of_a_group_is_bounded_and_names_every_alert():
     timeline = outage()
     names = {f"A{index}" for index in range(30)}
@@ -73,6 +75,7 @@ def test_burst_is_not_summarized(monkeypatch):
     assert len(timeline.undelivered) == 8
 
 
+@pytest.mark.slow
 def test_limit_of_a_merged_notification_spares_the_current_group_and_counts_the_rest(monkeypatch):
     monkeypatch.setattr(backlog, "MAX_PER_GROUP", 1)
     monkeypatch.setattr(backlog, "MAX_ENDED_ALERTS", 120)

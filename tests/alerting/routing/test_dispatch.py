@@ -116,6 +116,7 @@ def test_end_is_reported_if_the_alert_is_already_pending_again():
     assert timeline.run("5h") == []
 
 
+@pytest.mark.slow
 def test_notification_lists_the_whole_group_by_severity():
     timeline = Timeline()
     for index in range(130):
@@ -184,6 +185,7 @@ def test_waiting_alert_follows_its_incident_without_delay():
     assert timeline.run("1h") == ["10s team changed +A +B"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "route",
     [
@@ -298,6 +300,7 @@ def test_unchanged_alerts_are_neither_routed_nor_examined_again(monkeypatch):
     assert next_dispatch(timeline.router, timeline.state, timeline.now) == timeline.sent[0].created_at + 4 * HOUR
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_recipients_follow_random_changes(seed):
     rng = random.Random(seed)

@@ -31,6 +31,7 @@ def test_change_of_a_silence_matches_no_other_silence(monkeypatch, matchers, dur
     assert tested == expected
 
 
+@pytest.mark.slow
 def test_index_agrees_with_a_scan_while_silences_change_and_time_jumps():
     draw, state = random.Random(1).randrange, TenantState()
     alerts = [MatchingSilences({"rack": str(rack)}) for rack in range(3)]

@@ -3,6 +3,7 @@
 import re
 from pathlib import Path
 
+import pytest
 import yaml
 from spanhouse_alerting.check import FileContents
 from spanhouse_alerting.configuration import Configuration
@@ -31,6 +32,7 @@ def apply_examples(directory, *guides):
             assert [*contents.find_problems(), *contents.find_key_warnings()] == [], example
 
 
+@pytest.mark.slow
 def test_examples_are_a_complete_configuration(tmp_path):
     apply_examples(tmp_path, "guides/alerting.md", "guides/alerting-analyses.md")
     config = Configuration(tmp_path / "alerting.yaml").of("default")
@@ -38,6 +40,7 @@ def test_examples_are_a_complete_configuration(tmp_path):
     assert (config.alertmanager_file.route.receiver, len(config.settings.analyses)) == ("team", 4)
 
 
+@pytest.mark.slow
 def test_examples_of_notifications_are_correct(tmp_path):
     for secret in ("slack-url", "smtp-password", "pagerduty-key", "teams-url"):
         (tmp_path / secret).touch()

@@ -21,7 +21,7 @@ from tests.alerting.service.files import write_files
 from tests.support.clock import Clock
 from tests.support.polling import MAX_SECONDS
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 ROUTE = {"group_by": ["incident"], "group_wait": "0s"}
 

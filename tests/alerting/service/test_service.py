@@ -18,6 +18,7 @@ MINUTE = 60_000
 ALWAYS = {"alert": "Always", "expr": "vector(1)"}
 
 
+@pytest.mark.slow
 async def test_receiver_is_told_when_an_alert_fires_and_resolves(store, tmp_path, webhook):
     rule = {"alert": "Early", "expr": f"vector(time() >= bool {START // 1000 + 90}) == 0"}
     process = Process(store, write_files(tmp_path, webhook.url, rules=[rule]))
@@ -27,6 +28,7 @@ async def test_receiver_is_told_when_an_alert_fires_and_resolves(store, tmp_path
     assert process.registry.get_sample_value("spanhouse_notification_attempts_total", labels) == 2
 
 
+@pytest.mark.slow
 async def test_pending_alert_fires_at_the_same_instant_after_a_gap(store, tmp_path, webhook):
     process = Process(store, write_files(tmp_path, webhook.url, rules=[ALWAYS | {"for": "15m"}]))
     await process.step_at(0)
@@ -38,6 +40,7 @@ async def test_pending_alert_fires_at_the_same_instant_after_a_gap(store, tmp_pa
     assert messages(webhook) == [("firing", "Always")]
 
 
+@pytest.mark.slow
 async def test_history_has_all_episodes_of_a_gap(store, tmp_path, webhook):
     rule = {"alert": "Periodic", "expr": f"vector((time() - {START // 1000}) % 180) > 60", "for": "1m"}
     process = Process(store, write_files(tmp_path, webhook.url, rules=[rule], query_offset="1s"))
@@ -70,6 +73,7 @@ async def test_restart_and_reload_repeat_no_notification(store, tmp_path, webhoo
     assert messages(webhook) == [("firing", "Always")]
 
 
+@pytest.mark.slow
 async def test_failing_webhook_is_reported_and_gets_the_notification_once_it_recovers(store, tmp_path, webhook):
     webhook.respond = lambda request: (503, "down") if request.path == "/team" else (200, "")
     process = Process(store, write_files(tmp_path, webhook.url, rules=[ALWAYS], fallback="backup"))
@@ -121,6 +125,7 @@ async def test_alertmanagers_get_alerts_instead_of_receivers(store, tmp_path, we
     assert list(process.alerting.failing_requests("default")) == ["alertmanagers[0]"]
 
 
+@pytest.mark.slow
 async def test_alerts_of_a_tenant_do_not_reach_the_receivers_of_another(store, tmp_path, webhook, caplog):
     process = Process(store, write_files(tmp_path, webhook.url))
     await process.step_at(0)
@@ -132,6 +137,7 @@ async def test_alerts_of_a_tenant_do_not_reach_the_receivers_of_another(store, t
     assert "incident: " in caplog.text
 
 
+@pytest.mark.slow
 async def test_tenant_that_sends_only_logs_gets_a_worker(store, tmp_path, webhook):
     process = Process(store, write_files(tmp_path, webhook.url))
     await process.step_at(0)
@@ -140,6 +146,7 @@ async def test_tenant_that_sends_only_logs_gets_a_worker(store, tmp_path, webhoo
     assert "only-logs" in process.alerting._term.workers
 
 
+@pytest.mark.slow
 async def test_notifications_of_two_tenants_differ_in_id_and_link(store, tmp_path, webhook):
     shop = {"rule_files": ["rules.yaml"], "config_file": "alertmanager.yml", "builtin_rules": False}
     path = write_files(tmp_path, webhook.url, rules=[ALWAYS], external_url="http://127.0.0.1:1", tenants={"shop": shop})
@@ -150,6 +157,7 @@ async def test_notifications_of_two_tenants_differ_in_id_and_link(store, tmp_pat
     assert len({request.headers["Idempotency-Key"] for request in webhook.requests}) == 2
 
 
+@pytest.mark.slow
 async def test_alertmanagers_get_the_same_labels_after_incidents_merge(store, tmp_path, webhook):
     conditions = ["vector(1)"] * 4 + [f"vector(time()) > {START // 1000 + 30}"]
     rules = [ALWAYS | {"expr": expr, "labels": {"service": f"s{index}"}} for index, expr in enumerate(conditions)]

@@ -59,6 +59,7 @@ def progress(alerting):
     return [(item.outcome, len(item.attempts)) for item in alerting.state("default")[Notification].values()]
 
 
+@pytest.mark.slow
 async def test_slow_webhook_delays_nothing_else_and_a_shutdown_waits_for_it(store, options, webhook, may_respond):
     async with firing(store, options, "ABC") as alerting:
         await until(lambda: progress(alerting) == [("due", 1)] * 3 and len(webhook.requests) == 6)

@@ -210,6 +210,7 @@ def test_default_email_escapes_values():
     assert f'href="{URL}/incidents/8f3c1a"' in html
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["email.default.html", "email.default.text"])
 def test_limits_grow_with_the_size_of_alerts(name):
     labels = {f"label_{index}": "x" * 40 for index in range(30)}
@@ -217,6 +218,7 @@ def test_limits_grow_with_the_size_of_alerts(name):
     assert default(name, alerts=(alert,) * 100).count("ErrorsHigh") == 100
 
 
+@pytest.mark.slow
 def test_steps_are_linear_in_the_number_of_alerts():
     text = "{{ range $i, $_ := .Alerts }}{{ len $.Alerts.Firing }} {{ (index $.Alerts $i).Status }},{{ end }}"
     assert render(text, alerts=(FIRING,) * 20_000) == "20000 firing," * 20_000

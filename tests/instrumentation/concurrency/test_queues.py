@@ -1,7 +1,11 @@
 from pathlib import Path
 
+import pytest
+
 from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import environment, run
+
+pytestmark = pytest.mark.slow
 
 PROGRAMS = Path(__file__).parent / "programs"
 

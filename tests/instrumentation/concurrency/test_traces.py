@@ -6,6 +6,8 @@ import pytest
 from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import environment, run
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = Path(__file__).parent / "programs" / "depot.py"
 REQUESTS_BY_JOB = {
     "process executor": "process executor",

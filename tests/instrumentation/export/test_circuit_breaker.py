@@ -1,3 +1,4 @@
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_instrumentation.export.circuit_breaker import FAILURE_THRESHOLD, MAX_PAUSE, BreakerState, CircuitBreaker
@@ -87,6 +88,7 @@ def test_retry_after_applies_to_first_failure():
     assert breaker.allows_request()
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.booleans(), st.floats(0, 100), st.floats(0, 1, exclude_max=True)), max_size=50))
 def test_pause_is_bounded_and_respected(events):
     clock = Clock()

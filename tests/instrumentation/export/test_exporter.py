@@ -66,6 +66,7 @@ def test_permanent_error_drops_spans_and_keeps_breaker_closed(collector, spool_d
     assert ["HTTP 401" in message and "no API key" in message for message in caplog.messages] == [True]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("status", "ending"), [(404, "such as http://localhost:4318)"), (500, "with HTTP 500; dropping them")]
 )
@@ -166,6 +167,7 @@ def test_grpc_uses_fallback_endpoint_and_spool(spool_directory):
     assert [exporter.counts.total(outcome) for outcome in ("exported", "spooled", "replayed")] == [2, 1, 1]
 
 
+@pytest.mark.slow
 def test_retry_after_is_respected(collector, spool_directory, create_exporter):
     collector.replies = [Reply(503, headers={"Retry-After": "3"})]
     exporter = create_exporter(collector.url)
@@ -180,6 +182,7 @@ def test_retry_after_is_respected(collector, spool_directory, create_exporter):
     assert time.monotonic() - start >= 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reason", ["switched off", "unwritable"])
 def test_batches_are_retried_for_one_timeout_without_spool(reason, tmp_path, create_exporter):
     (tmp_path / "file").touch()
@@ -247,6 +250,7 @@ def test_close_waits_for_response(collector, spool_directory, create_exporter):
     thread.join()
 
 
+@pytest.mark.slow
 def test_spool_separates_tenants(collector, spool_directory, create_exporter):
     other_exporter = create_exporter(f"http://127.0.0.1:{free_port()}")
     other_exporter.export(create_batch(1))
@@ -272,6 +276,7 @@ def test_error_while_exporting_is_counted_and_suppressed(collector, create_expor
     assert (exporter.counts.total("error"), exporter.counts.total("exported")) == (2, 2)
 
 
+@pytest.mark.slow
 def test_request_that_crashes_endpoint_does_not_block_others(collector, spool_directory, create_exporter):
     collector.crashing_span = 1
     first = create_exporter(collector.url)

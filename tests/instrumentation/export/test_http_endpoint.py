@@ -26,6 +26,7 @@ def collector():
         yield collector
 
 
+@pytest.mark.slow
 def test_request_has_compressed_body_and_headers(collector):
     endpoint = HttpEndpoint(Destination(url=f"{collector.url}/v1/traces?a=b", headers={"x-tenant": "shop"}))
 
@@ -53,6 +54,7 @@ def test_compression_is_reproducible():
     assert compress(BODY) == compress(bytes(BODY))
 
 
+@pytest.mark.slow
 def test_connection_is_reused_after_any_response(collector):
     collector.replies = [Reply(), Reply(503, b"later"), Reply(400, b"x" * 1000)]
     endpoint = HttpEndpoint(Destination(url=collector.url))
@@ -64,6 +66,7 @@ def test_connection_is_reused_after_any_response(collector):
     assert len({request.client_port for request in collector.requests}) == 1
 
 
+@pytest.mark.slow
 def test_closed_connection_is_replaced(collector):
     collector.replies = [Reply(closes=True)]
     endpoint = HttpEndpoint(Destination(url=collector.url))
@@ -171,6 +174,7 @@ def test_tls_uses_configured_certificates(tmp_path):
     assert "none.pem" in errors["no file"].reason
 
 
+@pytest.mark.slow
 def test_early_response_to_large_body_is_received():
     response = b"HTTP/1.1 413 Too Large\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
     large_body = os.urandom(20 << 20)
@@ -187,6 +191,7 @@ def test_early_response_to_large_body_is_received():
         assert future.result().result is ExportResult.TOO_LARGE
 
 
+@pytest.mark.slow
 def test_timeout_applies_to_slow_response():
     with create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor() as pool:
         destination = Destination(url=f"http://127.0.0.1:{listener.getsockname()[1]}", timeout=0.5)

@@ -15,6 +15,8 @@ from tests.support.children import Child
 from tests.support.polling import eventually
 from tests.support.ports import free_port
 
+pytestmark = pytest.mark.slow
+
 PACKAGE = "tests.instrumentation.export"
 HIGH_ID = 10**9  # more than the first program uses
 
@@ -112,7 +114,6 @@ def test_outages_and_restart_lose_and_duplicate_no_spans(system):
     assert len(system.read_spool()) <= 2 * BATCH_SIZE
 
 
-@pytest.mark.slow
 def test_shared_spool_is_sent_once(system):
     batch_count = 400
     with system.program(last=batch_count * BATCH_SIZE - 1) as process:

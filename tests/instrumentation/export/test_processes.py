@@ -3,10 +3,14 @@
 import subprocess
 import sys
 
+import pytest
+
 from tests.instrumentation.export.grpc_collector import GrpcCollector, running_grpc_collector
 from tests.instrumentation.export.http_collector import running_http_collector
 from tests.support.children import Child
 from tests.support.polling import eventually
+
+pytestmark = pytest.mark.slow
 
 START = """
 import os, sys

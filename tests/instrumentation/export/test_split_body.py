@@ -1,3 +1,4 @@
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
@@ -6,6 +7,7 @@ from spanhouse_instrumentation.export.request import split_body
 from tests.instrumentation.export.otlp import create_request, read_span_ids
 
 
+@pytest.mark.slow
 @given(st.lists(st.sets(st.integers(0, 1000), max_size=8), max_size=4))
 def test_each_span_is_in_one_half_with_its_resource_and_scope(resources):
     request = ExportTraceServiceRequest()

@@ -82,6 +82,7 @@ def test_oldest_bodies_are_dropped_first(tmp_path):
     assert process.counts.total("spool_full") == 10 * (12 - len(remaining))
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(0, 3000), max_size=15))
 def test_size_is_limited_and_all_spans_are_accounted_for(tmp_path_factory, sizes):
     directory = tmp_path_factory.mktemp("spool")

@@ -14,6 +14,8 @@ from tests.instrumentation.running import environment, run, serving
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.ports import free_port
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = Path(__file__).parent / "programs" / "gazette.py"
 SERVERS = {
     "Django, WSGI": ["gunicorn", "--bind", "127.0.0.1:{port}", "gazette:wsgi"],
@@ -92,7 +94,6 @@ def test_disconnected_client_ends_request(server):
     assert parts[-1].span.name == "last"
 
 
-@pytest.mark.slow
 def test_failed_requests_of_flask_test_client_have_spans(tmp_path):
     program = """
 import flask

@@ -9,6 +9,7 @@ from tests.instrumentation.running import environment, run
 from tests.support.ports import free_port
 
 
+@pytest.mark.slow
 def test_check_lists_instrumentations_and_endpoints(tmp_path):
     with otlp_sink() as sink:
         variables = environment(sink, OTEL_PYTHON_DISABLED_INSTRUMENTATIONS="flask")
@@ -24,6 +25,7 @@ def test_check_lists_instrumentations_and_endpoints(tmp_path):
     assert "Logs are not sent (OTEL_LOGS_EXPORTER=none)" in lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variables", "service"),
     [
@@ -38,6 +40,7 @@ def test_check_shows_configured_service_name(variables, service, tmp_path):
     assert process.stdout.startswith(f"Service: {service}\n")
 
 
+@pytest.mark.slow
 def test_check_explains_unavailable_endpoint(tmp_path):
     port = free_port()
     variables = {"OTEL_EXPORTER_OTLP_ENDPOINT": f"http://127.0.0.1:{port}", "OTEL_METRICS_EXPORTER": "none"}
@@ -47,6 +50,7 @@ def test_check_explains_unavailable_endpoint(tmp_path):
     assert f"127.0.0.1:{port}/v1/traces (http/protobuf), which fails: Connection refused\n" in process.stdout
 
 
+@pytest.mark.slow
 def test_check_explains_unknown_path(tmp_path):
     with running_http_collector() as collector:
         collector.default_reply = Reply(404, b"")
@@ -57,6 +61,7 @@ def test_check_explains_unknown_path(tmp_path):
     assert "which fails: HTTP 404 (set OTEL_EXPORTER_OTLP_ENDPOINT to the OTLP port without /v1/" in process.stdout
 
 
+@pytest.mark.slow
 def test_metrics_endpoint_without_scheme_is_explained(tmp_path):
     program = "from opentelemetry import metrics; metrics.get_meter('shop').create_counter('sales').add(1)"
     variables = environment(
@@ -70,6 +75,7 @@ def test_metrics_endpoint_without_scheme_is_explained(tmp_path):
     assert "metrics cannot be sent: the endpoint must begin with http:// or https://." in process.stderr
 
 
+@pytest.mark.slow
 def test_check_reports_invalid_options(tmp_path):
     (tmp_path / "file").touch()
     variables = {
@@ -130,6 +136,7 @@ def test_wrong_port_is_explained(tmp_path):
             assert "\\x00" not in message
 
 
+@pytest.mark.slow
 def test_missing_instrumentation_has_install_command(monkeypatch):
     # Upstream has such rows for other libraries. Here, the library is installed and the instrumentation is not.
     row = {"library": "pytest >= 1.0", "instrumentation": "opentelemetry-instrumentation-pytest==0.66b1"}
@@ -140,6 +147,7 @@ def test_missing_instrumentation_has_install_command(monkeypatch):
     assert InstrumentationStatus("pytest", "off", reason) in list_instrumentations(Settings(), {})
 
 
+@pytest.mark.slow
 def test_remains_of_removed_distribution_are_ignored(monkeypatch, tmp_path):
     previous = list_instrumentations(Settings(), {})
     (tmp_path / "shop-1.0.dist-info").mkdir()

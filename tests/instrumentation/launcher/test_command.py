@@ -1,6 +1,8 @@
 import re
 import venv
 
+import pytest
+
 from tests.instrumentation.running import environment, run
 
 NO_EXPORTERS = environment(None, OTEL_TRACES_EXPORTER="none", OTEL_METRICS_EXPORTER="none", OTEL_SERVICE_NAME="shop")
@@ -21,6 +23,7 @@ def test_exit_code_is_that_of_program(tmp_path):
     assert run(["python", "-c", "raise SystemExit(7)"], tmp_path, NO_EXPORTERS).returncode == 7
 
 
+@pytest.mark.slow
 def test_missing_program_shows_example(tmp_path):
     process = run([], tmp_path, NO_EXPORTERS)
 
@@ -29,6 +32,7 @@ def test_missing_program_shows_example(tmp_path):
     assert run(["-m"], tmp_path, NO_EXPORTERS).returncode == 2
 
 
+@pytest.mark.slow
 def test_unknown_program_is_named(tmp_path):
     process = run(["gunikorn", "shop"], tmp_path, NO_EXPORTERS)
 
@@ -36,6 +40,7 @@ def test_unknown_program_is_named(tmp_path):
     assert process.stderr == "spanhouse-run: gunikorn: there is no such command or script\n"
 
 
+@pytest.mark.slow
 def test_python_script_without_interpreter_line_runs(tmp_path):
     for name in ("shop.py", "shop"):
         (tmp_path / name).write_text(PRINT_PROVIDER)
@@ -47,6 +52,7 @@ def test_python_script_without_interpreter_line_runs(tmp_path):
     assert (other.returncode, other.stderr) == (126, "spanhouse-run: ./shop cannot be run: Exec format error\n")
 
 
+@pytest.mark.slow
 def test_help_has_examples_for_all_kinds_of_programs(tmp_path):
     process = run(["--help"], tmp_path, NO_EXPORTERS)
 
@@ -55,6 +61,7 @@ def test_help_has_examples_for_all_kinds_of_programs(tmp_path):
         assert part in process.stdout
 
 
+@pytest.mark.slow
 def test_sitecustomize_of_program_runs_and_may_fail(tmp_path):
     sitecustomize = tmp_path / "sitecustomize.py"
     variables = {**NO_EXPORTERS, "PYTHONPATH": f"{tmp_path}:{NO_EXPORTERS.get('PYTHONPATH', '')}"}
@@ -69,6 +76,7 @@ def test_sitecustomize_of_program_runs_and_may_fail(tmp_path):
     assert "ValueError: mine" in process.stderr
 
 
+@pytest.mark.slow
 def test_python_without_instrumentation_is_named(tmp_path):
     venv.create(tmp_path / "other", with_pip=False)
     python = str(tmp_path / "other" / "bin" / "python")
@@ -80,6 +88,7 @@ def test_python_without_instrumentation_is_named(tmp_path):
     assert "install spanhouse-instrumentation for this Python" in process.stderr
 
 
+@pytest.mark.slow
 def test_isolating_option_is_reported(tmp_path):
     process = run(["python", "-I", "-c", "print(42)"], tmp_path, NO_EXPORTERS)
 
@@ -87,6 +96,7 @@ def test_isolating_option_is_reported(tmp_path):
     assert process.stderr == "spanhouse-run: with -I, Python runs the program without instrumentation\n"
 
 
+@pytest.mark.slow
 def test_privacy_report_shows_effect_of_rules(tmp_path):
     attributes = tmp_path / "attributes.json"
     attributes.write_text('{"user.id": "alice", "http.route": "/cart"}')
@@ -99,6 +109,7 @@ def test_privacy_report_shows_effect_of_rules(tmp_path):
     assert run(["--privacy-report", "none.json"], tmp_path, NO_EXPORTERS).returncode == 2
 
 
+@pytest.mark.slow
 def test_privacy_report_escapes_unprintable_characters(tmp_path):
     attributes = tmp_path / "attributes.json"
     attributes.write_text('{"shop.city": "K\u00f6ln", "shop.note": "\\u001b[31mred", "shop.smile": "\\ud83d"}', "utf-8")

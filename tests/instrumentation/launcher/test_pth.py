@@ -2,7 +2,11 @@ import subprocess
 import sys
 import venv
 
+import pytest
+
 from tests.instrumentation.running import environment
+
+pytestmark = pytest.mark.slow
 
 MAIN = "import sys; from spanhouse_instrumentation.launcher.command import main; sys.exit(main())"
 PRINT_MODULES = (

@@ -10,6 +10,8 @@ from tests.instrumentation.lifecycle.program import TIMEOUT_WITHOUT_COLLECTOR, r
 from tests.instrumentation.lifecycle.scenarios import WITH_COLLECTOR, WITHOUT_COLLECTOR, Scenario
 from tests.support.polling import MAX_SECONDS
 
+pytestmark = pytest.mark.slow
+
 PARALLEL_PROGRAMS = 4
 
 

@@ -9,6 +9,8 @@ from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import SPANHOUSE_RUN, environment
 from tests.support.children import Child
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = """
 import sys, time
 from opentelemetry import trace

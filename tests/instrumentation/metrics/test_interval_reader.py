@@ -1,5 +1,6 @@
 import subprocess
 
+import pytest
 from opentelemetry.sdk.metrics import Counter, MeterProvider
 from opentelemetry.sdk.metrics.export import (
     AggregationTemporality,
@@ -47,6 +48,7 @@ def find_process_ids(sink):
     }
 
 
+@pytest.mark.slow
 def test_forked_process_exports_own_metrics(tmp_path):
     with otlp_sink() as sink:
         variables = environment(sink, OTEL_METRIC_EXPORT_INTERVAL="200")

@@ -8,6 +8,8 @@ from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import environment, run, serving
 from tests.support.ports import free_port
 
+pytestmark = pytest.mark.slow
+
 PROJECT = Path(__file__).parents[1] / "startup/programs/bazaar"
 FORK = """
 import os
@@ -34,7 +36,6 @@ def latest_metrics(sink, name):
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [

@@ -53,6 +53,7 @@ NUMBERS = st.integers(0, (1 << 64) - 1)
 NAMES = st.text(st.characters(exclude_categories=["Cs"]), max_size=32)
 
 
+@pytest.mark.slow
 @given(
     st.builds(
         Block,

@@ -4,6 +4,7 @@ import random
 import socket
 import threading
 
+import pytest
 from opentelemetry.exporter.otlp.proto.common.trace_encoder import encode_spans
 from opentelemetry.sdk.metrics import MeterProvider
 from opentelemetry.sdk.metrics.export import InMemoryMetricReader
@@ -13,6 +14,8 @@ from tests.instrumentation.peers.recording import Recording, attribute, count_me
 from tests.support.command import running_server
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.system.api import wait_for_spans
+
+pytestmark = pytest.mark.slow
 
 PEERS = 10
 STOP = b""

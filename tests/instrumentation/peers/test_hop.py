@@ -22,6 +22,7 @@ def test_hop_field_follows_specification(vector):
     assert hop == decode_hop(vector["field"])
 
 
+@pytest.mark.slow
 @given(st.builds(Hop, number=st.integers(0, 255), message_id=NAMES, peer=NAMES, sent_ns=NUMBERS, first_sent_ns=NUMBERS))
 def test_decoding_reverses_encoding(hop):
     assert hop == decode_hop(encode_hop(hop))

@@ -38,11 +38,13 @@ def test_secrets_in_texts_are_replaced(text, expected):
     assert scrub_text(text) == expected
 
 
+@pytest.mark.slow
 @given(st.lists(st.sampled_from(FRAGMENTS) | st.text(max_size=3), max_size=12).map("".join))
 def test_scrubbing_twice_changes_nothing(text):
     assert scrub_text(scrub_text(text)) == scrub_text(text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("unit", ["a", "a.", "eyJ", "eyJ-", "4", "4111 ", "Bearer ", "://a", "a@", "a@b", "a@b."])
 def test_scrubbing_takes_linear_time(unit):
     # Quadratic time would take minutes, and exceed the timeout of the test.
@@ -98,6 +100,7 @@ def test_numbers_are_rounded_to_buckets(value, expected):
     assert actions.bucket(value) == expected
 
 
+@pytest.mark.slow
 @given(st.integers() | st.floats(allow_nan=False))
 def test_bucket_is_close_and_stable(value):
     bucket = actions.bucket(value)
@@ -105,6 +108,7 @@ def test_bucket_is_close_and_stable(value):
     assert abs(bucket) <= abs(value) <= abs(bucket) * 5 / 2
 
 
+@pytest.mark.slow
 @given(st.text(), st.text())
 def test_hashes_are_equal_only_for_equal_values_and_keys(first, second):
     hash_value = actions.create_hash(b"k" * 32)

@@ -53,6 +53,7 @@ def by_attributes(metric):
     return points
 
 
+@pytest.mark.slow
 @given(MEASUREMENTS)
 def test_points_with_equal_censored_attributes_are_merged(measurements):
     histogram = ExplicitBucketHistogramAggregation()

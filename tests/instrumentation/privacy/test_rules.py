@@ -1,3 +1,4 @@
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_instrumentation.privacy import actions
@@ -94,6 +95,7 @@ def test_rules_count_hits():
     assert [(rule.name, rule.hits) for rule in rules.rules] == [("drop", 1), ("scrub", 2)]
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.sampled_from(ACTIONS), KEYS), max_size=4), KEYS, VALUES)
 def test_any_value_has_stable_result(rules_by_action, key, value):
     rules = create_censor(
@@ -102,6 +104,7 @@ def test_any_value_has_stable_result(rules_by_action, key, value):
     assert repr(rules.attribute(key, value)) == repr(rules.attribute(key, value))
 
 
+@pytest.mark.slow
 @given(KEYS, st.dictionaries(KEYS, st.integers()))
 def test_dropped_attributes_are_absent(name, attributes):
     rule = Rule("drop", (name,))

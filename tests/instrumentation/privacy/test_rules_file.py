@@ -46,6 +46,7 @@ def program(tmp_path):
             yield sink, process
 
 
+@pytest.mark.slow
 def test_broken_rules_mask_everything_until_corrected(tmp_path, program):
     sink, process = program
 

@@ -94,6 +94,7 @@ def draw_mostly_fine(random_source):
     return random_source.choices(["fine", "error", "slow"], [0.99, 0.005, 0.005])[0]
 
 
+@pytest.mark.slow
 def test_rare_errors_and_slow_requests_are_all_sampled():
     shop = Shop(target=10)
     run(shop, 500, 2000, draw_mostly_fine)  # to learn the latency baseline
@@ -108,6 +109,7 @@ def test_rare_errors_and_slow_requests_are_all_sampled():
     assert dict(request_counts) == pytest.approx(dict(actual), rel=0.05)
 
 
+@pytest.mark.slow
 def test_frequent_errors_are_limited_to_target():
     shop = Shop(target=10)
 
@@ -118,6 +120,7 @@ def test_frequent_errors_are_limited_to_target():
     assert request_counts["error"] == pytest.approx(actual["error"], rel=0.05)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("strategies", "rate"),
     [
@@ -138,6 +141,7 @@ def test_new_strategies_apply_to_errors(strategies, rate):
     assert shop.count_sampled()[0]["error"] / 100 == pytest.approx(rate, rel=0.25)
 
 
+@pytest.mark.slow
 def test_zero_probability_disables_outcome_sampling():
     shop = Shop(target=10)
     shop.sampler.update(Strategies(Strategy(0.0, min_rate=1.0)))

@@ -49,6 +49,7 @@ class Traffic:
         return sampled_count / seconds, representation / count
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "seconds"), [(20, 600), (300, 200), (5000, 40)])
 def test_samples_match_target_rate_and_represent_all_requests(rate, seconds):
     traffic = Traffic(Strategies(Strategy(max_rate=TARGET)))
@@ -66,6 +67,7 @@ def test_rare_requests_are_all_sampled_and_bursts_are_limited():
     assert representation == pytest.approx(1, rel=0.2)
 
 
+@pytest.mark.slow
 def test_routes_have_separate_rates_and_ignore_ids():
     traffic = Traffic(Strategies(Strategy(max_rate=TARGET)))
     for number in range(20_000):
@@ -75,6 +77,7 @@ def test_routes_have_separate_rates_and_ignore_ids():
     assert all(traffic.is_sampled("GET /health") for _ in range(3))
 
 
+@pytest.mark.slow
 def test_too_many_routes_share_one_rate():
     traffic = Traffic(Strategies(Strategy(max_rate=TARGET)))
     sampled_count = 0
@@ -85,6 +88,7 @@ def test_too_many_routes_share_one_rate():
     assert sampled_count < 500 + 20 * 3 * TARGET
 
 
+@pytest.mark.slow
 def test_high_load_reduces_sampling():
     traffic = Traffic(Strategies(Strategy(max_rate=TARGET)))
     traffic.load = 2.0
@@ -97,6 +101,7 @@ def test_high_load_reduces_sampling():
     assert traffic.run(20, 200)[0] == pytest.approx(TARGET, rel=0.1)
 
 
+@pytest.mark.slow
 def test_strategies_can_have_probabilities_and_shared_limits():
     traffic = Traffic(Strategies(Strategy(0.5), {"GET /a": Strategy(0.0), "GET /b": Strategy(0.0, min_rate=1.0)}))
     assert traffic.run(100, 50)[0] == pytest.approx(50, rel=0.1)

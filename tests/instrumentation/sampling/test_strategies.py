@@ -63,12 +63,14 @@ def test_invalid_responses_raise_value_error(response, problem):
         parse_strategies(response)
 
 
+@pytest.mark.slow
 @given(JSON)
 def test_any_json_is_parsed_or_raises_value_error(response):
     with contextlib.suppress(ValueError):
         assert 0 <= parse_strategies(response).default.probability_at(1.0) <= 1
 
 
+@pytest.mark.slow
 @given(st.floats(0, 1), *[st.floats(0.01, 100)] * 3)
 def test_rates_limit_probability(probability, min_rate, max_rate, rate):
     sampled_rate = Strategy(probability, min_rate, max_rate).probability_at(rate) * rate

@@ -86,6 +86,7 @@ def test_flush_respects_timeout(exporter):
     processor.shutdown()
 
 
+@pytest.mark.slow
 def test_simultaneous_first_spans_can_be_flushed_by_their_threads(exporter):
     for _ in range(20):
         processor = SpanhouseSpanProcessor(exporter)
@@ -104,6 +105,7 @@ def test_simultaneous_first_spans_can_be_flushed_by_their_threads(exporter):
     assert len(exporter.names) == 80
 
 
+@pytest.mark.slow
 def test_signal_handler_can_flush_at_any_time(exporter):
     processor = SpanhouseSpanProcessor(exporter, queue_config=QueueConfig(batch_size=2))
     tracer = create_tracer(processor)
@@ -151,6 +153,7 @@ def test_flush_at_exit_closes_blocked_exporter(exporter):
     eventually(lambda: sorted(exporter.names) == ["blocked", "second", "third"])
 
 
+@pytest.mark.slow
 def test_later_exit_waits_for_reopened_exporter(exporter):
     exporter.is_responding.clear()
     processor = SpanhouseSpanProcessor(exporter)

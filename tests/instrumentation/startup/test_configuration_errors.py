@@ -4,6 +4,8 @@ from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import environment, run
 from tests.support.ports import free_port
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = """
 import sqlite3
 from opentelemetry import trace
@@ -18,7 +20,6 @@ NO_EXPORTERS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variable", "value"),
     [

@@ -4,6 +4,8 @@ import pytest
 
 from tests.instrumentation.running import environment, run
 
+pytestmark = pytest.mark.slow
+
 TRACE, SPAN = "0af7651916cd43dd8448eb211c80319c", "b7ad6b7169203331"
 PROGRAM = """
 import json, sys
@@ -40,7 +42,6 @@ def test_headers_follow_current_specifications(propagators, tmp_path):
 B3_HEADERS = {"x-b3-traceid": TRACE, "x-b3-spanid": SPAN}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("headers", "sampler", "is_sampled"),
     [

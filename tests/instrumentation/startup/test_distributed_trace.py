@@ -15,6 +15,8 @@ from tests.instrumentation.running import environment, serving
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
 
+pytestmark = pytest.mark.slow
+
 PROGRAMS = Path(__file__).parent / "programs"
 PARENT = "b7ad6b7169203331"
 SPANS = 9

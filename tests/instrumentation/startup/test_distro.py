@@ -2,7 +2,11 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.instrumentation.running import environment
+
+pytestmark = pytest.mark.slow
 
 PROGRAM = """
 import flask

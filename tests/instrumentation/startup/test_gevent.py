@@ -1,5 +1,9 @@
+import pytest
+
 from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import environment, run
+
+pytestmark = pytest.mark.slow
 
 PROGRAM = """
 from gevent import monkey

@@ -32,16 +32,19 @@ def test_check_predicts_instrumentation_of_each_library(tmp_path):
     assert expected == json.loads(process.stdout)
 
 
+@pytest.mark.slow
 def test_check_suggests_no_second_instrumentation_of_a_library():
     assert [status.state for status in list_instrumentations(Settings(), {}) if status.name == "openai"] == ["on"]
 
 
+@pytest.mark.slow
 def test_unused_libraries_are_not_imported(tmp_path):
     program = "import sys; print(*(name for name in sys.modules if name in ('flask', 'celery', 'grpc', 'requests')))"
 
     assert run(["python", "-c", program], tmp_path, environment(None, **SILENT)).stdout == "\n"
 
 
+@pytest.mark.slow
 def test_disabled_instrumentation_is_not_loaded(tmp_path):
     program = "import flask, jinja2; print(flask.Flask.__module__, type(jinja2.Template.render).__name__)"
     variables = environment(None, **SILENT, OTEL_PYTHON_DISABLED_INSTRUMENTATIONS="flask, sqlite3")

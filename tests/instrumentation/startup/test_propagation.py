@@ -61,6 +61,7 @@ def test_context_without_headers_is_unchanged():
     assert not extract_span_context({}).is_valid
 
 
+@pytest.mark.slow
 @given(st.dictionaries(HEADERS, VALUES))
 def test_any_headers_give_valid_context_or_none(headers):
     span_context = extract_span_context(headers)

@@ -6,6 +6,8 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Status
 from tests.demo.otlp_sink import otlp_sink
 from tests.instrumentation.running import environment, run
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = """
 import logging, os, sys
 from opentelemetry import trace

@@ -27,6 +27,7 @@ def silent_url():
         yield f"http://127.0.0.1:{listener.getsockname()[1]}"
 
 
+@pytest.mark.slow
 def test_fallback_replaces_silent_collector_after_timeout(silent_url, tmp_path):
     with otlp_sink() as sink:
         variables = environment(

@@ -17,6 +17,7 @@ def names(conditions):
     return [condition.labels["alertname"] for condition in conditions]
 
 
+@pytest.mark.slow
 async def test_stopped_target_raises_one_stable_condition_and_no_other(site):
     await site.start(THREE)
     for location in ("eu", "us", "ap"):
@@ -61,6 +62,7 @@ async def test_lasting_failure_in_one_location_raises_a_warning(site):
     )
 
 
+@pytest.mark.slow
 async def test_late_and_repeated_results_count(site):
     await site.start(THREE)
     site.report("eu", {0: "down", 60: "down"})
@@ -79,6 +81,7 @@ async def test_check_with_a_long_interval_keeps_its_old_result(site):
     assert [(await site.state(5000, name)).state for name in ("shop", "fast")] == ["down", "unknown"]
 
 
+@pytest.mark.slow
 async def test_stopped_location_no_longer_prevents_down(site):
     await site.start("{shop: {http: 'https://shop.example'}}")
     site.register("eu", 0)
@@ -90,6 +93,7 @@ async def test_stopped_location_no_longer_prevents_down(site):
     assert (state.state, state.since, list(state.locations)) == ("down", at(10), ["eu"])
 
 
+@pytest.mark.slow
 async def test_minutes_are_recorded_once_20_seconds_after_their_end(site):
     await site.start(ONE)
     site.report("eu", {-15: "up", 15: "up", 45: "down"})
@@ -103,6 +107,7 @@ async def test_minutes_are_recorded_once_20_seconds_after_their_end(site):
     assert await site.recorded("check.locations", "up") == [(0, 0.25), (60, 0.75)]
 
 
+@pytest.mark.slow
 async def test_restart_keeps_the_start_of_a_state_and_fills_the_gap_with_spooled_results(site):
     await site.start(ONE)
     site.report("eu", every_30_seconds("down", 10, 70))
@@ -118,6 +123,7 @@ async def test_restart_keeps_the_start_of_a_state_and_fills_the_gap_with_spooled
     assert (await site.state(690)).since == at(10)
 
 
+@pytest.mark.slow
 async def test_new_day_keeps_the_start_of_a_state_and_forgets_old_locations(site):
     midnight = -12 * 3600
     await site.start("{shop: {http: 'https://shop.example'}}")

@@ -27,6 +27,7 @@ def api(shared_api, site):
     return shared_api
 
 
+@pytest.mark.slow
 def test_list_shows_the_worst_check_first_with_its_locations_and_its_day(api, site):
     certificate = ("probe.ssl.earliest_cert_expiry", at(10**7) / 1000, {})
     site.report("eu", {0: "up", 45: "down"})
@@ -58,6 +59,7 @@ def test_list_shows_the_worst_check_first_with_its_locations_and_its_day(api, si
     assert meta["timeline_from"] == str(nanoseconds(-47 * 1800))
 
 
+@pytest.mark.slow
 def test_location_without_an_agent_gets_a_suggestion(api, site):
     site.register("EU", 0)
     shop = api.get("/api/v1/checks", {"search": "shop"})["checks"][0]
@@ -65,6 +67,7 @@ def test_location_without_an_agent_gets_a_suggestion(api, site):
     assert messages == ["no agent has this location; did you mean EU?", "no agent has this location"]
 
 
+@pytest.mark.slow
 def test_meta_names_the_primary_of_a_group(api, monkeypatch):
     def primary(path):
         meta = api.get(path)["meta"]
@@ -159,6 +162,7 @@ def test_health_of_a_service_has_its_checks_and_dependencies_worst_first(api, si
     ]
 
 
+@pytest.mark.slow
 def test_dependency_is_judged_by_the_calls_of_the_service(api, site, tmp_path):
     def statements(client, count, milliseconds, seconds, error=False):
         for _ in range(count):
@@ -178,6 +182,7 @@ def test_dependency_is_judged_by_the_calls_of_the_service(api, site, tmp_path):
     assert [health["dependencies"][0]["state"] for health in healths] == ["slower", "healthy", "failing"]
 
 
+@pytest.mark.slow
 def test_queue_that_is_behind_is_degraded(api, site, tmp_path):
     spans, attributes = [], {"messaging.system": "kafka", "messaging.destination.name": "orders"}
     for _ in range(20):

@@ -143,6 +143,7 @@ def expected_states(results, now):
     return states
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
 @given(st.lists(ROUNDS, min_size=5, max_size=20), st.randoms(use_true_random=True))
 def test_results_in_any_order_and_repeated_give_the_documented_states(rounds, random):

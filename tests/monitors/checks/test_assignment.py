@@ -66,6 +66,7 @@ def create_agents(count, location="eu", **fields):
     return [Agent(id=f"{location}{fields.get('zone', '')}-{number}", **fields) for number in range(count)]
 
 
+@pytest.mark.slow
 async def test_two_agents_of_each_location_run_each_check(start):
     eu, us, alone = create_agents(10), create_agents(2, "us"), create_agents(1, "ap")
     collector = start(MANY_CHECKS, [*eu, *us, *alone])
@@ -74,6 +75,7 @@ async def test_two_agents_of_each_location_run_each_check(start):
     assert all([20 < len(await collector.checks(agent)) < 60 for agent in eu])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", [{"has_stopped": True}, {"last_report": NOW - 90_000}], ids=["stopped", "silent"])
 async def test_only_the_checks_of_a_lost_agent_move(start, change):
     lost, *others = create_agents(6)
@@ -84,6 +86,7 @@ async def test_only_the_checks_of_a_lost_agent_move(start, change):
     assert all(len(after[name]) == 2 and before[name] - {lost.id} <= after[name] for name in before)
 
 
+@pytest.mark.slow
 async def test_agents_keep_their_shares_after_an_outage_of_the_collectors(start):
     agents = create_agents(10)
     collector = start(MANY_CHECKS, agents)
@@ -92,6 +95,7 @@ async def test_agents_keep_their_shares_after_an_outage_of_the_collectors(start)
     assert await collector.runners(agents) == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("known", [0, 1, 2, 8])
 async def test_new_agent_gets_the_same_checks_before_and_after_its_first_report(start, known):
     new, *others = create_agents(known + 1)
@@ -107,6 +111,7 @@ async def test_locations_and_pauses_limit_the_checks(start):
     assert json.loads((await collector.get("agent=1&location=eu", tenant="other")).body)["checks"] == []
 
 
+@pytest.mark.slow
 async def test_agents_that_run_checks_also_run_the_references(start):
     agents = create_agents(20)
     collector = start("checks: {a: {ping: a}, b: {ping: a}, gateway: {ping: a, reference: true}}", agents)
@@ -115,6 +120,7 @@ async def test_agents_that_run_checks_also_run_the_references(start):
     assert len(runners["gateway"]) <= 6
 
 
+@pytest.mark.slow
 async def test_peers_are_watched_from_other_zones_first(start):
     large, small = create_agents(12, zone="a"), create_agents(2, zone="b")
     watchers = await start("peers: {watchers: 3}", large + small).runners(large + small)
@@ -207,6 +213,7 @@ async def test_invalid_parameters_are_rejected(start, query, detail):
     assert json.loads(response.body)["detail"].startswith(detail)
 
 
+@pytest.mark.slow
 def test_hundreds_of_agents_share_their_peers_evenly():
     members = [Member(f"node-{number}", "eu", "", f"zone-{number % 3}", "127.0.0.1") for number in range(500)]
     shares = PeerShares(Peers(), members, members)

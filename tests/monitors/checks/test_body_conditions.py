@@ -41,6 +41,7 @@ def test_invalid_json_is_down(body):
     assert error_type({"body_json": "$ != 1"}, body) == "content"
 
 
+@pytest.mark.slow
 def test_expression_that_backtracks_without_end_is_unknown():
     assert error_type({"body_matches": "(x+)+y"}, "x" * 100) == "invalid"
 
@@ -49,6 +50,7 @@ def test_absence_of_a_text_is_not_claimed_for_a_part_of_the_body():
     assert error_type({"body_excludes": "failed"}, " " * 2**20 + "failed") == "unsupported"
 
 
+@pytest.mark.slow
 def test_stream_is_read_until_it_matches():
     assert error_type({"body_matches": r"id: \d"}, ":\n" * 50_000 + "id: 1", "text/event-stream", stays=True) is None
 

@@ -56,6 +56,7 @@ def api(file_api, tenant):
     return Api(file_api.catalogue, file_api.client, tenant)
 
 
+@pytest.mark.slow
 def test_check_is_created_paused_resumed_and_deleted(api):
     keys = {"tls": "shop:443", "interval": "1m", "down_when": 2, "expect": {"certificate": "3d"}, "labels": {"a": "b"}}
     answer = {"name": "My shop?", "source": "api", "definition": keys}
@@ -70,6 +71,7 @@ def test_check_is_created_paused_resumed_and_deleted(api):
         api.request(method, path + suffix, status=404)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [200, "2xx", [200, "300-302"]])
 def test_forms_of_statuses_are_accepted_and_described_by_openapi(api, status):
     keys = {"http": "http://shop", "expect": {"status": status}, "locations": "office"}
@@ -113,6 +115,7 @@ def test_masked_definition_keeps_its_secrets(api):
     assert document["interval_ms"] == 5000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "url",
     [
@@ -127,6 +130,7 @@ def test_all_forms_of_credentials_in_urls_are_masked_and_kept(api, url):
     assert api.check("a").for_agent()["target"] == url
 
 
+@pytest.mark.slow
 def test_secrets_are_not_kept_for_another_origin(api):
     api.request("PUT", "a", WITH_SECRETS)
     api.request("PUT", "b", {"tcp": "redis:6379", "tls": True, "writes": "AUTH hunter2\r\n"})

@@ -35,6 +35,7 @@ def target():
         yield recipient
 
 
+@pytest.mark.slow
 def test_check_runs_once_and_is_not_saved(api, target):
     result = api.request("POST", "new/test", {"http": target.url})
 
@@ -54,6 +55,7 @@ def test_stored_secret_goes_only_to_its_target(api, target):
         api.request("DELETE", "secret")
 
 
+@pytest.mark.slow
 def test_targets_of_the_local_agent_apply(api, target, monkeypatch):
     monkeypatch.setenv("SPANHOUSE_AGENT_TARGETS", "192.0.2.0/24")
 

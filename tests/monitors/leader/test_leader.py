@@ -3,7 +3,7 @@ from spanhouse_monitors.leader import Leader
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_query import QueryConfig
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 @pytest.fixture

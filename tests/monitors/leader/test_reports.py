@@ -80,6 +80,7 @@ async def failing(site):
     return process
 
 
+@pytest.mark.slow
 async def test_alert_stays_the_same_while_locations_deliver_one_by_one_after_an_outage(site, failing):
     await failing.start(300, SHOP)
     assert await failing.report() == ["CheckDown"]
@@ -98,6 +99,7 @@ async def test_silent_location_resolves_nothing_until_another_is_up(site, failin
     assert await failing.run_until(160) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("checks", ["{}", "{shop: {http: 'https://shop.example', paused: true}}"])
 async def test_alert_of_a_deleted_or_paused_check_ends_once_all_checks_are_known(failing, checks):
     await failing.start(10, checks, reads_store=False)
@@ -106,6 +108,7 @@ async def test_alert_of_a_deleted_or_paused_check_ends_once_all_checks_are_known
     assert await failing.report() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("error", "seconds"), [("file", 60), ("unsupported", 60), ("late", 300), (None, 350)])
 async def test_check_that_stays_unknown_raises_an_alert_until_it_has_a_result(site, error, seconds):
     process = Process(site)
@@ -132,6 +135,7 @@ async def test_agents_have_two_minutes_to_report_after_a_suspension(site):
     assert await process.run_until(3720) == ["NodeNotReporting"]
 
 
+@pytest.mark.slow
 async def test_agents_are_not_blamed_while_their_reports_wait_in_the_log(site):
     process = Process(site)
     await process.start(0, "{}")
@@ -142,6 +146,7 @@ async def test_agents_are_not_blamed_while_their_reports_wait_in_the_log(site):
     assert await process.run_until(320) == ["NodeNotReporting"]
 
 
+@pytest.mark.slow
 async def test_agents_are_not_blamed_for_the_backlog_of_a_separate_collector(site, monkeypatch):
     monkeypatch.setattr("spanhouse_storage.leases.MAX_CLOCK_OFFSET", math.inf)
     process, backlog = Process(site), 150

@@ -16,6 +16,8 @@ from tests.alerting.incidents.rule_results import RULES
 from tests.monitors.nodes.reports import Network
 from tests.support.polling import MAX_SECONDS
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def network(shared_store, tmp_path_factory):

@@ -17,6 +17,7 @@ from tests.monitors.nodes.reports import DAY, HOUR, MINUTE, SECOND, Network
 from tests.support.loop_work import calls_per_callback
 
 
+@pytest.mark.slow
 def test_restarted_agent_is_one_agent_with_its_latest_settings(network):
     network.report("a", ago=HOUR, resource={"service.version": "1"})
     network.report("a", ago=HOUR - SECOND, uptime=None, resource={"service.version": "1"})
@@ -53,6 +54,7 @@ def test_restarted_agent_is_one_agent_with_its_latest_settings(network):
     )
 
 
+@pytest.mark.slow
 def test_registry_is_cached_and_keeps_silent_agents_for_a_day(network):
     def ids(later):
         network.now += later
@@ -175,6 +177,7 @@ def test_silent_nodes_are_conditions_in_separate_incidents(judged):
     assert len(connect(alerts, CallGraph())) == len(alerts)
 
 
+@pytest.mark.slow
 def test_condition_stays_the_same_until_the_node_reports(network):
     network.report("a", ago=2 * MINUTE)
     (first,) = network.conditions()
@@ -188,6 +191,7 @@ def test_condition_stays_the_same_until_the_node_reports(network):
     assert network.statements == statements + 1
 
 
+@pytest.mark.slow
 def test_node_stays_down_between_rare_checks_of_its_watchers(network):
     network.peers = Peers(interval="1h")
     network.report("dead", ago=2 * HOUR)
@@ -248,6 +252,7 @@ def test_node_has_its_watchers_and_history(network, get):
     assert get("/api/v1/nodes/c").status_code == 404
 
 
+@pytest.mark.slow
 def test_event_loop_does_little_for_each_silent_node(network):
     for number in range(500):
         network.report(f"host-{number}", ago=2 * MINUTE, cpu=0.5)

@@ -7,7 +7,7 @@ from tests.alerting.evaluation.scenario import Scenario, at
 from tests.query.service import fresh_tenant
 from tests.support.metrics import counter, gauge, metrics_request, number
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 DAY = 1440
 

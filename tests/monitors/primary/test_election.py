@@ -21,6 +21,7 @@ def elected(names="abc", **options):
     return simulation
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(400 if IS_FUZZING else 12))
 def test_two_members_never_act_at_once_and_epochs_grow(seed):
     simulation = disturbed(seed)
@@ -33,6 +34,7 @@ def test_two_members_never_act_at_once_and_epochs_grow(seed):
     assert len(simulation.primaries()) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [{"timing": Timing(quiet=0)}, {"timing": Timing(lease=20)}, {"drift": 0.4}],
@@ -42,6 +44,7 @@ def test_simulation_finds_two_primaries_if_a_rule_is_broken(fault):
     assert any(disturbed(seed, **fault).overlaps for seed in range(100))
 
 
+@pytest.mark.slow
 def test_first_member_becomes_primary_after_the_quiet_time_and_stays():
     simulation = Simulation(drift=0)
     assert 15 < simulation.seconds_until_primary() < 17
@@ -51,6 +54,7 @@ def test_first_member_becomes_primary_after_the_quiet_time_and_stays():
     assert simulation.terms == [(1, "a")]
 
 
+@pytest.mark.slow
 def test_next_member_in_the_list_takes_over_within_seconds_after_the_votes_expire():
     times = []
     for seed in range(20):
@@ -74,6 +78,7 @@ def test_halves_of_equal_size_have_no_primary_until_the_partition_heals():
     assert simulation.seconds_until_primary() < 10
 
 
+@pytest.mark.slow
 def test_returning_member_does_not_depose_the_primary_and_votes_for_it():
     simulation = elected(drift=0)
     simulation.blocked = {("a", "c"), ("c", "a")}
@@ -85,6 +90,7 @@ def test_returning_member_does_not_depose_the_primary_and_votes_for_it():
     assert (simulation.terms, simulation.primaries()) == ([(1, "a")], ["a"])
 
 
+@pytest.mark.slow
 def test_witness_never_becomes_primary():
     simulation = elected(witnesses="bc")
     simulation.kill("a")

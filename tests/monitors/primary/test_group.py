@@ -138,6 +138,7 @@ async def test_member_with_a_certificate_of_another_authority_is_rejected(networ
     assert first.election.replies == second.election.replies == {}
 
 
+@pytest.mark.slow
 async def test_entries_reach_all_members(network):
     members = await network.elect()
     entries = {str(index): Entry("topic", str(index), 1, 2**60, "x" * 400_000) for index in range(3)}
@@ -190,6 +191,7 @@ async def test_wrong_configuration_of_a_member_is_shown(network, name, names, ke
         await hand_over(first, "b")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("body", [b"", b"{}", b"\xff"])
 async def test_invalid_request_is_rejected(network, body):
     await network.start("a")

@@ -151,6 +151,7 @@ def test_standby_keeps_only_what_is_still_news_after_an_hour():
     assert pair.run(1) == ["b +Firing"]
 
 
+@pytest.mark.slow
 def test_nothing_is_dropped_while_there_is_no_primary():
     pair = Pair()
     pair.elect(None)
@@ -222,6 +223,7 @@ def start(shared_store, tmp_path, webhook):
     return lambda **settings: Instance(shared_store, write_files(tmp_path, webhook.url, **settings))
 
 
+@pytest.mark.slow
 async def test_only_a_primary_with_enough_time_sends_and_requests_the_heartbeat(start, webhook):
     instance = start(heartbeat={"url": f"{webhook.url}/beat"})
     await instance.fire("A")
@@ -261,6 +263,7 @@ async def test_deliveries_and_silences_of_another_member_apply(start, webhook):
     assert (webhook.requests, instance.reasons()) == ([], ["delivered by a"])
 
 
+@pytest.mark.slow
 async def test_fallback_is_told_once_of_a_missing_primary_and_of_the_recovery(start, webhook):
     instance = start(fallback="backup")
     instance.member.elected = None

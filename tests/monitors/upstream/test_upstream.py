@@ -40,6 +40,7 @@ async def test_sends_values_without_what_identifies_nodes(region, top, to_top, c
     assert "not sent: 'system.cpu.time'" in caplog.text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("restarts", [False, True])
 async def test_sending_continues_after_the_clock_is_set_back(region, top, to_top, caplog, restarts):
     upstream = region.start(to_top.url)
@@ -64,6 +65,7 @@ async def test_zone_stays_in_its_region_when_late_nodes_make_it_large_enough(reg
     assert top.totals() == {"eu": (2, 1), "b eu": (2, 1), "": (1, 0.5), "a eu": (2, 1)}
 
 
+@pytest.mark.slow
 async def test_late_node_is_read_without_the_points_of_the_others(region, top, to_top, monkeypatch):
     async def read(*arguments, original=PointSource.read):
         readings = await original(*arguments)
@@ -96,6 +98,7 @@ async def test_refused_request_is_split_or_dropped_unless_all_are_refused(region
     assert top.totals() == {f"{zone} eu": (1, 0.5) for zone in "abc"}
 
 
+@pytest.mark.slow
 async def test_correction_under_a_new_id_has_only_the_late_points(region, top, to_top):
     region.insert(cpu("a1", START, 1.0))
     await region.start(to_top.url, sender="three members").step(after(0))
@@ -105,6 +108,7 @@ async def test_correction_under_a_new_id_has_only_the_late_points(region, top, t
     assert top.totals() == {"a eu": (2, 3)}
 
 
+@pytest.mark.slow
 async def test_new_leader_sends_the_same_bytes_to_the_first_collector_that_accepts(region, top, to_top, caplog):
     region.insert(cpu("a1", START))
     with socket.socket() as not_listening, storing_in(top) as failing:
@@ -122,6 +126,7 @@ async def test_new_leader_sends_the_same_bytes_to_the_first_collector_that_accep
     assert top.totals() == {"a eu": (1, 0.5)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["store", pytest.param("server_store", marks=pytest.mark.slow)])
 async def test_only_one_of_two_leaders_stores_the_next_batch(engine, region, request):
     ledger = Ledger(request.getfixturevalue(engine).queries, region.tenant)
@@ -192,6 +197,7 @@ async def test_sends_requests_and_errors_of_services_with_late_and_sampled_spans
     assert top.totals("service.errors") == {"shop": (5, 5)}
 
 
+@pytest.mark.slow
 async def test_counts_only_hours_for_which_points_have_arrived(region):
     region.insert(cpu("a1", START - 4 * HOUR), cpu("a1", START - 1))
     (row,) = region.store.rows("SELECT toUnixTimestamp64Milli(max(arrived)) + 1 AS checked FROM metric_arrivals")

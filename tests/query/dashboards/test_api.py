@@ -56,6 +56,7 @@ def test_dashboard_is_created_replaced_and_deleted(client, clients):
     assert client.put(path, json={"name": "Again"}).json()["revision"] == 4
 
 
+@pytest.mark.slow
 def test_tenants_are_separate(client):
     path = f"{PATH}/{client.post(PATH, json={'name': 'Shop'}).json()['id']}"
     other = {"X-Scope-OrgID": fresh_tenant()}
@@ -63,6 +64,7 @@ def test_tenants_are_separate(client):
     assert (client.get(path, headers=other).status_code, client.delete(path, headers=other).status_code) == (404, 404)
 
 
+@pytest.mark.slow
 def test_only_one_of_concurrent_edits_is_stored(client, clients):
     path = f"{PATH}/{client.post(PATH, json={'name': 'Shop'}).json()['id']}"
 
@@ -109,6 +111,7 @@ def test_number_of_dashboards_is_limited(client, monkeypatch):
     assert client.put(f"{PATH}/{first['id']}?revision=1", json={"name": "c"}).status_code == 200
 
 
+@pytest.mark.slow
 def test_remote_client_may_only_read(service):
     assert service.get(PATH)["can_write"] is False
     assert service.client.post(PATH, json={"name": "Shop"}).status_code == 403

@@ -288,6 +288,7 @@ def places(value):
         yield from places(value[key])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("original", [OLD, RESOURCE, document(panel("gauge", **at(0, 0), **defaults(min=0, max=1)))])
 def test_values_of_wrong_types_do_not_fail_the_conversion(original):
     damaged = copy.deepcopy(original)
@@ -298,6 +299,7 @@ def test_values_of_wrong_types_do_not_fail_the_conversion(original):
         container[key] = correct
 
 
+@pytest.mark.slow
 def test_files_are_imported_as_people_save_them(service, tenant):
     text = json.dumps(document(panel("graph", "Größe", stack=True)), indent=2, ensure_ascii=False).replace("\n", "\r\n")
     headers = {"X-Scope-OrgID": tenant, "Content-Type": "application/json"}

@@ -42,6 +42,7 @@ def errors(service, tenant):
     return Errors(service, tenant)
 
 
+@pytest.mark.slow
 def test_state_selects_groups_before_the_limit(errors, service, tenant):
     errors.change("A", "resolve")
     errors.change("C", "mute")
@@ -59,6 +60,7 @@ def test_state_selects_groups_before_the_limit(errors, service, tenant):
     assert errors.get("", state="open", limit=1)["total"] == 2
 
 
+@pytest.mark.slow
 def test_resolved_error_regresses_only_with_a_later_span(errors):
     for kind, action in [("A", "resolve"), ("B", "resolve"), ("C", "mute")]:
         errors.change(kind, action)
@@ -84,6 +86,7 @@ def test_error_is_shown_also_without_exceptions_in_the_range(errors, service, te
     errors.change("abcd", "mute", 404)
 
 
+@pytest.mark.slow
 def test_error_with_the_message_of_its_caller_is_found(errors, service, tenant):
     caller, callee = span(start=START, error=True), failed_span(0, "Abort", "", "")
     caller.status.message, callee.status.message = "out of stock", ""
@@ -97,6 +100,7 @@ def test_error_with_the_message_of_its_caller_is_found(errors, service, tenant):
     assert (shown["message"], shown["state"]) == ("out of stock", "muted")
 
 
+@pytest.mark.slow
 def test_oldest_resolution_makes_room_at_the_limit(errors, monkeypatch):
     monkeypatch.setattr(error_states, "MAX_DOCUMENTS", 2)
     for kind, action in [("A", "mute"), ("B", "resolve"), ("C", "resolve")]:

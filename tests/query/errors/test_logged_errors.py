@@ -10,6 +10,8 @@ from tests.support.clock import current_time
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.spans import SECOND, request, span
 
+pytestmark = pytest.mark.slow
+
 FRAMES = "\n    at a.run (/app/a.js:1:2)"
 KEY_ERROR = PYTHON.format(line=3, user="17")
 CHAINED = f"{KEY_ERROR}\nDuring handling of the above exception, another exception occurred:\n\n{KEY_ERROR}"

@@ -7,6 +7,8 @@ from tests.query.metrics.ingest import feed
 from tests.support.metrics import gauge, number
 from tests.support.spans import MILLISECOND
 
+pytestmark = pytest.mark.slow
+
 
 def likely_cause(answer):
     assert answer["verdict"] == "likely", answer["summary"]

@@ -8,6 +8,8 @@ from tests.query.edge_rollup import roll_up
 from tests.query.explain.shop import BASELINE, LENGTH, MINUTE, WINDOW, Shop
 from tests.support.spans import MILLISECOND, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 DAY = 24 * 60 * MINUTE
 SPANS_OF_TRACE = 8
 

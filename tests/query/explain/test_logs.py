@@ -38,6 +38,7 @@ def bad_prices(service, span, is_window):
         yield ERROR, f"no price for user {NAMES[span.span_id[0] % 4]} \x1b[2J" if service == "catalog" else "total is 0"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_span_ids", [True, False])
 def test_deepest_new_error_is_the_cause(service, tenant, explain_logs, has_span_ids):
     answer = explain_logs(bad_prices, has_span_ids=has_span_ids)
@@ -53,6 +54,7 @@ def test_deepest_new_error_is_the_cause(service, tenant, explain_logs, has_span_
     assert set(evidence["examples"]) <= {own["trace_id"] for own in logs}
 
 
+@pytest.mark.slow
 def test_missing_line_is_a_weak_cause(explain_logs):
     def lines(service, span, is_window):
         yield INFO, "request received"
@@ -66,6 +68,7 @@ def test_missing_line_is_a_weak_cause(explain_logs):
     assert cause["evidence"][0]["missing"] == ["stock reserved"]
 
 
+@pytest.mark.slow
 def test_new_wording_hides_no_later_error(explain_logs):
     def lines(service, span, is_window):
         yield INFO, "products listed" if service == "catalog" and is_window else "request served"
@@ -88,6 +91,7 @@ def test_logged_failure_describes_the_cause_and_counts_once(explain_logs):
     assert answer["summary"] == f"{cause['text']} {logs['text']}"
 
 
+@pytest.mark.slow
 def test_warning_of_a_caller_describes_the_slow_database(explain_logs):
     def lines(service, span, is_window):
         is_slow = span.end_time_unix_nano - span.start_time_unix_nano > 100_000_000
@@ -100,6 +104,7 @@ def test_warning_of_a_caller_describes_the_slow_database(explain_logs):
     assert 'catalog logs the warning "query was slow"' in answer["summary"]
 
 
+@pytest.mark.slow
 def test_service_that_logs_only_errors_is_compared(explain_logs):
     def lines(service, span, is_window):
         return [(ERROR, "price is missing")] * is_window if service == "catalog" else [(INFO, "request served")]
@@ -109,6 +114,7 @@ def test_service_that_logs_only_errors_is_compared(explain_logs):
     assert (answer["verdict"], answer["causes"][0]["service"]) == ("likely", "catalog")
 
 
+@pytest.mark.slow
 def test_first_logs_of_a_tenant_only_describe_a_cause(explain_logs):
     def lines(service, span, is_window):
         if is_window and (service == "catalog" or span.status.code):
@@ -119,6 +125,7 @@ def test_first_logs_of_a_tenant_only_describe_a_cause(explain_logs):
     assert [own["new"] for own in cause["evidence"]] == [None, ["cart is in trouble"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "is_sent",
     [
@@ -134,6 +141,7 @@ def test_gap_in_the_logs_is_no_change(explain_logs, is_sent):
     assert explain_logs(lines)["verdict"] == "no_change"
 
 
+@pytest.mark.slow
 def test_warning_that_ends_is_no_change(explain_logs):
     def lines(service, span, is_window):
         return [(INFO, "request served"), *[(WARN, "disk is full")] * (not is_window)]
@@ -141,6 +149,7 @@ def test_warning_that_ends_is_no_change(explain_logs):
     assert explain_logs(lines)["verdict"] == "no_change"
 
 
+@pytest.mark.slow
 def test_only_the_latest_minutes_of_many_records_are_read(explain_logs, monkeypatch):
     monkeypatch.setattr(log_sample, "MAX_RECORDS", 80)
 

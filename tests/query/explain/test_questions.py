@@ -24,6 +24,7 @@ def test_invalid_question_is_rejected_with_its_cause(service, parameters, messag
     assert message in response.text
 
 
+@pytest.mark.slow
 def test_default_baseline_is_the_hour_before_the_window(service, tenant):
     service.feed([Shop().export(BASELINE, 40), Shop(network=200).export(WINDOW, 40)], tenant=tenant)
 
@@ -32,6 +33,7 @@ def test_default_baseline_is_the_hour_before_the_window(service, tenant):
     assert (answer["baseline"]["traces"], answer["causes"][0]["service"]) == (40, "cart")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", [BASELINE, WINDOW - LENGTH, WINDOW])
 def test_first_data_replaces_an_empty_default_baseline(service, tenant, start):
     service.feed([Shop().export(WINDOW - LENGTH, 90), Shop(network=200).export(WINDOW, 90)], tenant=tenant)
@@ -42,6 +44,7 @@ def test_first_data_replaces_an_empty_default_baseline(service, tenant, start):
     assert int(answer["baseline"]["to"]) <= min(WINDOW, int(answer["window"]["from"]))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("before", "after", "delay"), [(0, 0, 0), (0, 50, 200), (50, 4, 200), (10, 10, 0)])
 def test_too_few_traces_give_no_data(service, tenant, explain, before, after, delay):
     shops = [(Shop(), BASELINE, before), (Shop(network=delay), WINDOW, after)]
@@ -53,6 +56,7 @@ def test_too_few_traces_give_no_data(service, tenant, explain, before, after, de
     assert f"{before} in the baseline and {after} in the window" in answer["summary"]
 
 
+@pytest.mark.slow
 def test_service_and_operation_select_the_requests_and_the_spans_below_them(explain):
     of_catalog = explain(Shop(network=200, statement=100), service="catalog")
 
@@ -64,6 +68,7 @@ def test_service_and_operation_select_the_requests_and_the_spans_below_them(expl
     assert (len(limited["causes"]), limited["meta"]["truncated"]) == (1, True)
 
 
+@pytest.mark.slow
 def test_sampled_spans_count_as_often_as_they_occurred(service, tenant, explain):
     # A sampler keeps each failed trace, and one in 16 of the others.
     kept = [Shop().export(start, 50, trace_state="ot=th:f") for start in (BASELINE, WINDOW)]
@@ -75,12 +80,14 @@ def test_sampled_spans_count_as_often_as_they_occurred(service, tenant, explain)
     assert answer["causes"][0]["evidence"][0]["after"] == pytest.approx(1 / 17)
 
 
+@pytest.mark.slow
 def test_spans_that_were_sent_twice_count_once(service, tenant, explain):
     service.feed([Shop().export(WINDOW)], tenant=tenant)
 
     assert explain(Shop())["verdict"] == "no_change"
 
 
+@pytest.mark.slow
 def test_peers_are_named_if_views_stored_the_spans(service, tenant, explain):
     service.feed([Shop().export(BASELINE), Shop(statement=200).export(WINDOW)], tenant=tenant, use_views=True)
 
@@ -109,6 +116,7 @@ def form_cycle(root, call):
     return [("other", first), ("other", span("second", span_id=b"second..", parent=first, start=WINDOW))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("add_spans", "server_start"),
     [(wait_beside, 0), (form_cycle, 0), (lambda *_: [], -3 * SECOND)],

@@ -92,6 +92,7 @@ def renamed_operation(trace):
     trace.call(trace.root(cart + 10), "cart", 2, cart, "GET /cart" if trace.is_window else "HTTP GET")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("write", "cause"),
     [
@@ -134,6 +135,7 @@ def test_statement_of_a_more_frequent_operation_is_not_slower(compare):
     assert (answer["verdict"], answer["mix"]["operation"]) == ("no_change", "GET /report")
 
 
+@pytest.mark.slow
 def test_slower_requests_without_a_cause_are_a_change(compare):
     answer = compare(lambda trace: trace.root(trace.time(1000, 1350)))
 

@@ -18,6 +18,8 @@ from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import SERVER, key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 keys = st.sampled_from(["http.route", "n", "size-1", "é \"'\\", "a'b"])
 texts = st.sampled_from(
     ["", "a", "A", "/items/{id}", "5", "500", "5.0", "1e3", "nan", "x y", "a'b\\c\n\t\"", "é😀", "%s {q0:String}"]
@@ -81,7 +83,6 @@ filters = st.recursive(
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(40), suppress_health_check=[HealthCheck.too_slow])
 @given(batch=st.lists(sent_spans(), min_size=1, max_size=6), queries=st.lists(filters, min_size=1, max_size=4))
 def test_finds_the_spans_that_satisfy_the_syntax_tree(service, batch, queries):

@@ -139,6 +139,7 @@ def test_error_message(text, message):
     assert str(error.value) == message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "advice"),
     [

@@ -120,6 +120,7 @@ def test_finds_the_traces_that_satisfy_the_condition(service, batch, queries):
         assert {trace["trace_id"] for trace in answer["traces"]} == expected, text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", ['not trace.services has ("cart")', 'trace.services in ("web")', "{} !> {}"])
 def test_subquery_without_rows_does_not_hide_traces(service, tenant, query):
     """ClickHouse caches the granules in which a condition selected no row."""
@@ -130,6 +131,7 @@ def test_subquery_without_rows_does_not_hide_traces(service, tenant, query):
     assert totals == [1, 1, 1]
 
 
+@pytest.mark.slow
 def test_spans_that_are_their_own_ancestors_take_no_longer(service, tenant):
     ids = {name: bytes([number]) * 8 for number, name in enumerate("abcde", 1)}
     trace_id = secrets.token_bytes(16)

@@ -11,6 +11,8 @@ from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, PRODUCER, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 START = NOW - 300 * SECOND
 TRACE = b"\x01" * 16
 PATHS = {
@@ -125,7 +127,6 @@ def test_document_has_all_endpoints(document):
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", PATHS)
 def test_responses_match_their_schemas(service, document, path):
     responses = document["paths"][path]["get"]["responses"]
@@ -141,7 +142,6 @@ def test_responses_match_their_schemas(service, document, path):
     assert (success.status_code, error.status_code) == (200, 400)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", PATHS)
 def test_documented_parameters_are_accepted(service, document, path):
     parameters = document["paths"][path]["get"]["parameters"]

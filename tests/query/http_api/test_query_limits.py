@@ -91,6 +91,7 @@ def test_disconnect_cancels_query(store, registry, url):
     assert httpx2.get(f"{url}/readyz", timeout=None).status_code == 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limits", [QueryLimits(seconds=2)], ids=["two seconds"])
 def test_slow_query_times_out(registry, url):
     response = httpx2.get(f"{url}/slow", timeout=None)
@@ -101,6 +102,7 @@ def test_slow_query_times_out(registry, url):
     assert registry.get_sample_value("spanhouse_query_requests_failed_total", {"problem": "query-too-large"}) == 0
 
 
+@pytest.mark.slow
 def test_query_above_memory_limit_is_rejected(url):
     response = httpx2.get(f"{url}/large", timeout=None)
 
@@ -115,6 +117,7 @@ def limit_process(monkeypatch, memory):
     monkeypatch.setattr(free_memory, "own_resources", lambda: Resources(memory, 1))
 
 
+@pytest.mark.slow
 def test_queries_are_refused_while_the_process_is_near_its_memory_limit(monkeypatch, url):
     limit_process(monkeypatch, 32 << 20)
     response = httpx2.get(f"{url}/api/v1/services", timeout=None)

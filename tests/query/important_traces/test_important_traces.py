@@ -58,6 +58,7 @@ def pin(service, tenant, root, method="PUT"):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("use_views", [False, pytest.param(True, marks=pytest.mark.not_on_cluster)])
 def test_every_way_to_open_a_trace_has_the_same_answer_after_it_expired(service, tenant, keep, use_views, monkeypatch):
     root = span("GET", kind=SERVER, start=START, duration=SECOND, error=True, attributes={"order": 7})
@@ -96,6 +97,7 @@ def test_every_way_to_open_a_trace_has_the_same_answer_after_it_expired(service,
     assert service.response(own, tenant="other").status_code == 404
 
 
+@pytest.mark.slow
 def test_partly_expired_trace_has_each_span_once_and_gets_late_data(service, tenant, keep):
     root = span("root", start=START - 2 * DAY)
     copied, late = span("copied", parent=root, start=START), span("late", parent=root, start=START + MINUTE)
@@ -124,6 +126,7 @@ def test_partly_expired_trace_has_each_span_once_and_gets_late_data(service, ten
     assert count_copies(service, tenant) == [3, 3]
 
 
+@pytest.mark.slow
 def test_pin_extends_the_retention_and_lists_the_trace(service, tenant):
     root = span(start=START)
     assert pin(service, tenant, root).status_code == 404
@@ -155,6 +158,7 @@ def test_pin_from_a_clock_that_was_ahead_can_be_removed(service, tenant):
     assert pin(service, tenant, root, "DELETE").json()["reasons"] == []
 
 
+@pytest.mark.slow
 def test_each_operation_keeps_few_traces_in_an_hour(service, tenant, keep):
     def send(minute, milliseconds):
         start = START + minute * MINUTE
@@ -170,6 +174,7 @@ def test_each_operation_keeps_few_traces_in_an_hour(service, tenant, keep):
     assert len(listed(service, tenant, "failed")) == 2 * selection.PER_SUBJECT
 
 
+@pytest.mark.slow
 def test_thousands_of_operations_stay_within_the_limit_of_the_tenant(service, tenant, keep):
     spans = [span(f"GET /{number}", start=START, duration=1 + number, error=True) for number in range(3000)]
     service.feed([request({"web": spans})], tenant=tenant)
@@ -178,6 +183,7 @@ def test_thousands_of_operations_stay_within_the_limit_of_the_tenant(service, te
     assert listed(service, tenant, "slow", limit=1000) == {own.trace_id for own in spans[-selection.TRACES_PER_HOUR :]}
 
 
+@pytest.mark.slow
 def test_copy_of_a_huge_trace_stops_growing_until_it_is_pinned(service, tenant, keep):
     root = span(start=START, error=True)
     for spans in ([root, *(span(parent=root, start=START) for _ in range(5100))], [span(parent=root, start=START)]):
@@ -208,6 +214,7 @@ def test_examples_of_errors_and_incidents_are_kept(service, tenant, keep):
     assert listed(service, tenant, "incident") == {example.trace_id, baseline.trace_id}
 
 
+@pytest.mark.slow
 def test_frequent_error_names_its_kept_examples(service, tenant, keep):
     def send(start, kind):
         spans = [span(start=start + number) for number in range(selection.PER_SUBJECT)]
@@ -226,6 +233,7 @@ def test_frequent_error_names_its_kept_examples(service, tenant, keep):
     assert (answer["group"]["traces"], answer["kept_traces"]) == (latest, kept)
 
 
+@pytest.mark.slow
 def test_interrupted_steps_are_completed_without_duplicates(service, tenant, keep, monkeypatch):
     async def fail(*_):
         raise StoreUnavailable("interrupted")

@@ -53,6 +53,7 @@ def lines(service, shared_tenant):
     return shared_tenant
 
 
+@pytest.mark.slow
 def test_lines_that_differ_in_variable_words_have_one_pattern(service, lines):
     answer = patterns(service, lines, service="shop")
 
@@ -64,6 +65,7 @@ def test_lines_that_differ_in_variable_words_have_one_pattern(service, lines):
     assert list(counts(patterns(service, lines, service="mail"))) == [f"user {n} opened order *" for n in NAMES[:2]]
 
 
+@pytest.mark.slow
 def test_filter_of_each_pattern_selects_its_records(service, lines):
     found = [(own, bodies(service, lines, own["q"])) for own in patterns(service, lines)["patterns"]]
 
@@ -100,6 +102,7 @@ def test_records_beyond_the_limits_count_as_other(service, lines, monkeypatch):
     assert 0 < few_shapes["other"] < limited["other"]
 
 
+@pytest.mark.slow
 def test_selection_and_tenant_limit_the_patterns(service, lines, tenant):
     assert counts(patterns(service, lines, q="severity >= warn", service="shop")) == {"user bob opened order *": 1}
     assert patterns(service, lines, **{"from": START + SECOND})["records"] == 0
@@ -174,6 +177,7 @@ def significant(answer):
     return [own["pattern"] for own in answer["patterns"] if own["difference"]["significant"]]
 
 
+@pytest.mark.slow
 def test_failed_traces_differ_in_their_cause_and_not_in_their_operation(service, traces):
     tenant, failed = traces
 
@@ -187,6 +191,7 @@ def test_failed_traces_differ_in_their_cause_and_not_in_their_operation(service,
     assert 2 * (handling["difference"]["selected"] + handling["difference"]["rest"]) == handling["records"]
 
 
+@pytest.mark.slow
 def test_random_halves_do_not_differ(service, traces):
     assert significant(patterns(service, traces[0], compare="half = true")) == []
 

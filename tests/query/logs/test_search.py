@@ -83,6 +83,7 @@ def pages(service, tenant, **parameters):
     return result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("q", "expected"),
     [
@@ -124,6 +125,7 @@ def test_filter_selects_records(service, shop, q, expected):
     assert names(service, shop, q=q) == expected
 
 
+@pytest.mark.slow
 def test_parameters_select_records(service, shop):
     assert names(service, shop, service="mail") == list(RECORDS["mail"])
     assert names(service, shop, traces="duration > 2s") == ["order"]
@@ -175,6 +177,7 @@ def test_error_names_the_parameter(service, path, parameters, position):
     assert (problem["status"], problem["parameter"], problem.get("position")) == (400, *parameters, position)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sort", ["oldest", "recent"])
 def test_lines_with_equal_times_keep_their_order_in_pages(service, lines, sort):
     result = pages(service, lines, q='log.file.path = "b"', sort=sort, limit=250)
@@ -185,6 +188,7 @@ def test_lines_with_equal_times_keep_their_order_in_pages(service, lines, sort):
     assert service.response("/api/v1/logs", {"cursor": result[0]["cursor"]}, tenant=lines).status_code == 400
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("number", "expected"), [(598, range(595, 603)), (1, range(6)), (999, range(996, 1000))])
 def test_context_has_the_neighbours_from_the_same_file(service, lines, number, expected):
     (log,) = service.get("/api/v1/logs", {"q": f'body = "a{number}"'}, tenant=lines)["logs"]
@@ -192,6 +196,7 @@ def test_context_has_the_neighbours_from_the_same_file(service, lines, number, e
     assert [log["body"] for log in context["logs"]] == [f"a{number}" for number in expected]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sort", ["oldest", "recent"])
 def test_slow_search_returns_its_findings_and_continues(service, shop, monkeypatch, sort):
     """The store takes a second for four minutes of records here, and the time limit is two seconds."""
@@ -223,6 +228,7 @@ def test_slow_search_returns_its_findings_and_continues(service, shop, monkeypat
     assert last["searched_until"] is None
 
 
+@pytest.mark.slow
 def test_page_that_is_too_large_for_the_memory_is_refused(service, tenant, monkeypatch):
     insert = (
         "INSERT INTO logs (tenant, ts, position, body) SELECT {tenant:String}, {at:UInt32}, number, repeat('x', 65536)"
@@ -257,6 +263,7 @@ def test_search_without_progress_is_a_timeout(service, shop, monkeypatch):
     assert service.response("/api/v1/logs", tenant=shop).json()["type"] == "query-timeout"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parameters", "tier"),
     [
@@ -283,6 +290,7 @@ def test_counts_equal_the_search(service, shop, parameters, tier):
     assert (answer["total"], answer["counts"], answer["meta"]["tier"]) == (len(logs), count(SEVERITIES), tier)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
@@ -302,6 +310,7 @@ def test_counts_have_the_largest_groups_with_their_filters(service, shop, name, 
         assert literal is None or len(names(service, shop, q=f"{name} = {literal}")) == total
 
 
+@pytest.mark.slow
 def test_attributes_and_values_are_suggested(service, shop):
     def values(key):
         answer = service.get(f"/api/v1/attributes/{key}/values", {"signal": "logs", "service": "mail"}, tenant=shop)
@@ -332,6 +341,7 @@ def test_no_route_returns_the_records_of_another_tenant(service, shop, tenant):
     assert service.response(f"/api/v1/logs/{log['id']}/context", tenant=tenant).status_code == 404
 
 
+@pytest.mark.slow
 def test_freshness_tells_whether_a_tenant_has_logs(service, shop, tenant):
     service.feed([request({"web": [span()]})], tenant=tenant)
     assert service.get("/api/v1/logs", tenant=tenant)["meta"]["freshness"] is None

@@ -37,6 +37,7 @@ class Tail:
         self._service.store.command(sql, {"tenant": self._tenant, "now": NOW, **parameters})
 
 
+@pytest.mark.slow
 def test_each_record_appears_once(service, tenant):
     tail = Tail(service, tenant)
     assert tail.read() == []
@@ -54,6 +55,7 @@ def test_each_record_appears_once(service, tenant):
     assert (tail.read(), tail.answer["skipped"], tail.answer["pending"]) == ([], 0, False)
 
 
+@pytest.mark.slow
 def test_segment_that_reaches_its_shards_one_by_one_appears_once(service, tenant, tmp_path):
     require_native()
     tail, store, segment, bodies = Tail(service, tenant), service.store, tmp_path / tenant, []
@@ -86,6 +88,7 @@ def test_records_that_are_too_large_together_are_skipped(service, tenant, monkey
     assert tail.read() == []
 
 
+@pytest.mark.slow
 def test_slower_collector_and_lagging_replica_lose_nothing(service, tenant):
     tail = Tail(service, tenant)
     tail.store(record("first"))
@@ -101,6 +104,7 @@ def test_slower_collector_and_lagging_replica_lose_nothing(service, tenant):
     assert tail.read() == []
 
 
+@pytest.mark.slow
 @pytest.mark.not_on_cluster
 def test_first_request_omits_earlier_segments(service, tenant):
     tail = Tail(service, tenant)
@@ -109,6 +113,7 @@ def test_first_request_omits_earlier_segments(service, tenant):
     assert tail.read() == []
 
 
+@pytest.mark.slow
 def test_backlog_is_read_in_parts_with_a_short_cursor(service, tenant, monkeypatch):
     monkeypatch.setattr(tail_module, "_MAX_BATCHES", 1)
     tail, cursors = Tail(service, tenant), []

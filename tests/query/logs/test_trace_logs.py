@@ -41,6 +41,7 @@ def shop(service):
     return tenant
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("trace_id", "parameters", "expected"),
     [

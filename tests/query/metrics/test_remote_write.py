@@ -38,6 +38,7 @@ def select(service, tenant, expression):
     return [series["metric"] for series in query_instant(service, tenant, expression, 0)]
 
 
+@pytest.mark.slow
 def test_names_and_labels_are_unchanged(service, tenant):
     write(service, tenant, *(encode_series({**labels, "empty": ""}, [(AT, 1)]) for labels in LABEL_SETS))
 
@@ -49,6 +50,7 @@ def test_names_and_labels_are_unchanged(service, tenant):
     assert set(names) == {name for labels in LABEL_SETS for name in labels}
 
 
+@pytest.mark.slow
 def test_recording_rule_continues_the_series_of_prometheus(service, tenant):
     labels = {"__name__": "job:requests_total", "job": "cart"}
     write(service, tenant, encode_series(labels, [(AT - 1000, 1)]))
@@ -66,6 +68,7 @@ def test_target_info_from_both_protocols_is_one_series(service, tenant):
     assert select(service, tenant, "target_info") == [labels]
 
 
+@pytest.mark.slow
 def test_rates_from_rollups_equal_those_from_samples_for_any_name(service, tenant):
     names = ("faults_total", "node_vmstat_pgfault")
     samples = [((BEGIN + 60 * i + 7) * 1000, None if i % 97 == 96 else i % 97 * 3) for i in range(1440)]

@@ -130,11 +130,13 @@ def test_queue_that_stopped_while_behind_is_not_ok(service):
     assert queue["backlog"]["last_known"] == pytest.approx(len(sent) - len(received), rel=0.06)
 
 
+@pytest.mark.slow
 def test_queue_is_stalled_in_a_range_without_its_consumer(service, tenant):
     queue = get_queue(service, tenant, "stalled", **{"from": END - 5 * MINUTE})["queue"]
     assert (queue["state"], queue["consumers"]) == ("stalled", [])
 
 
+@pytest.mark.slow
 def test_longest_range_has_all_messages(service, tenant):
     assert sum(get_queue(service, tenant, "calm", **{"from": 0, "to": "now+1000d"})["sent"]) == 300
 
@@ -167,6 +169,7 @@ def test_estimate_is_close_to_the_waiting_messages(queues, name, waiting):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "reason"),
     {"unread": "no_consumers", "unlinked": "no_wait_times", "sent-in-batches": "more_received"}.items(),
@@ -176,6 +179,7 @@ def test_no_estimate_without_comparable_counts(service, tenant, queues, name, re
     assert get_queue(service, tenant, name)["backlog"] == []
 
 
+@pytest.mark.slow
 def test_estimate_follows_a_burst_until_it_is_processed(service, tenant):
     (backlog,) = get_queue(service, tenant, "burst")["backlog"]
     assert backlog["messages"][1:11] == pytest.approx(range(90, -1, -10), abs=10)
@@ -190,6 +194,7 @@ def test_broker_metrics_replace_the_estimate(queues):
     }
 
 
+@pytest.mark.slow
 def test_one_queue_has_a_backlog_for_each_group(service, tenant):
     backlog = get_queue(service, tenant, "lagging")["backlog"]
     assert {series["group"]: series["messages"][-2:] for series in backlog} == {

@@ -15,6 +15,8 @@ from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
+pytestmark = pytest.mark.slow
+
 
 class Sqs(BaseHTTPRequestHandler):
     """Keeps the messages of one queue. Other operations succeed without an effect."""

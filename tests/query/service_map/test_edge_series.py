@@ -13,6 +13,7 @@ START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + 4 * MINUTE}
 
 
+@pytest.mark.slow
 def test_series_has_a_point_for_each_step(service, tenant):
     callers, callees = [], []
     for minute, durations in ((0, [10, 20, 30]), (2, [40])):
@@ -38,6 +39,7 @@ def test_series_has_a_point_for_each_step(service, tenant):
     assert series["exemplars"][0] == callees[-1].trace_id.hex()
 
 
+@pytest.mark.slow
 def test_series_equals_the_edge_on_the_map(service, tenant):
     spans = call_graph(random.Random(3), traces=10)
     for bodies in segments(random.Random(4), spans):
@@ -69,6 +71,7 @@ def test_each_connection_has_its_own_series(service, tenant):
     assert rpc == both[1:]
 
 
+@pytest.mark.slow
 def test_names_can_contain_slashes(service, tenant):
     call = span(kind=CLIENT, start=START, attributes={"db.system.name": "redis", "db.namespace": "a/b"})
     service.feed([request({"team/web": [call]})], tenant=tenant)
@@ -84,6 +87,7 @@ def test_nodes_without_calls_have_no_series(service, tenant):
     assert service.get("/api/v1/edges/web/cart", RANGE, tenant=tenant)["series"] == []
 
 
+@pytest.mark.slow
 def test_unknown_node_returns_suggestions(service, tenant):
     service.feed([request({"web": [span(start=START)], "cart": [span(start=START)]})], tenant=tenant)
 
@@ -98,6 +102,7 @@ def test_step_must_be_whole_minutes(service, tenant):
     assert (body["parameter"], body["detail"]) == ("step", "step must be a multiple of 60 s")
 
 
+@pytest.mark.slow
 def test_completeness_includes_requests_of_unknown_callers(service, tenant):
     client, other = span(kind=CLIENT, start=START), span(kind=CLIENT, start=START)
     orphans = [span(kind=SERVER, parent=bytes(7) + bytes([n]), start=START) for n in (1, 2)]
@@ -113,6 +118,7 @@ def test_completeness_includes_requests_of_unknown_callers(service, tenant):
     assert answer["meta"]["completeness"] == pytest.approx(1 / 3)
 
 
+@pytest.mark.slow
 def test_database_of_another_client_is_on_the_map_but_connection_type_is_not(service, tenant):
     query = span(kind=CLIENT, start=START, attributes={"db.system.name": "redis", "server.address": "cache"})
     service.feed([request({"web": [query], "cart": [span(kind=SERVER, start=START)]})], tenant=tenant)

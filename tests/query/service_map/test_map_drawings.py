@@ -9,6 +9,8 @@ from tests.support.clock import NOW
 from tests.support.programs import require_program
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
@@ -77,7 +79,6 @@ def call_hosts(count):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", [MAP, TOPOLOGY])
 def test_map_too_large_for_mermaid_has_a_comment(service, tenant, path):
     service.feed([request({"web": call_hosts(500)})], tenant=tenant)

@@ -27,6 +27,8 @@ from tests.support.spans import (
     span,
 )
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 START = (NOW // MINUTE - 30) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
@@ -34,7 +36,6 @@ MAP = "/api/v1/service-map"
 QUARTER, HALF = "ot=th:c", "ot=th:8"
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(6), deadline=None, phases=[Phase.explicit, Phase.generate])  # to shrink takes minutes
 @given(st.integers(0, 2**32))
 def test_sampled_map_equals_the_reference_of_all_traffic(service, seed):
@@ -64,7 +65,6 @@ def edges(answer):
     return {(edge["client"], edge["server"]): edge["calls"] for edge in answer["edges"]}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("caller", "callee"), [("", QUARTER), (QUARTER, ""), (QUARTER, HALF), (HALF, QUARTER)])
 @pytest.mark.parametrize("kind", [CLIENT, INTERNAL])
 def test_call_recognized_by_two_spans_has_the_larger_adjusted_count(service, tenant, kind, caller, callee):

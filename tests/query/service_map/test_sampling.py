@@ -58,6 +58,7 @@ THRESHOLDS = {
 """How many spans one stands for by its tracestate."""
 
 
+@pytest.mark.slow
 def test_threshold_is_parsed_from_tracestate(service, tenant):
     spans = {
         f"{number}": [with_tracestate(span(kind=SERVER, start=START), state)] for number, state in enumerate(THRESHOLDS)
@@ -74,6 +75,7 @@ def test_threshold_is_parsed_from_tracestate(service, tenant):
     assert {state: float(adjusted_count(state)) for state in THRESHOLDS} == pytest.approx(THRESHOLDS, rel=1e-9)
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.tuples(st.integers(0, 50), st.integers(1, 9).map(Fraction)), min_size=1),
     st.sampled_from([0, 10, 50, 90, 95, 99.9, 100]),
@@ -185,6 +187,7 @@ def test_tracestates_without_threshold_change_nothing(service, traffic):
     assert (point["requests"], point["n"]) == (len(traffic), len(traffic))
 
 
+@pytest.mark.slow
 def test_map_without_calls_describes_sampling_of_requests(service, tenant):
     spans = [with_tracestate(span(kind=INTERNAL, start=START), QUARTER) for _ in range(3)]
     service.feed([request({"cron": spans})], tenant=tenant)
@@ -197,6 +200,7 @@ def test_map_without_calls_describes_sampling_of_requests(service, tenant):
         assert graph["meta"]["sampling"] == {"stored": 3, "adjusted": 12}
 
 
+@pytest.mark.slow
 def test_latency_groups_are_weighted_separately(service, tenant):
     often = [span(kind=SERVER, start=START, duration=10, attributes={"route": "/a"}) for _ in range(3)]
     rare = with_tracestate(span(kind=SERVER, start=START, duration=30, attributes={"route": "/a"}), QUARTER)
@@ -214,6 +218,7 @@ def test_latency_groups_are_weighted_separately(service, tenant):
     assert answer["meta"]["sampling"] == {"stored": 5, "adjusted": 8}
 
 
+@pytest.mark.slow
 def test_trace_search_counts_stored_spans(service, tenant):
     root = with_tracestate(span(kind=SERVER, start=START, error=True), QUARTER)
     child = with_tracestate(span(kind=CLIENT, parent=root, start=START), QUARTER)

@@ -76,6 +76,7 @@ def nodes_of(service_map):
     return [(node["name"], node["type"]) for node in service_map["nodes"]]
 
 
+@pytest.mark.slow
 def test_map_covers_whole_minutes(service, tenant):
     service.feed([request(call_chain("a", "b"))], tenant=tenant)
 
@@ -96,6 +97,7 @@ def test_service_and_depth_limit_the_map(service, tenant):
     assert edges_of(far) == [("a", "b"), ("b", "c"), ("c", "d"), ("d", "e")]
 
 
+@pytest.mark.slow
 def test_unknown_service_returns_suggestions(service, tenant):
     service.feed([request(call_chain("checkout", "payment"))], tenant=tenant)
 
@@ -114,6 +116,7 @@ def test_depth_is_limited(service, tenant):
     assert "less than or equal to 20" in response.json()["detail"]
 
 
+@pytest.mark.slow
 def test_min_calls_hides_edges_and_unconnected_peers(service, tenant):
     rare = {"a": [peer_call({"db.system.name": "redis"})]}
     service.feed(
@@ -127,6 +130,7 @@ def test_min_calls_hides_edges_and_unconnected_peers(service, tenant):
     assert nodes_of(service_map) == [("a", "service"), ("b", "service"), ("c", "service"), ("user", "user")]
 
 
+@pytest.mark.slow
 def test_peers_without_spans_are_nodes_of_their_type(service, tenant):
     calls = [
         peer_call({"db.system.name": "postgresql", "db.namespace": "shop"}, duration=5 * MILLISECOND),
@@ -151,6 +155,7 @@ def test_peers_without_spans_are_nodes_of_their_type(service, tenant):
     assert nodes["api.example.com"]["errors"] == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("attribute", ["peer.service", "server.address"])
 def test_peer_with_the_name_of_a_service_is_that_service(service, tenant, attribute):
     service.feed(
@@ -165,6 +170,7 @@ def test_peer_with_the_name_of_a_service_is_that_service(service, tenant, attrib
     ]
 
 
+@pytest.mark.slow
 def test_queue_can_have_the_name_of_a_service(service, tenant):
     send = peer_call({"messaging.destination.name": "mail"}, kind=PRODUCER, duration=MILLISECOND)
     receive = span(
@@ -185,6 +191,7 @@ def test_queue_can_have_the_name_of_a_service(service, tenant):
     assert receiving["gap_ns"]["max"] == 3 * MILLISECOND
 
 
+@pytest.mark.slow
 def test_callers_linked_to_messages_keep_their_edges(service, tenant):
     query = peer_call({"db.system.name": "postgresql"})
     linked = span("work", kind=CONSUMER, start=START + MILLISECOND)
@@ -200,6 +207,7 @@ def test_callers_linked_to_messages_keep_their_edges(service, tenant):
     ]
 
 
+@pytest.mark.slow
 def test_service_that_sends_only_metrics_is_external(service, tenant):
     service.feed([request({"web": [peer_call({"server.address": "legacy"})]})], tenant=tenant)
     feed(service, tenant, {"legacy": [gauge("g", number(1))]})
@@ -209,6 +217,7 @@ def test_service_that_sends_only_metrics_is_external(service, tenant):
     assert (node["type"], node["requests"]) == ("external", 1)
 
 
+@pytest.mark.slow
 def test_service_without_edges_is_on_the_map(service, tenant):
     service.feed([request({"alone": [span(start=START)]})], tenant=tenant)
 
@@ -217,6 +226,7 @@ def test_service_without_edges_is_on_the_map(service, tenant):
     assert (nodes_of(service_map), service_map["edges"]) == ([("alone", "service")], [])
 
 
+@pytest.mark.slow
 def test_edges_have_exemplars(service, tenant):
     service.feed([request(call_chain("web", "cart", calls=3))], tenant=tenant)
     slow = span("GET", kind=SERVER, start=START, duration=9 * SECOND)
@@ -231,6 +241,7 @@ def test_edges_have_exemplars(service, tenant):
     assert typical not in (slowest, failed)
 
 
+@pytest.mark.slow
 def test_retries_are_counted(service, tenant):
     calls = [peer_call({"server.address": "x", "http.request.resend_count": count}) for count in (0, 1, 2)]
     service.feed([request({"web": calls})], tenant=tenant)
@@ -251,6 +262,7 @@ def regional(region, service, spans):
     return export
 
 
+@pytest.mark.slow
 def test_server_can_name_a_caller_without_spans(service, tenant):
     def entry(caller):
         return span("GET", kind=SERVER, start=START, attributes={"peer.service": caller} if caller else {})
@@ -268,6 +280,7 @@ def test_server_can_name_a_caller_without_spans(service, tenant):
         assert nodes_of(service_map) == [("cart", "service"), ("web", "service"), ("app", "user"), ("user", "user")]
 
 
+@pytest.mark.slow
 def test_group_by_resource_attribute(service, tenant):
     spans = call_chain("web", "cart", calls=2)
     store = peer_call({"db.system.name": "redis"})
@@ -312,6 +325,7 @@ def test_group_by_service_name_equals_the_default_map(service, tenant):
     assert grouped["meta"]["completeness"] == plain["meta"]["completeness"]
 
 
+@pytest.mark.slow
 def test_unknown_attribute_returns_suggestions(service, tenant):
     service.feed([request(call_chain("a", "b"))], tenant=tenant)
 
@@ -349,6 +363,7 @@ def test_map_is_drawn_for_graphviz_and_mermaid(service, tenant):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "ends", [{"from": 0, "to": 1}, {"from": 0, "to": "now"}, {"from": "now", "to": "2261-01-01T00:00:00Z"}]
 )
@@ -356,6 +371,7 @@ def test_extreme_time_ranges_return_an_empty_map(service, tenant, ends):
     assert service.get(MAP, ends, tenant=tenant)["edges"] == []
 
 
+@pytest.mark.slow
 def test_empty_store_returns_an_empty_map(service, tenant):
     service_map = service.get(MAP, tenant=tenant)
 
@@ -363,6 +379,7 @@ def test_empty_store_returns_an_empty_map(service, tenant):
     assert (service_map["meta"]["completeness"], service_map["meta"]["freshness"]) == (1, None)
 
 
+@pytest.mark.slow
 def test_response_has_exactly_the_fields_of_its_model(service, tenant):
     spans = call_chain("a", "b")
     spans["b"].append(peer_call({"db.system.name": "redis"}))

@@ -31,6 +31,7 @@ def test_window_ends_at_the_instant(parameters, expected):
     assert parse(**parameters) == expected
 
 
+@pytest.mark.slow
 def test_map_has_the_calls_of_the_window_before_the_instant(service, tenant):
     starts = (AT - 6 * MINUTE, AT - 5 * MINUTE, AT - 1, AT)
     service.feed([request({"web": [span(kind=SERVER, start=start) for start in starts]})], tenant=tenant)
@@ -48,10 +49,12 @@ def test_map_has_the_calls_of_the_window_before_the_instant(service, tenant):
     assert calls(at=AT + 1, window="1s") == (2, str(AT - MINUTE))
 
 
+@pytest.mark.slow
 def test_map_of_1970_is_empty(service, tenant):
     assert service.get(MAP, {"at": 0}, tenant=tenant)["edges"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parameters", "parameter", "message"),
     [

@@ -61,6 +61,7 @@ def test_invalid_parameter_returns_its_name_and_the_reason(service, parameter, p
     assert message in body["detail"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", [MAP, DIFF])
 @pytest.mark.parametrize(
     ("q", "position", "message"),
@@ -81,6 +82,7 @@ def test_invalid_filter_returns_the_position(service, path, q, position, message
     assert message in body["detail"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("others", [{}, {"group_by": "service.name"}, {"q": "status != ok"}, {"depth": 20}])
 def test_unknown_service_returns_similar_names(service, others):
     body = get_problem(service, MAP, {**RANGE, "service": "chekout", **others}, 404)
@@ -89,6 +91,7 @@ def test_unknown_service_returns_similar_names(service, others):
     assert body["detail"].startswith("nothing is called 'chekout'; the closest of 4 names: ")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["", " ", "' OR 1", "x" * 5000, "\x00"])
 def test_odd_names_are_unknown_services(service, name):
     assert get_problem(service, MAP, {**RANGE, "service": name}, 404)["type"] == "not-found"
@@ -103,6 +106,7 @@ def test_service_in_an_empty_store_is_unknown(service):
     )
 
 
+@pytest.mark.slow
 def test_services_with_only_rejected_spans_are_not_suggested(service, tenant):
     export = request({"checkout": [span()], "checkouts": [span(trace_id=b"short")]})
     service.feed([export], tenant=tenant)
@@ -126,6 +130,7 @@ def test_unknown_parameter_returns_allowed_parameters(service, parameters):
     assert {"q", "at", "window", "depth"} <= set(body["allowed"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("parameters", [{"from": 0, "to": 1}, {"from": "now+1d", "to": "now+2d"}, {"at": "now+1w"}])
 def test_time_without_spans_returns_an_empty_map(service, parameters):
     for others in ({}, {"group_by": "service.name"}, {"q": "kind = server"}, {"service": "checkout"}):

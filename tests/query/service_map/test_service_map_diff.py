@@ -1,5 +1,7 @@
 import random
 
+import pytest
+
 from tests.support.clock import NOW
 from tests.support.spans import MILLISECOND, SECOND, SERVER, request, span
 
@@ -28,6 +30,7 @@ def changed_measures(diff):
     return {edge["after"]["server"]: {change["measure"] for change in edge["changes"]} for edge in diff["changed"]}
 
 
+@pytest.mark.slow
 def test_diff_distinguishes_changes_from_chance(service, tenant):
     rnd = random.Random(1)
     before = {
@@ -69,6 +72,7 @@ def test_edge_that_begins_to_fail_needs_few_earlier_calls(service, tenant):
     assert changed_measures(service.get(DIFF, WINDOWS, tenant=tenant)) == {"failing": {"error_ratio"}}
 
 
+@pytest.mark.slow
 def test_edges_with_few_calls_are_not_compared(service, tenant):
     rnd = random.Random(2)
     spans = {"web": requests(rnd, START, 10) + requests(rnd, LATER, 300, median=90)}
@@ -102,6 +106,7 @@ def test_new_edges_have_their_first_trace_and_gone_edges_their_last(service, ten
     )
 
 
+@pytest.mark.slow
 def test_windows_do_not_share_a_minute(service, tenant):
     service.feed([request({"web": [span(kind=SERVER, start=LATER + SECOND)]})], tenant=tenant)
 

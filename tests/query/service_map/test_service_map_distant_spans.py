@@ -9,7 +9,7 @@ from tests.support.distant_calls import DAY, HOST, HOUR, MINUTE, QUEUE, backdate
 from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, PRODUCER, SECOND, SERVER, request, span
 
-pytestmark = pytest.mark.usefixtures("real_clock")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
 
 MAP = "/api/v1/service-map"
 
@@ -42,7 +42,6 @@ def ends(edges):
     return [(edge["client"], edge["server"]) for edge in edges]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", cases())
 def test_call_counts_once_in_the_minute_of_the_called_span(service, stored, name):
     tenant, case = stored[name]

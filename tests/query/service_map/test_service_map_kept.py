@@ -17,7 +17,7 @@ from tests.support.call_graphs import call_graph, segments
 from tests.support.effort import examples
 from tests.support.spans import SECOND, SERVER, request, span
 
-pytestmark = pytest.mark.usefixtures("real_clock")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
 
 MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
@@ -41,7 +41,6 @@ def content(answer):
     return {**{name: answer[name] for name in ("nodes", "edges")}, "completeness": answer["meta"]["completeness"]}
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(4), deadline=None, phases=[Phase.explicit, Phase.generate])  # to shrink takes minutes
 @given(st.integers(0, 2**32))
 def test_cached_maps_equal_uncached_maps(service, seed):
@@ -61,7 +60,6 @@ def test_cached_maps_equal_uncached_maps(service, seed):
             roll_up(service)
 
 
-@pytest.mark.slow
 def test_days_are_cached_until_spans_arrive_for_them(service, tenant):
     rnd = random.Random(5)
     feed(service, tenant, rnd, spans_of_days(rnd))
@@ -82,7 +80,6 @@ def test_days_are_cached_until_spans_arrive_for_them(service, tenant):
     assert content(third) == content(get_uncached(service, parameters, tenant))
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(6), deadline=None, phases=[Phase.explicit, Phase.generate])  # to shrink takes minutes
 @given(st.integers(0, 2**32))
 def test_live_map_equals_matching_from_scratch_after_each_segment(service, seed):

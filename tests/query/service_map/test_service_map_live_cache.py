@@ -10,6 +10,8 @@ from tests.support.clock import current_time, using_clock
 from tests.support.native import require_native
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, request, segment, span
 
+pytestmark = pytest.mark.slow
+
 MAP = "/api/v1/service-map"
 
 

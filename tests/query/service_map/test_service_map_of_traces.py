@@ -13,13 +13,14 @@ from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + MINUTE}
 MAP = "/api/v1/service-map"
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(8), deadline=None, phases=[Phase.explicit, Phase.generate])  # to shrink takes minutes
 @given(st.integers(0, 2**32))
 def test_filtered_map_equals_the_reference(service, seed):

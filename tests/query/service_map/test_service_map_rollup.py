@@ -13,10 +13,9 @@ from tests.support.call_graphs import call_graph
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
-pytestmark = pytest.mark.usefixtures("real_clock")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(4), deadline=None, phases=[Phase.explicit, Phase.generate])  # to shrink takes minutes
 @given(st.integers(0, 2**32))
 def test_rolled_up_map_equals_the_reference_before_and_after_late_spans(service, seed):

@@ -59,6 +59,7 @@ def test_map_of_several_tiers_equals_the_reference(service):
         assert answer["meta"]["tiers"] == ["minute", "hour", "day"]
 
 
+@pytest.mark.slow
 def test_services_latency_and_heatmap_of_days_equal_the_reference(service, tenant):
     rnd = random.Random(5)
     spans = spans_of_days(rnd)
@@ -126,6 +127,7 @@ def test_hours_replace_deleted_minutes(service, tenant):
     assert {row["service"]: row["requests"] for row in services} == entries_by_service(spans)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("age", "unit"), [(20 * DAY, HOUR), (500 * DAY, DAY)])
 def test_short_range_without_minutes_has_services(service, tenant, age, unit):
     start = (time.time_ns() - age) // DAY * DAY + 5 * HOUR
@@ -163,6 +165,7 @@ def test_step_finer_than_the_stored_rollup_is_rejected(service, tenant):
         assert response.json()["detail"] == "step must be a multiple of 3600 s: finer rollups of that time are deleted"
 
 
+@pytest.mark.slow
 def test_answers_from_spans_have_kept_from(service, tenant):
     for path, parameters in (
         ("/api/v1/latency", {"from": "now-20d", "exact": "true", "step": "1d"}),

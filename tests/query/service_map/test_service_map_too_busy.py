@@ -11,6 +11,8 @@ from tests.query.service import Service
 from tests.support.spans import SECOND, SERVER, request, span
 from tests.support.stores import LIMITS
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 MAP = "/api/v1/service-map"
 # Calls of the minute that still runs, and what a query may take: enough for a map, too little to match them.
@@ -40,7 +42,6 @@ def insert_calls(service, tenant):
     )
 
 
-@pytest.mark.slow
 def test_current_minutes_with_too_many_calls_are_left_out(service, tenant):
     rolled_up_minute = (time.time_ns() // MINUTE - 10) * MINUTE
     service.feed([request({"web": [span(kind=SERVER, start=rolled_up_minute)]})], tenant=tenant)

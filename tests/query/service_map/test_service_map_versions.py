@@ -5,6 +5,8 @@ from tests.support.clock import NOW
 from tests.support.native import remove_native
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
 START = (NOW // MINUTE - 30) * MINUTE
@@ -114,7 +116,6 @@ def test_windows_with_deleted_spans_use_the_time_of_arrival(service, tenant, mon
     assert int(of_traces["meta"]["kept_from"]) > begin
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rolled_up", [False, True])
 def test_trace_of_a_new_edge_is_from_its_first_minute(service, tenant, rolled_up):
     """Of several there it is one, and none of a later minute, however long it took."""

@@ -3,6 +3,8 @@ import pytest
 from tests.support.clock import current_time, using_clock
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 MAP = "/api/v1/service-map"
 
 

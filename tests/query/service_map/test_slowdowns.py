@@ -31,6 +31,7 @@ def messages(start, wait):
     return [*(("web", message) for message in sent), *(("worker", message) for message in received)]
 
 
+@pytest.mark.slow
 def test_slowdowns_are_rises_above_the_usual_and_above_chance(service, tenant):
     earlier, late = START - 120 * MINUTE, END - 2 * MINUTE
     spans = [
@@ -83,6 +84,7 @@ def test_operations_of_an_edge_count_only_its_caller(service, tenant):
     assert read() == ([("GET /health", 1, 0)], False)
 
 
+@pytest.mark.slow
 def test_rate_of_a_node_covers_the_time_of_its_calls(service, tenant):
     spans = [call for minute in range(1, 11) for call in calls("cart", END - minute * MINUTE, 30, 10)]
     service.feed([request(group_by_service(spans))], tenant=tenant)

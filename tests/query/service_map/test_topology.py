@@ -27,6 +27,7 @@ def statuses(topology):
     return {node["name"]: node["status"] for node in topology["nodes"]}
 
 
+@pytest.mark.slow
 def test_node_describes_an_instance(service, tenant):
     instance = Instance("cart", "c1", "north", (("cloud.availability_zone", "north-a"), ("host.name", "box")))
     traffic = Traffic()
@@ -47,6 +48,7 @@ def test_node_describes_an_instance(service, tenant):
     assert topology["previous"] == {"from": str(START - 20 * MINUTE), "to": str(START)}
 
 
+@pytest.mark.slow
 def test_first_seen_is_kept_after_a_restart(service, tenant):
     for start, version in ((START - 60 * MINUTE, "1"), (LATE, "2")):
         traffic = Traffic()
@@ -58,6 +60,7 @@ def test_first_seen_is_kept_after_a_restart(service, tenant):
     assert node(topology, "c1")["first_seen"] == str(START - 60 * MINUTE)
 
 
+@pytest.mark.slow
 def test_peer_without_instance_id_is_named_by_its_service(service, tenant):
     traffic = Traffic()
     traffic.calls(Instance("web"), CART, LATE)
@@ -69,6 +72,7 @@ def test_peer_without_instance_id_is_named_by_its_service(service, tenant):
     assert [(node["name"], node["named_by_service"]) for node in topology["nodes"]] == [("c", False), ("web", True)]
 
 
+@pytest.mark.slow
 def test_equal_instance_ids_of_two_services_are_two_nodes(service, tenant):
     traffic = Traffic()
     traffic.calls(Instance("web", "0"), Instance("cart", "0"), LATE)
@@ -81,6 +85,7 @@ def test_equal_instance_ids_of_two_services_are_two_nodes(service, tenant):
     assert [node["name"] for node in by_host["nodes"]] == ["cart", "web"]
 
 
+@pytest.mark.slow
 def test_group_by_and_region_by_select_attributes(service, tenant):
     web = Instance("web", "w1", extra=(("host.name", "box"), ("cloud.availability_zone", "a")))
     two = Instance("cart", "c1", extra=(("host.name", "box"), ("cloud.availability_zone", "a")))
@@ -98,6 +103,7 @@ def test_group_by_and_region_by_select_attributes(service, tenant):
     assert [region["region"] for region in topology["regions"]] == ["a"]
 
 
+@pytest.mark.slow
 def test_location_is_that_of_the_latest_span(service, tenant):
     traffic = Traffic()
     traffic.alive(Instance("web", "w", "south"), START + 12 * MINUTE)
@@ -109,6 +115,7 @@ def test_location_is_that_of_the_latest_span(service, tenant):
     assert web["location"]["region"] == "south"
 
 
+@pytest.mark.slow
 def test_status_depends_on_errors_latency_and_silence(service, tenant):
     traffic = Traffic()
     traffic.requests(Instance("s", "replaced"), START - 120 * MINUTE, 10, took=100 * MILLISECOND)
@@ -158,6 +165,7 @@ def test_status_depends_on_errors_latency_and_silence(service, tenant):
     assert network["last_updated"] == str(END)
 
 
+@pytest.mark.slow
 def test_slow_and_min_calls_set_the_thresholds(service, tenant):
     traffic = Traffic()
     traffic.requests(Instance("s", "one"), LATE, 3, took=30 * MILLISECOND)
@@ -170,6 +178,7 @@ def test_slow_and_min_calls_set_the_thresholds(service, tenant):
     assert statuses(service.get(TOPOLOGY, {**RANGE, "min_calls": 3}, tenant=tenant))["one"] == "healthy"
 
 
+@pytest.mark.slow
 def test_peer_is_healthy_until_five_minutes_after_its_last_span(service, tenant):
     traffic = Traffic()
     traffic.alive(WEB, END - 3 * MINUTE)
@@ -180,6 +189,7 @@ def test_peer_is_healthy_until_five_minutes_after_its_last_span(service, tenant)
     assert (web["status"], web["requests"], web["centrality"], web["cluster"]) == ("healthy", 0, None, None)
 
 
+@pytest.mark.slow
 def test_peer_whose_calls_all_fail_is_degraded(service, tenant):
     traffic = Traffic()
     traffic.queries(WEB, "redis", LATE, 10, failed=10)
@@ -195,6 +205,7 @@ def test_peer_whose_calls_all_fail_is_degraded(service, tenant):
     assert topology["network"]["connectivity"] == 0.5
 
 
+@pytest.mark.slow
 def test_regions_have_health_and_connectivity(service, tenant):
     """In the north one is well, one fails and one is cut off; one of two links works, and the one across."""
     failing = Instance("cart", "b", "north")
@@ -242,6 +253,7 @@ def test_region_status(health_ratio, connectivity, status):
     assert judge_region(health_ratio, connectivity) == status
 
 
+@pytest.mark.slow
 def test_lost_calls_between_present_peers_are_a_partition(service, tenant):
     traffic = Traffic()
     traffic.calls(WEB, CART, BEFORE - MINUTE, 7)
@@ -263,6 +275,7 @@ def test_lost_calls_between_present_peers_are_a_partition(service, tenant):
     assert cautious["partitions"] == []
 
 
+@pytest.mark.slow
 def test_sampled_calls_are_weighted_but_thresholds_count_stored_calls(service, tenant):
     traffic = Traffic()
     traffic.calls(WEB, CART, BEFORE, 5)
@@ -285,6 +298,7 @@ def test_sampled_calls_are_weighted_but_thresholds_count_stored_calls(service, t
     assert cautious["partitions"] == []
 
 
+@pytest.mark.slow
 def test_queue_connects_senders_and_receivers(service, tenant):
     late = Instance("web", "v")
     traffic = Traffic()
@@ -343,6 +357,7 @@ def test_no_partition(service, tenant, case):
     assert topology["partitions"] == []
 
 
+@pytest.mark.slow
 def test_topology_at_an_instant(service, tenant):
     traffic = Traffic()
     traffic.calls(WEB, CART, START + 5 * MINUTE)
@@ -355,6 +370,7 @@ def test_topology_at_an_instant(service, tenant):
     assert topology["previous"] == {"from": str(START + 2 * MINUTE), "to": str(START + 4 * MINUTE)}
 
 
+@pytest.mark.slow
 def test_unfinished_range_is_compared_with_a_window_of_the_elapsed_length(service, tenant):
     topology = service.get(TOPOLOGY, {"from": "now-10m", "to": "now+1h"}, tenant=tenant)
 
@@ -363,6 +379,7 @@ def test_unfinished_range_is_compared_with_a_window_of_the_elapsed_length(servic
     assert topology["meta"]["effective"]["from"] == str(end)
 
 
+@pytest.mark.slow
 def test_caller_with_older_spans_is_a_node(service, tenant):
     """A call belongs to the minute of its callee, and its caller may have started fifteen minutes earlier."""
     traffic = Traffic()
@@ -378,6 +395,7 @@ def test_caller_with_older_spans_is_a_node(service, tenant):
     assert (node(topology, "w")["last_seen"], node(topology, "w")["requests"]) == (None, 0)
 
 
+@pytest.mark.slow
 def test_topology_is_drawn_for_graphviz_and_mermaid(service, tenant):
     odd = Instance('the "cart" \\ <1>', region="south")
     traffic = Traffic()
@@ -425,6 +443,7 @@ def test_topology_is_drawn_for_graphviz_and_mermaid(service, tenant):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("parameter", ["group_by", "region_by"])
 def test_unknown_attribute_returns_suggestions(service, tenant, parameter):
     traffic = Traffic()
@@ -454,6 +473,7 @@ def test_invalid_parameters_are_rejected(service, tenant, parameters, parameter)
     assert (response.status_code, response.json()["parameter"]) == (400, parameter)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ends", [{}, {"from": 0, "to": 1}, {"from": 0}, {"to": "2261-01-01T00:00:00Z"}])
 def test_empty_store_returns_an_empty_topology(service, tenant, ends):
     topology = service.get(TOPOLOGY, ends, tenant=tenant)

@@ -12,6 +12,8 @@ from spanhouse_query.store_access.compute_budget import limit_computation as lim
 from tests.support.clock import NOW
 from tests.support.spans import SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 START = (NOW // (60 * SECOND) - 10) * 60 * SECOND
 
 

@@ -7,6 +7,8 @@ from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, SERVER, key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 DAY = 1440 * MINUTE
 START = (NOW // MINUTE - 20) * MINUTE

@@ -12,6 +12,8 @@ from tests.support.clock import current_time
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, SECOND, SERVER, group_by_service, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 SERVICES = "/api/v1/services"
 

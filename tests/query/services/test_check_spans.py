@@ -5,6 +5,8 @@ import pytest
 from tests.support.clock import current_time
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 AGENT = "spanhouse-agent"
 
 

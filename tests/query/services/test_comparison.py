@@ -56,6 +56,7 @@ def list_services(service, tenant, parameters):
     return {row["service"]: row for row in service.get("/api/v1/services", parameters, tenant=tenant)["services"]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("environment", [{}, {"environment": "staging"}])
 def test_trends_add_a_total_and_change_no_other_number(service, tenant, environment):
     plain = service.get("/api/v1/services", COMPARED | environment, tenant=tenant)
@@ -77,6 +78,7 @@ def test_trend_has_errors_and_p95_of_each_step(service, tenant):
     assert rows["absent"]["trend"] is None
 
 
+@pytest.mark.slow
 def test_worst_services_come_first_with_their_marks(service, tenant):
     rows = list_services(service, tenant, COMPARED)
 
@@ -98,6 +100,7 @@ def test_worst_services_come_first_with_their_marks(service, tenant):
     assert rows["absent"]["sparkline"]["requests"] == [0] * 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first_minute", [-240, -120], ids=["with previous period", "without"])
 def test_slowdown_of_the_last_minutes_is_marked(service, first_minute):
     traffic, tenant = Traffic(), fresh_tenant()
@@ -116,6 +119,7 @@ def test_slowdown_of_the_last_minutes_is_marked(service, first_minute):
     }
 
 
+@pytest.mark.slow
 def test_service_has_previous_period_environments_and_team(service, tenant):
     rows = list_services(service, tenant, COMPARED)
 
@@ -127,6 +131,7 @@ def test_service_has_previous_period_environments_and_team(service, tenant):
     assert [rows[name]["environments"] for name in ("cart", "batch")] == [["production", "staging"], []]
 
 
+@pytest.mark.slow
 def test_list_without_comparison_has_only_services_with_spans(service, tenant):
     rows = list_services(service, tenant, RANGE)
 
@@ -146,6 +151,7 @@ def test_environment_counts_only_its_own_spans(service, tenant):
     assert list_services(service, tenant, {**COMPARED, "environment": "unknown"}) == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "environment", "marks"),
     [("slowed", "", ["slower"]), ("absent", "", ["silent"]), ("cart", "", []), ("cart", "staging", ["silent"])],
@@ -158,12 +164,14 @@ def test_operations_are_compared_like_services(service, tenant, name, environmen
     assert operation["marks"] == marks
 
 
+@pytest.mark.slow
 def test_rate_of_stopped_service_ends_with_its_last_request(service, tenant):
     stopped = list_services(service, tenant, RANGE)["stopped"]
 
     assert (stopped["rate"], stopped["rate_until"]) == (pytest.approx(2 / 60), str(END - 10 * MINUTE))
 
 
+@pytest.mark.slow
 def test_range_from_1970_has_no_previous_period(service, tenant):
     rows = list_services(service, tenant, {**COMPARED, "from": 0})
 

@@ -1,7 +1,11 @@
+import pytest
+
 from tests.query.metrics.ingest import feed_requests
 from tests.support.clock import current_time
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.spans import CLIENT, SECOND, SERVER, key_values, request, span
+
+pytestmark = pytest.mark.slow
 
 
 def test_service_with_a_namespace_in_its_name_is_separate(service, tenant):

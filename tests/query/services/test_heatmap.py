@@ -7,6 +7,8 @@ import pytest
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 START = (NOW // MINUTE - 10) * MINUTE
 RANGE = {"from": START, "to": START + 3 * MINUTE}
@@ -21,7 +23,6 @@ def cell(heatmap, minute, duration):
     raise AssertionError(f"no row for {duration}: {heatmap['rows']}")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("scale", range(6))
 def test_each_span_is_counted_in_one_cell(service, tenant, scale):
     rnd = random.Random(scale)

@@ -5,6 +5,8 @@ import pytest
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 START = (NOW // MINUTE - 40) * MINUTE
 LATER = START + 12 * MINUTE

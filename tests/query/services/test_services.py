@@ -12,6 +12,7 @@ START = (NOW // MINUTE - 20) * MINUTE
 RANGE = {"from": START, "to": START + 10 * MINUTE}
 
 
+@pytest.mark.slow
 def test_services_are_sorted_by_total_duration(service, tenant):
     fast = [span(kind=SERVER, start=START, duration=MILLISECOND) for _ in range(10)]
     slow = [span(kind=CONSUMER, start=START, parent=b"12345678", duration=SECOND)]
@@ -27,6 +28,7 @@ def test_services_are_sorted_by_total_duration(service, tenant):
     assert rows[2]["apdex"] is None
 
 
+@pytest.mark.slow
 def test_service_has_requests_errors_rate_and_apdex(service, tenant):
     spans = [
         span(kind=SERVER, start=START, duration=100 * MILLISECOND),
@@ -48,6 +50,7 @@ def test_service_has_requests_errors_rate_and_apdex(service, tenant):
     }  # fmt: skip
 
 
+@pytest.mark.slow
 def test_range_is_widened_to_whole_minutes(service, tenant):
     service.feed([request({"web": [span(kind=SERVER, start=START)]})], tenant=tenant)
 
@@ -57,6 +60,7 @@ def test_range_is_widened_to_whole_minutes(service, tenant):
     assert [row["requests"] for row in response["services"]] == [1]
 
 
+@pytest.mark.slow
 def test_rate_ignores_future_part_of_range(service, tenant):
     beginning = current_time() // MINUTE * MINUTE
     service.feed([request({"web": [span(kind=SERVER, start=beginning) for _ in range(10)]})], tenant=tenant)
@@ -107,6 +111,7 @@ def test_duration_is_limited_to_30_days(service, tenant):
         assert (latency["p50"], latency["max"]) == (longest, longest)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["web", "a/b", "with space?&#", "operations", 'é"\\', "new\nline"])
 def test_service_name_may_have_any_characters(service, tenant, name):
     spans = [
@@ -125,6 +130,7 @@ def test_service_name_may_have_any_characters(service, tenant, name):
     ]
 
 
+@pytest.mark.slow
 def test_meta_has_arrival_of_newest_data(service, tenant):
     arrival = START // MILLISECOND * MILLISECOND
     service.feed([request({"web": [span(start=START)]})], tenant=tenant, received_at=arrival)

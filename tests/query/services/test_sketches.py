@@ -32,6 +32,7 @@ def build(rows):
     )
 
 
+@pytest.mark.slow
 @settings(max_examples=examples(40), deadline=None)
 @given(st.lists(st.dictionaries(KEYS, WEIGHTS, min_size=1, max_size=300), min_size=1, max_size=4))
 def test_percentiles_equal_those_of_clickhouse(service, histograms):
@@ -43,6 +44,7 @@ def test_percentiles_equal_those_of_clickhouse(service, histograms):
         assert percentiles == pytest.approx(row["percentiles"], rel=1e-9, abs=1)
 
 
+@pytest.mark.slow
 @given(st.lists(st.dictionaries(KEYS, WHOLE, max_size=300), min_size=1, max_size=6), st.integers(0, 6))
 def test_merged_sketches_equal_sketch_of_all_values(histograms, split):
     rows = [

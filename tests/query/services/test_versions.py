@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import pytest
 from spanhouse_storage import METRICS
 
 from tests.support.clock import NOW
@@ -31,6 +32,7 @@ def releases(service, tenant, start, end):
     ]
 
 
+@pytest.mark.slow
 def test_release_and_rollback_count_but_restart_and_first_version_do_not(service, tenant):
     send(service, tenant, "1.0", [0])
     send(service, tenant, "1.1", [20])
@@ -54,6 +56,7 @@ def send_metric(service, tenant, name, version, minute):
     service.store.insert_segment(path, path.name, METRICS)
 
 
+@pytest.mark.slow
 def test_metrics_and_logs_with_another_version_are_no_release(service, tenant):
     send(service, tenant, "1.0", [0])
     send_metric(service, tenant, "web", "1.0", 1)
@@ -75,6 +78,7 @@ def test_service_without_spans_has_the_releases_of_its_metrics(service, tenant):
     assert releases(service, tenant, -10, 70) == [("2.0", "2.1", 20)]
 
 
+@pytest.mark.slow
 def test_release_has_time_of_its_first_span_even_if_that_arrives_late(service, tenant):
     send(service, tenant, "2.0", [20, 40], received=100)
     send(service, tenant, "1.0", [0, 10], received=101)

@@ -24,6 +24,7 @@ from tests.support.metrics import gauge, metrics_request, number
 from tests.support.spans import CLIENT, SERVER, request, span
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.not_on_cluster("replicas lag, and a deletion waits for other processes"),
     pytest.mark.usefixtures("real_clock"),
 ]

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 from itertools import pairwise
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_query.store_access.tiers import (
@@ -28,6 +29,7 @@ KEEP = Retention(
 )
 
 
+@pytest.mark.slow
 @given(
     st.integers(NOW - 30 * DAY_NS, NOW),
     st.integers(MINUTE_NS, 31 * DAY_NS),

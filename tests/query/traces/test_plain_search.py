@@ -31,6 +31,7 @@ def tenant(service):
     return tenant
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("q", "expected"),
     [
@@ -100,6 +101,7 @@ def test_mistyped_filter_is_rejected(service, tenant, q, message):
     assert message in response.json()["detail"]
 
 
+@pytest.mark.slow
 def test_columns_prefer_the_matching_span(service, tenant):
     columns = "operation,order.id,tags,resource.host.name,missing"
     (trace,) = service.get("/api/v1/traces", RANGE | {"q": "status = error", "columns": columns}, tenant=tenant)[

@@ -9,6 +9,8 @@ from tests.support.clock import NOW, current_time
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 END = NOW - 11 * SECOND  # long spans are found by their start once the range has ended for ten seconds
 START = END - 600 * SECOND
 RANGE = {"from": START, "to": END}
@@ -56,7 +58,6 @@ def ids(page):
     return [trace["trace_id"] for trace in page["traces"]]
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(20))
 @given(
     trace_shapes=st.lists(shapes, min_size=1, max_size=12),

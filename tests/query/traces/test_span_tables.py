@@ -9,6 +9,8 @@ from spanhouse_query.internal_telemetry.endpoints import STATUS_SQL
 from tests.support.clock import NOW
 from tests.support.spans import SECOND, SERVER, key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 START = NOW - 60 * SECOND
 
 

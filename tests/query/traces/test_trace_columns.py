@@ -6,6 +6,8 @@ from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 START = NOW - 10**9
 ROOT = span("GET /a", trace_id=b"\x07" * 16, span_id=b"\x01" * 8, kind=SERVER, start=START, duration=900)
 CHILD = span("call", parent=ROOT, span_id=b"\xff" * 8, kind=CLIENT, start=START + 5, duration=70, error=True)

@@ -38,6 +38,7 @@ def pages(service, tenant, accept="application/json", **parameters):
         parameters["cursor"] = cursor
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", [1, 3, 4, 10, 11])
 def test_pages_have_each_span_once(service, tenant, limit):
     messages = [TracesData.FromString(body) for body in pages(service, tenant, "application/x-protobuf", limit=limit)]

@@ -1,5 +1,6 @@
 """A trace is read with only the columns that it uses, and is still complete."""
 
+import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from spanhouse_query.traces.extent import ALL_COLUMNS, TraceExtent
 from spanhouse_storage.rows import encode_rows
@@ -38,6 +39,7 @@ def fields(scope):
     return scope.scope.attributes, scope.schema_url, item.status.message, others
 
 
+@pytest.mark.slow
 def test_each_rare_field_of_a_late_span_is_returned(service, tenant):
     roots = {name: span("root", start=START) for name in CHANGES}
     service.feed([request({"web": list(roots.values())})], tenant=tenant)
@@ -67,6 +69,7 @@ def test_span_that_the_index_does_not_count_yet_has_all_fields(service, tenant, 
     assert read_scopes(service, tenant, root.trace_id)["cart"].spans[0].events == child.events
 
 
+@pytest.mark.slow
 def test_search_returns_whole_traces_that_are_far_apart(service, tenant):
     roots = [
         span(f"root {age}", start=START // (10 * SECOND) * 10 * SECOND - age * SECOND - 1) for age in (0, 900, 2000)

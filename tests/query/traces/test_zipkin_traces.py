@@ -74,6 +74,7 @@ def parent_names(columns):
     return [(name, names.get(parent, parent)) for name, parent in zip(columns["name"], columns["parent"], strict=True)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", REQUESTS)
 def test_trace_has_each_span_once_with_its_parts(service, tenants, order):
     columns = service.get(PATH, {"view": "columns"}, tenant=tenants[order])
@@ -86,6 +87,7 @@ def test_trace_has_each_span_once_with_its_parts(service, tenants, order):
         assert otlp_spans(service.get(PATH, {"span": span["spanId"]}, tenant=tenants[order])) == [span]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("view", ["columns", "otlp"])
 def test_pages_have_the_merged_spans(service, tenants, view):
     names, parameters = [], {"limit": 2, "view": view}
@@ -98,6 +100,7 @@ def test_pages_have_the_merged_spans(service, tenants, view):
     assert names == ["checkout", "post", "charge", "insert"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", REQUESTS)
 def test_parts_neither_stretch_the_trace_nor_count_as_requests(service, tenants, order):
     (trace,) = service.get("/api/v1/traces", tenant=tenants[order])["traces"]
@@ -107,6 +110,7 @@ def test_parts_neither_stretch_the_trace_nor_count_as_requests(service, tenants,
     assert {row["service"]: row["requests"] for row in services} == {"edge": 1, "billing": 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", REQUESTS)
 def test_map_has_each_call_once(service, tenants, order):
     edges = service.get("/api/v1/service-map", tenant=tenants[order])["edges"]
@@ -118,6 +122,7 @@ def test_map_has_each_call_once(service, tenants, order):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", REQUESTS)
 def test_analysis_does_not_depend_on_the_requests(service, tenants, order):
     expected = service.get(f"{PATH}/analysis", tenant=tenants["together"]) | {"meta": None}
@@ -132,6 +137,7 @@ def test_part_that_arrives_between_its_parent_and_its_span_is_merged(service):
     assert (client["name"], [attribute["key"] for attribute in client["attributes"]]) == ("post", ["early"])
 
 
+@pytest.mark.slow
 def test_server_that_arrives_before_its_root_client_becomes_its_child(service):
     tenant = send(service, [[QUERY, {**SERVER, "parentId": None}], [{**CLIENT, "parentId": None}]])
 

@@ -5,6 +5,7 @@ import signal
 from contextlib import ExitStack, closing
 
 import anyio
+import pytest
 from spanhouse_query.web import stream as stream_module
 
 from tests.query.web.events import events
@@ -23,6 +24,7 @@ def test_events_and_status_say_since_when_the_history_is_complete(service, tenan
     assert event["history_since"] == service.get("/api/v1/status")["store"]["history_since"] == "86400000000000"
 
 
+@pytest.mark.slow
 def test_first_event_has_arrival_of_newest_data(service, tenant):
     def read_events():
         return events(service.response("/api/v1/stream", {"lasting": "1ms"}, tenant=tenant).text)
@@ -35,6 +37,7 @@ def test_first_event_has_arrival_of_newest_data(service, tenant):
     assert newest == service.get("/api/v1/services", tenant=tenant)["meta"]["freshness"]
 
 
+@pytest.mark.slow
 def test_stream_reports_new_spans_and_ends_with_the_service(tmp_path):
     with running_server("up", tmp_path / "data", SPANHOUSE_ALERTING="false") as running, ExitStack() as stack:
         connection = stack.enter_context(closing(http.client.HTTPConnection(running.addresses["http"])))
@@ -53,6 +56,7 @@ def test_stream_reports_new_spans_and_ends_with_the_service(tmp_path):
         assert "graceful" not in running.log
 
 
+@pytest.mark.slow
 def test_time_of_logs_changes_with_each_segment_whenever_it_arrived(service, tenant, monkeypatch):
     monkeypatch.setattr(stream_module, "_INTERVAL", 0.0)
     cache, times = stream_module.FreshnessCache(service.store), []
@@ -66,6 +70,7 @@ def test_time_of_logs_changes_with_each_segment_whenever_it_arrived(service, ten
     assert times[0] == times[1] < times[2] == times[3]
 
 
+@pytest.mark.slow
 def test_store_is_read_only_after_inserts_if_these_are_known(service, tenant, monkeypatch):
     monkeypatch.setattr(stream_module, "_INTERVAL", 0.0)
     inserts = 0

@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import anyio
+import pytest
 from spanhouse_cli.api import Api
 from spanhouse_storage import DataDirectory
 from spanhouse_storage.deletion import steps
@@ -12,6 +13,8 @@ from spanhouse_storage.promotion.files import Progress, PromotionFiles
 
 from tests.server.deletion.personal_data import MARKER
 from tests.support.polling import eventually
+
+pytestmark = pytest.mark.slow
 
 
 def test_promotion_ends_a_deletion_and_refuses_others_until_it_is_done(tenant, monkeypatch):

@@ -29,6 +29,7 @@ def count_items(directory):
     return [sum(part.items for part, _ in entry.parts()) for entry in sorted(entries, key=lambda entry: entry.id)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "spans", "logs"),
     [

@@ -15,6 +15,8 @@ from spanhouse_storage.deletion import mutations
 
 from tests.server.deletion.personal_data import MARKER, TABLES, read_rows, rows_with
 
+pytestmark = pytest.mark.slow
+
 
 def rows_of(tenant, **options):
     return rows_with(read_rows(tenant.store, {*TABLES} - {"audit_log"}, **options), tenant.name)

@@ -41,6 +41,7 @@ def detach_newest_part(store, table):
     return row["name"]
 
 
+@pytest.mark.slow
 @on_server
 async def test_token_whose_revocation_is_lost_never_works_again(store):
     tokens = Directory(store, AccessConfig()).tokens

@@ -59,6 +59,7 @@ def summarize(store):
     return [(each.part.table, each.state, each.part.rows, each.part.time_range) for each in store.damage.entries]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("lost_file", "state"), [("count.txt", "set_aside"), ("", "missing")])
 def test_lost_part_is_reported_with_its_rows_and_times_at_each_start(engine, caplog, lost_file, state):
     part = active_parts(engine, "logs")[0]
@@ -83,6 +84,7 @@ def test_report_ends_when_an_incomplete_copy_is_completed(original, engine):
         assert summarize(store) == []
 
 
+@pytest.mark.slow
 def test_after_a_crash_the_files_of_the_part_tell_its_rows_and_its_day(engine):
     crash(engine)
     damage(largest_file(active_parts(engine, "logs")[0]), "cut")
@@ -91,6 +93,7 @@ def test_after_a_crash_the_files_of_the_part_tell_its_rows_and_its_day(engine):
         assert summarize(store) == [("logs", "set_aside", 30, (MIDNIGHT - DAY, MIDNIGHT - 1))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("sources", "state", "count"), [(2, "replaced", 35), (1, "set_aside", 32)])
 def test_merged_part_is_only_no_loss_if_all_its_sources_remain(engine, sources, state, count):
     merged = active_parts(engine, "logs")[1]
@@ -103,6 +106,7 @@ def test_merged_part_is_only_no_loss_if_all_its_sources_remain(engine, sources, 
         assert store.rows(COUNT) == [{"count": count}]
 
 
+@pytest.mark.slow
 def test_inventory_of_an_earlier_stop_reports_no_deleted_parts(engine):
     inventory = (engine / "inventory.json").read_bytes()
     with open_engine(engine) as store:
@@ -117,6 +121,7 @@ def test_inventory_of_an_earlier_stop_reports_no_deleted_parts(engine):
         assert summarize(store) == []
 
 
+@pytest.mark.slow
 def test_missing_revocation_stops_each_start_also_after_a_crash(engine):
     crash(engine)
     shutil.rmtree(active_parts(engine, "access_tokens")[0])
@@ -126,6 +131,7 @@ def test_missing_revocation_stops_each_start_also_after_a_crash(engine):
             open_engine(engine)
 
 
+@pytest.mark.slow
 def test_unreadable_revocation_that_is_removed_by_hand_stays_a_loss(engine):
     def check():
         with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=engine)), for_repair=True)) as store:
@@ -143,6 +149,7 @@ def test_unreadable_revocation_that_is_removed_by_hand_stays_a_loss(engine):
         open_engine(engine)
 
 
+@pytest.mark.slow
 def test_files_without_rows_are_repaired(engine, caplog):
     definitions = sorted((engine / "metadata/default").glob("log*.sql"))[: len(WAYS)]
     texts = [path.read_text() for path in definitions]
@@ -159,6 +166,7 @@ def test_files_without_rows_are_repaired(engine, caplog):
     assert [path.name for path in (*definitions, directory / "mutation_7.txt") if path.name not in caplog.text] == []
 
 
+@pytest.mark.slow
 def test_intact_mutations_stay(engine):
     with open_engine(engine) as store:
         store.command("DELETE FROM logs WHERE body = 'line\nbreak, \\0 and ü'")
@@ -168,6 +176,7 @@ def test_intact_mutations_stay(engine):
         assert sorted(engine.glob("store/*/*/mutation_*.txt")) == mutations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["cut", "zeroed", "emptied"])
 def test_damaged_definition_without_a_copy_is_named(engine, way):
     damage(engine / "metadata/default/logs.sql", way)
@@ -208,6 +217,7 @@ def test_files_of_file_managers_and_empty_versions_are_no_damage(engine):
         open_engine(engine)
 
 
+@pytest.mark.slow
 def test_many_empty_parts_neither_stop_the_start_nor_hide_a_missing_one(engine):
     part = active_parts(engine, "logs")[0]
     shutil.rmtree(part)
@@ -219,6 +229,7 @@ def test_many_empty_parts_neither_stop_the_start_nor_hide_a_missing_one(engine):
         assert Counter(each.state for each in store.damage.entries) == {"set_aside": 120, "missing": 1}
 
 
+@pytest.mark.slow
 def test_part_that_is_moved_back_is_not_reported(engine):
     crash(engine)
     part = active_parts(engine, "logs")[0]
@@ -233,6 +244,7 @@ def test_part_that_is_moved_back_is_not_reported(engine):
         assert (store.rows(COUNT), summarize(store)) == ([{"count": 35}], [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_crashed", [False, True])
 def test_new_part_with_the_name_of_a_lost_one_does_not_end_its_report(engine, has_crashed):
     with open_engine(engine) as store:
@@ -257,6 +269,7 @@ def test_part_of_any_size_is_set_aside(engine):
         assert [each.state for each in store.damage.entries] == ["set_aside"]
 
 
+@pytest.mark.slow
 def test_missing_view_without_a_copy_is_named(engine):
     crash(engine)
     (engine / "metadata/default/all_spans.sql").unlink()
@@ -265,6 +278,7 @@ def test_missing_view_without_a_copy_is_named(engine):
         migrate(store)
 
 
+@pytest.mark.slow
 def test_migrations_after_a_lost_record_run_again(engine):
     with open_engine(engine) as store:
         views = "SELECT name, as_select FROM system.tables WHERE database = currentDatabase() ORDER BY name"
@@ -280,6 +294,7 @@ def copy_without_links(source, target):
         link.unlink()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("copy", [copy_without_links, shutil.copytree], ids=["rsync -r", "cp -rL"])
 def test_copy_without_links_opens_completely_and_keeps_no_second_copy(original, tmp_path, copy):
     copy(original, tmp_path / "engine")

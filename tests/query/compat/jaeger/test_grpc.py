@@ -136,6 +136,7 @@ async def test_search_without_matches_has_an_empty_answer(shop):
         assert await stream(channel, "FindTraces", search_request(operation_name="none")) == []
 
 
+@pytest.mark.slow
 async def test_parts_of_a_large_trace_fit_the_default_message_size(service, tenant):
     spans = [span(trace_id=TRACE_ID, start=START + at, attributes={"text": "x" * 4096}) for at in range(1500)]
     service.feed([request({"web": spans})], tenant=tenant)
@@ -179,6 +180,7 @@ async def test_rejects_malformed_messages(shop):
     assert error.value.details() == "the message is no jaeger.api_v3.GetServicesRequest"
 
 
+@pytest.mark.slow
 async def test_counts_calls_by_method_and_status(shop):
     registry = CollectorRegistry()
     async with connect(shop, registry) as channel:

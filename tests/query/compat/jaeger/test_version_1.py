@@ -34,6 +34,7 @@ def test_lists_services_and_operations(shop):
     assert data(shop, "operations", service="web", spanKind="server") == [server]
 
 
+@pytest.mark.slow
 def test_lists_calls_between_services(shop):
     until = (NOW + SECOND) // MILLISECOND
 
@@ -153,6 +154,7 @@ def test_answers_several_ids_and_ids_without_leading_zeros(service, tenant):
     assert answer["errors"] == [{"msg": "trace not found", "traceID": "ff".zfill(32)}]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "parameters",
     [
@@ -197,6 +199,7 @@ def test_search_answers_the_most_recent_traces(service, tenant):
     assert all(len(trace["spans"]) == 3 for trace in answer)
 
 
+@pytest.mark.slow
 def test_large_trace_is_complete_and_in_order(service, tenant):
     spans = [span(trace_id=TRACE_ID, start=START + at, attributes={"text": "x" * 4096}) for at in range(2200)]
     small_trace = shop_trace(b"\x01" * 16)

@@ -12,6 +12,8 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from tests.query.compat.traces import NOW, START, TRACE_ID, shop_trace
 from tests.support.spans import MILLISECOND, SECOND, request, span
 
+pytestmark = pytest.mark.slow
+
 
 def instant(nanoseconds):
     return datetime.fromtimestamp(nanoseconds // SECOND, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -62,6 +62,7 @@ def test_health_check_returns_two(loki):
     assert (sample["metric"], sample["value"][1]) == ({}, "2")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pipeline", "expected"),
     [
@@ -107,6 +108,7 @@ def test_label_of_a_key_with_a_leading_sign_compares_large_integers_exactly(loki
     assert [lines(loki, f"{{}} | _id = {2**60 + offset}") for offset in (0, 1)] == [[], ["Empty (a.b)"]]
 
 
+@pytest.mark.slow
 def test_direction_limit_and_labels_of_records(loki):
     assert lines(loki, TAGS, limit=1) == [QUOTED]
     assert lines(loki, TAGS, end=START + 10 * SECOND) == ["paying"]
@@ -136,6 +138,7 @@ def test_volume_of_logs_counts_each_record_in_the_step_that_ends_after_it(loki):
     }
 
 
+@pytest.mark.slow
 def test_windows_may_overlap_or_leave_gaps(loki):
     assert counts(loki, "sum(count_over_time({}[25s]))", "20") == {(): {0: 1, 20: 4, 40: 2}}
     assert counts(loki, "sum(count_over_time({}[1s])) by (k8s_pod_name)", "20s") == {("cart-1",): {0: 1}, (): {20: 1}}

@@ -23,6 +23,7 @@ def get_error(service, path, parameters):
     return response.status_code, body["errorType"], body["error"]
 
 
+@pytest.mark.slow
 def test_query_accepts_form(service, tenant):
     feed(service, tenant, {"web": [gauge("g", number(1.5, at=at(0)), unit="")]})
     form = {"query": "g + 1", "time": str(at(60) / SECOND)}
@@ -89,12 +90,14 @@ def test_invalid_request_has_error(service, path, parameters, status, kind, text
     assert text in error[2]
 
 
+@pytest.mark.slow
 def test_range_query_allows_11000_steps(service):
     data = service.get(f"{API}/query_range", {"query": "1", "start": "0", "end": "11000", "step": "1"})["data"]
 
     assert len(data["result"][0]["values"]) == 11_001
 
 
+@pytest.mark.slow
 def test_many_to_many_matching_is_error(service, tenant):
     points = [number(1, {"n": n}, at=at(0)) for n in "ab"]
     feed(service, tenant, {"web": [gauge("g", *points, unit="")]})
@@ -120,6 +123,7 @@ def test_unknown_parameters_are_ignored(service):
     assert service.get(f"{API}/query", {"query": "1", "stats": "all", "nocache": "1"})["status"] == "success"
 
 
+@pytest.mark.slow
 def test_limit_parameter_limits_series(service, tenant):
     feed(service, tenant, {"web": [gauge("g", *[number(1, {"n": n}, at=at(0)) for n in "abc"], unit="")]})
     parameters = {"query": "g", "time": at(60) / SECOND, "limit": 2}
@@ -157,6 +161,7 @@ def test_grafana_endpoints_respond(service):
     assert service.get(f"{API}/format_query", {"query": "sum( x )by(y)"})["data"] == "sum by (y) (x)"
 
 
+@pytest.mark.slow
 def test_openapi_describes_form_and_errors(service):
     document = service.get("/openapi.json")
     operations = document["paths"][f"{API}/query_range"]
@@ -168,6 +173,7 @@ def test_openapi_describes_form_and_errors(service):
     Draft202012Validator(schema).validate(service.response(f"{API}/query").json())
 
 
+@pytest.mark.slow
 @given(st.lists(st.floats() | st.integers(-(10**22), 10**22).map(float), max_size=20))
 def test_format_numbers_equals_format_number(values):
     assert format_numbers(np.array(values, np.float64)) == [format_number(value) for value in values]

@@ -50,6 +50,7 @@ def query_once(service, query):
     return {label_values(series): series["value"] for series in answer["series"]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "expected"),
     [
@@ -84,6 +85,7 @@ def test_step_includes_its_end_but_not_its_start(service, tenant):
     assert points(series) == {0: 2, 1: 2, 2: 0}
 
 
+@pytest.mark.slow
 def test_leaves_out_an_incomplete_step(service, tenant):
     service.feed([request({"web": [span(start=current_time() - 2 * 3600 * SECOND)]})], tenant=tenant)
     parameters = {"q": "{} | count_over_time()", "step": "1h", "since": "3h"}
@@ -144,6 +146,7 @@ def test_exemplars_are_traces(shop):
     assert shop.get(f"/tempo/api/traces/{first['labels'][0]['value']['stringValue']}", tenant="shop")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", [0, 1, 2])
 def test_limits_exemplars_of_all_series(shop, limit):
     series = query_range(shop, "{} | rate() by (resource.service.name)", exemplars=limit)
@@ -151,6 +154,7 @@ def test_limits_exemplars_of_all_series(shop, limit):
     assert sum(len(one["exemplars"]) for one in series) == limit
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["query_range", "query"])
 def test_query_is_an_alias_of_q(shop, path):
     q, query = (
@@ -168,6 +172,7 @@ def test_compares_selected_spans_with_the_others(shop):
     assert counts["baseline_total,nil"] > 0
 
 
+@pytest.mark.slow
 def test_comparison_marks_attributes_with_more_values_than_the_limit(shop):
     parameters = {"q": "{} | compare({ span.size > 4 }, 1)", **RANGE}
     series = shop.get("/tempo/api/metrics/query", parameters, tenant="shop")["series"]

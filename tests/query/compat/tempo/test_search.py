@@ -81,6 +81,7 @@ def test_nested_set_numbers_are_positions_in_the_trace(service, tenant):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parameters", "traces"),
     [
@@ -137,6 +138,7 @@ def test_error_explains_the_faulty_parameter(shop, parameters, words):
     assert words in response.text
 
 
+@pytest.mark.slow
 def test_trace_has_at_most_a_hundred_groups(service, tenant):
     spans = [span(f"step {number}", trace_id=TRACE_ID, start=START) for number in range(120)]
     service.feed([request({"batch": spans})], tenant=tenant)
@@ -146,6 +148,7 @@ def test_trace_has_at_most_a_hundred_groups(service, tenant):
     assert len(trace["spanSets"]) == 100
 
 
+@pytest.mark.slow
 def test_service_name_only_matches_resources_that_have_it(service, tenant):
     unnamed, numbered = request({"": [span("unnamed")]}), request({"": [span("numbered")]})
     unnamed.resource_spans[0].resource.ClearField("attributes")

@@ -22,6 +22,7 @@ def shop(service):
     return service
 
 
+@pytest.mark.slow
 def test_lists_names_by_scope(shop):
     answer = shop.get("/tempo/api/v2/search/tags", {"limit": 5000}, tenant="shop")
 
@@ -34,12 +35,14 @@ def test_lists_names_by_scope(shop):
     }
 
 
+@pytest.mark.slow
 def test_lists_names_of_one_scope(shop):
     answer = shop.get("/tempo/api/v2/search/tags", {"scope": "resource"}, tenant="shop")
 
     assert answer == {"scopes": [{"name": "resource", "tags": ["service.name"]}]}
 
 
+@pytest.mark.slow
 def test_version_1_lists_names_of_all_scopes(shop):
     assert "http.route" in shop.get("/tempo/api/search/tags", tenant="shop")["tagNames"]
 

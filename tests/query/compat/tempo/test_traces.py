@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 from opentelemetry.proto.trace.v1 import trace_pb2
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 
 from tests.query.compat.traces import START, TRACE_ID, shop_trace
 from tests.support.spans import request, span
+
+pytestmark = pytest.mark.slow
 
 PROTOBUF = "application/protobuf"
 

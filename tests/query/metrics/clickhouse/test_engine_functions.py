@@ -14,6 +14,8 @@ from tests.query.metrics.promql_queries import at, query_instant, query_range
 from tests.support.metrics import gauge, number
 from tests.support.spans import MILLISECOND
 
+pytestmark = pytest.mark.slow
+
 FUNCTIONS = [
     "rate",
     "increase",
@@ -64,7 +66,6 @@ def samples(service):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("function", [*FUNCTIONS, "instant"])
 @pytest.mark.parametrize(("window", "step"), [(60.0, 10.0), (30.0, 30.0), (95.5, 7.25), (5.0, 60.0)])
 def test_range_query_equals_numpy(service, samples, function, window, step):

@@ -16,7 +16,7 @@ from tests.support.metrics import counter, gauge, histogram, number
 from tests.support.past_series import move_series_to_past
 from tests.support.spans import SECOND, key_values
 
-pytestmark = pytest.mark.usefixtures("real_clock")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
 
 HOURS = 7
 BOUNDS = [0.1, 1.0]
@@ -75,7 +75,6 @@ def series_by_labels(answer):
     }
 
 
-@pytest.mark.slow
 def test_cached_hours_equal_new_reads(service, tenant):
     rng = random.Random(7)
     ranges = [(1800, 5 * HOUR + 60, 60), (1860, 6 * HOUR + 900, 60), (0, 5 * HOUR, 450)]

@@ -12,7 +12,7 @@ from tests.support.effort import IS_RELEASE
 from tests.support.metrics import CUMULATIVE, DELTA, counter, gauge, number
 from tests.support.spans import SECOND
 
-pytestmark = pytest.mark.usefixtures("real_clock")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
 
 END = 9 * HOUR
 WINDOWS = [(60, 60), (300, 60), (300, 180), (3600, 1800), (5 * HOUR, 600)]
@@ -73,7 +73,6 @@ def test_rollups_give_same_rates_as_points(service, tenant, seed):
         assert uses_minutes(infos), case
 
 
-@pytest.mark.slow
 def test_late_point_is_rolled_up(service, tenant):
     late = 2 * HOUR + 60
     feed(service, tenant, {"web": [counter("hits", *(level(at) for at in range(60, END, 60) if at != late))]})
@@ -89,7 +88,6 @@ def test_late_point_is_rolled_up(service, tenant):
     assert uses_minutes(infos)
 
 
-@pytest.mark.slow
 def test_query_with_native_histograms_uses_points(service, tenant):
     minutes = range(60, END, 60)
     points = [
@@ -109,7 +107,6 @@ def test_query_with_native_histograms_uses_points(service, tenant):
     assert query(service, tenant, expression, 60)[0] == pytest.approx(expected)
 
 
-@pytest.mark.slow
 def test_duplicate_rows_of_an_hour_count_resets_once(service, tenant):
     resetting = [number(float(at % 1000), at=(BEGIN + at) * SECOND) for at in range(60, END, 60)]
     feed(service, tenant, {"web": [counter("hits", *resetting)]})
@@ -126,7 +123,6 @@ def test_duplicate_rows_of_an_hour_count_resets_once(service, tenant):
     assert uses_minutes(infos)
 
 
-@pytest.mark.slow
 def test_infinite_values_are_computed_from_points(service, tenant):
     values = [float("inf") if at == 3 * HOUR else float(at) for at in range(60, END, 60)]
     points = [number(value, at=(BEGIN + 60 * minute) * SECOND) for minute, value in enumerate(values, 1)]

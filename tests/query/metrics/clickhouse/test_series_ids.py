@@ -10,6 +10,8 @@ from tests.query.metrics.promql_queries import at, query_instant, query_value
 from tests.support.metrics import counter, gauge, number
 from tests.support.past_series import move_series_to_past
 
+pytestmark = pytest.mark.slow
+
 
 def level(value, room, seconds=0):
     return gauge("level", number(value, {"room": room}, at=at(seconds)), unit="")

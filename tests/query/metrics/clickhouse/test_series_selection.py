@@ -20,6 +20,7 @@ from tests.support.past_series import move_series_to_past
 from tests.support.spans import SECOND
 
 
+@pytest.mark.slow
 def test_series_has_labels_of_attributes_and_resource(service, tenant):
     resource = {"service.namespace": "shop", "service.instance.id": "i-1", "host.name": "h"}
     points = number(5, {"http.route": "/", "empty": ""}, at=at(0))
@@ -35,6 +36,7 @@ def test_series_has_labels_of_attributes_and_resource(service, tenant):
     }
 
 
+@pytest.mark.slow
 def test_opentelemetry_name_selects_opentelemetry_labels(service, tenant):
     feed(service, tenant, {"web": [counter("http.requests", number(5, {"http.route": "/"}, at=at(0)))]})
 
@@ -77,6 +79,7 @@ def test_matchers_select_by_labels(service, matcher, expected):
     assert {one["metric"]["n"] for one in query_instant(service, tenant, f"chosen{{{matcher}}}", 60)} == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("matcher", "expected"),
     [
@@ -147,6 +150,7 @@ def test_replica_keeps_instance_after_others_end(service, tenant):
     assert float(series["value"][1]) == -earlier
 
 
+@pytest.mark.slow
 def test_series_of_two_scopes_have_scope_label(service, tenant):
     feed(service, tenant, {"web": [counter("calls", number(1, at=at(0)))]}, scope="requests")
     feed(service, tenant, {"web": [counter("calls", number(2, at=at(0)))]}, scope="urllib3")
@@ -160,6 +164,7 @@ def test_series_of_two_scopes_have_scope_label(service, tenant):
     assert query_value(service, tenant, "sum(calls_total)", 60) == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("matcher", "expected"),
     [
@@ -185,6 +190,7 @@ def test_matchers_select_by_distinguishing_labels(service, matcher, expected):
     assert {float(series["value"][1]) for series in result} == expected
 
 
+@pytest.mark.slow
 def test_duplicate_points_count_once(service, tenant):
     for _ in range(2):
         feed(service, tenant, {"web": [gauge("g", number(1, at=at(0)), number(2, at=at(10)), unit="")]})
@@ -204,6 +210,7 @@ def test_buckets_of_duplicate_points_count_once(service, tenant):
     assert query_value(service, tenant, "histogram_count(h)", 30) == 5
 
 
+@pytest.mark.slow
 def test_target_info_has_resource_attributes(service, tenant):
     resource = {"service.instance.id": "i-1", "service.version": "1.2"}
     feed(service, tenant, {"web": [gauge("g", number(1), unit="")]}, resource=resource)
@@ -228,6 +235,7 @@ def test_target_info_covers_points_that_arrive_late(service, tenant):
     assert query_instant(service, tenant, "target_info", 14) == []
 
 
+@pytest.mark.slow
 def test_target_info_ends_when_a_restarted_process_begins(service, tenant):
     feed(service, tenant, {"web": [gauge("g", number(1), unit="")]}, resource={"process.pid": "7"})
     move_series_to_past(service.store, tenant, 3)
@@ -248,6 +256,7 @@ def test_target_info_ends_when_a_restarted_process_begins(service, tenant):
     assert processes == {-60: ["7"], 100: ["7"], 130: ["8"]}
 
 
+@pytest.mark.slow
 def test_order_of_resource_attributes_does_not_matter(service, tenant):
     resource = {"service.version": "1.2", "host.name": "h"}
     metrics = {"web": [gauge("g", number(1), unit="")]}
@@ -263,6 +272,7 @@ def test_order_of_resource_attributes_does_not_matter(service, tenant):
         assert series["metric"] == {"__name__": "target_info", "job": "web", "service_version": "1.2", "host_name": "h"}
 
 
+@pytest.mark.slow
 def test_tenants_are_separate(service, tenant):
     feed(service, tenant, {"web": [gauge("g", number(1, at=at(0)), unit="")]})
 
@@ -270,6 +280,7 @@ def test_tenants_are_separate(service, tenant):
     assert query_instant(service, f"{tenant}-other", "g", 60) == []
 
 
+@pytest.mark.slow
 def test_escaped_names_select_opentelemetry_labels(service, tenant):
     points = [number(place, {"url.path": path}, at=at(0)) for place, path in enumerate(["/a", "/b"], 1)]
     feed(service, tenant, {"web": [gauge("queue.size", *points, unit="")]})
@@ -285,6 +296,7 @@ def test_escaped_names_select_opentelemetry_labels(service, tenant):
     assert labels == {"__name__": "queue.size", "url.path": "/a", "job": "web"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("days", [0, 3, 36_500])
 def test_buckets_are_listed_where_the_range_ends_in_the_future(service, tenant, days):
     point = HistogramDataPoint(
@@ -301,6 +313,7 @@ def test_buckets_are_listed_where_the_range_ends_in_the_future(service, tenant, 
     assert service.get(f"{API}/label/le/values", range_, tenant=tenant)["data"] == ["+Inf", "4"]
 
 
+@pytest.mark.slow
 def test_discovery_lists_series_labels_and_metadata(service, tenant):
     metrics = [
         gauge("g", number(1, {"room": "a"}, at=at(0)), unit="Cel", description="How warm."),
@@ -326,6 +339,7 @@ def test_discovery_lists_series_labels_and_metadata(service, tenant):
     assert get("/metadata", {"limit": 1}) == {"c_total": [{"type": "counter", "unit": "1", "help": ""}]}
 
 
+@pytest.mark.slow
 def test_window_can_begin_before_1970_and_end_after_2106(service, tenant):
     feed(service, tenant, {"web": [gauge("g", number(1.5, at=at(0)), unit="")]})
     for query, asked_at in (("last_over_time(g[100y])", at(60) / SECOND), ("last_over_time(g[200y])", 5e9)):
@@ -333,6 +347,7 @@ def test_window_can_begin_before_1970_and_end_after_2106(service, tenant):
         assert [sample["value"][1] for sample in data["result"]] == ["1.5"], query
 
 
+@pytest.mark.slow
 def test_query_keeps_series_that_are_evicted_from_cache(service, tenant, monkeypatch):
     """Between two reads of a query, another query can replace everything in the cache."""
     feed(service, tenant, {"web": [gauge("g", *(number(1, {"n": str(n)}, at=at(0)) for n in range(4)))]})

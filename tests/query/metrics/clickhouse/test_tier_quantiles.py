@@ -75,6 +75,7 @@ def test_quantiles_are_within_stated_error(service, q, window, steps):
             assert error <= (1e-12 if name == "constant" else ERROR * neighbour)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("rollup")
 def test_native_query_states_error(service):
     parameters = {"metric": "level", "from": BEGIN * SECOND, "to": (BEGIN + DAY) * SECOND, "group_by": "of"}

@@ -16,7 +16,7 @@ from tests.query.service import Service
 from tests.support.metrics import counter, gauge, number
 from tests.support.spans import SECOND
 
-pytestmark = pytest.mark.usefixtures("real_clock")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
 
 AGGREGATES = {
     "sum": sum,
@@ -86,7 +86,6 @@ def level(service, tenant):
     return random_gauge(service, tenant)
 
 
-@pytest.mark.slow
 def test_result_includes_tiers_points_and_late_points(level):
     for state in ("not rolled up", "rolled up", "with late points"):
         if state == "rolled up":
@@ -99,7 +98,6 @@ def test_result_includes_tiers_points_and_late_points(level):
             assert state != "rolled up" or any(tier in info for info in infos), infos
 
 
-@pytest.mark.slow
 def test_tiers_remain_when_points_are_deleted(level):
     roll_up(level.service, level.tenant)
     level.service.store.command(DELETE_POINTS, {"tenant": level.tenant})
@@ -112,7 +110,6 @@ def test_tiers_remain_when_points_are_deleted(level):
         assert first_day == pytest.approx(expected_first_day), window
 
 
-@pytest.mark.slow
 def test_restarted_process_is_one_series_in_tiers(service, tenant):
     restart = 5 * HOUR + HOUR // 2
     for pid, minutes in ((1, range(60, restart, 60)), (2, range(restart, DAY, 60))):

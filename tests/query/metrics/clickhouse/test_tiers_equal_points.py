@@ -10,7 +10,7 @@ from tests.query.metrics.rollup import BEGIN, DAY, HOUR, roll_up
 from tests.support.metrics import CUMULATIVE, DELTA, counter, gauge, number
 from tests.support.spans import MILLISECOND, SECOND
 
-pytestmark = pytest.mark.usefixtures("real_clock")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
 
 FUNCTIONS = ("increase", "rate", *(f"{name}_over_time" for name in ("sum", "count", "avg", "min", "max", "last")))
 METRICS = ("counted", "added", "fluctuating", "level")
@@ -110,7 +110,6 @@ def tenants(service):
     return names
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", QUERIES)
 def test_tiers_give_same_result_as_points(service, tenants, name):
     from_tiers, from_points = (QUERIES[name](service, tenant) for tenant in tenants)

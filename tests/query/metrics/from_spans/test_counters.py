@@ -6,6 +6,8 @@ from tests.query.metrics.from_spans.asking import MINUTE, START, query_instant, 
 from tests.query.service_map.instances import Instance, Traffic
 from tests.support.spans import MILLISECOND, SECOND
 
+pytestmark = pytest.mark.slow
+
 WEB, CART, DATABASE = Instance("web"), Instance("cart"), "postgresql"
 TOTAL, FAILED = "traces_service_graph_request_total", "traces_service_graph_request_failed_total"
 WEB_CART = (("client", "web"), ("server", "cart"))

@@ -30,6 +30,7 @@ def get_data(service, tenant, path, **parameters):
     return service.get(f"{API}{path}", {"start": at(0), "end": at(3), **parameters}, tenant=tenant)["data"]
 
 
+@pytest.mark.slow
 def test_series_and_labels_are_listed(service, tenant):
     series = {"__name__": TOTAL, "client": "web", "server": "cart"}
 
@@ -46,16 +47,19 @@ def test_series_and_labels_are_listed(service, tenant):
     assert len(les) == 50
 
 
+@pytest.mark.slow
 def test_series_of_another_time_are_not_listed(service, tenant):
     assert get_data(service, tenant, "/series", start=at(-30), end=at(-10), **{"match[]": TOTAL}) == []
 
 
+@pytest.mark.slow
 def test_empty_store_has_no_metrics(service):
     new_tenant = fresh_tenant()
     assert get_data(service, new_tenant, "/labels") == []
     assert service.get(f"{API}/metadata", tenant=new_tenant)["data"] == {}
 
 
+@pytest.mark.slow
 def test_metadata_has_types_and_units(service, tenant):
     metadata = service.get(f"{API}/metadata", tenant=tenant)["data"]
 
@@ -87,6 +91,7 @@ def test_exemplars_of_calls_are_traces_of_each_minute(service, tenant):
     assert len(errors["exemplars"]) == 3
 
 
+@pytest.mark.slow
 def test_limit_of_exemplars_counts_only_matching_series(service, tenant, monkeypatch):
     traffic = Traffic()
     for minute in range(3):
@@ -114,6 +119,7 @@ def test_exemplars_of_spans_are_the_slowest_of_each_minute(service, tenant):
         assert service.response(f"/api/v1/traces/{exemplar['labels']['trace_id']}", tenant=tenant).status_code == 200
 
 
+@pytest.mark.slow
 def test_received_metrics_replace_those_from_spans(service, tenant):
     point = number(7.0, {"client": "a", "server": "b"}, at=START + 2 * MINUTE)
     feed(service, tenant, {"generator": [counter("traces_service_graph_request", point, unit="")]})

@@ -35,6 +35,7 @@ def expected_quantile(quantile):
     return DURATIONS[math.ceil(quantile * len(DURATIONS)) - 1] / 1e9
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quantile", QUANTILES)
 def test_quantiles_of_native_histograms_are_within_the_documented_error(service, tenant, quantile):
     for rate in (
@@ -46,6 +47,7 @@ def test_quantiles_of_native_histograms_are_within_the_documented_error(service,
         assert value == pytest.approx(expected_quantile(quantile), rel=0.014)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quantile", QUANTILES)
 def test_quantiles_of_classic_histograms_are_within_their_bucket(service, tenant, quantile):
     query = f'histogram_quantile({quantile}, sum(rate({SERVER}_bucket{{server="cart"}}[3m])) by (le, client, server))'
@@ -57,6 +59,7 @@ def test_quantiles_of_classic_histograms_are_within_their_bucket(service, tenant
     assert bounds[above - 1] * 0.999 <= value <= bounds[above] * 1.001
 
 
+@pytest.mark.slow
 def test_classic_buckets_are_exact(service, tenant):
     for name in (f"{SERVER}_bucket", "traces_service_graph_request_client_seconds_bucket"):
         increases = query_numbers(service, tenant, f'increase({name}{{server="cart"}}[3m])', 3)
@@ -97,6 +100,7 @@ def test_sums_and_counts_of_durations(service, tenant):
     assert query_number(service, tenant, sums, 3) == pytest.approx(total, rel=0.011)
 
 
+@pytest.mark.slow
 def test_peers_without_spans_have_the_durations_of_their_clients(service, tenant):
     of_database = '{server="postgresql"}'
 
@@ -104,6 +108,7 @@ def test_peers_without_spans_have_the_durations_of_their_clients(service, tenant
     assert query_number(service, tenant, f"increase({SERVER}_sum{of_database}[3m])", 3) == pytest.approx(0.002)
 
 
+@pytest.mark.slow
 def test_quantiles_agree_with_the_native_api(service, tenant):
     time_range = {"from": START, "to": START + 3 * MINUTE}
     edges = service.get("/api/v1/service-map", time_range, tenant=tenant)["edges"]
@@ -141,6 +146,7 @@ def test_samples_of_native_histograms_are_cumulative(service, tenant):
     assert len(counts) == 3
 
 
+@pytest.mark.slow
 def test_sampled_spans_are_weighted(service):
     new_tenant = fresh_tenant()
     client = span(kind=CLIENT, start=START, parent=b"\1" * 8, duration=20_000_000)

@@ -5,6 +5,8 @@ from tests.query.service_map.instances import Instance, Traffic
 from tests.support.clock import current_time
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.slow
+
 WEB, CART = Instance("web"), Instance("cart")
 TOTAL = "traces_service_graph_request_total"
 

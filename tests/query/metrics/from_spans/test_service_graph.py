@@ -10,6 +10,8 @@ from tests.support.call_graphs import call_graph, segments
 from tests.support.clock import NOW
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.slow
+
 RANGE = 9000
 """Seconds before `END`: what `$__range` is replaced by."""
 END = NOW // MINUTE * MINUTE + 70 * MINUTE

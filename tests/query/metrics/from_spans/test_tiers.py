@@ -12,6 +12,8 @@ from tests.support.clock import NOW
 from tests.support.effort import IS_RELEASE
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.slow
+
 HOUR, DAY = 60 * MINUTE, 24 * 60 * MINUTE
 HOUR_AGO = NOW // HOUR * HOUR - HOUR
 """A whole hour."""

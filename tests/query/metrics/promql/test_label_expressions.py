@@ -32,6 +32,7 @@ def test_label_replace_expands_groups(service, tenant, text, expression, replace
     assert series["metric"].get("to") == expected
 
 
+@pytest.mark.slow
 def test_expression_with_exponential_backtracking_is_fast(service, tenant):
     feed(service, tenant, {"web": [gauge("g", number(1, {"from": "a" * 5000}, at=at(0)), unit="")]})
 
@@ -40,6 +41,7 @@ def test_expression_with_exponential_backtracking_is_fast(service, tenant):
     assert query_instant(service, tenant, '{__name__=~".*.*.*.*.*.*.*.*.*.*.*.*b"}', 60) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", ['label_replace(vector(1), "to", "x", "from", "(")', 'g{from=~"\\\\u{1F600}"}'])
 def test_invalid_expression_is_rejected(service, tenant, query):
     feed(service, tenant, {"web": [gauge("g", number(1, {"from": "a"}), unit="")]})

@@ -30,6 +30,7 @@ def test_budget_rejects_large_matrix():
         Budget(cells=100_000).check_cells(1_000, 101)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", ["last_over_time(g[1d])", "sum by (n) (rate(g[1d]))", "max by (n, job) (g)"])
 def test_large_result_is_rejected_before_samples_are_read(service, tenant, query, monkeypatch):
     points = [number(1, {"n": n}, at=at(0)) for n in range(3_000)]
@@ -43,6 +44,7 @@ def test_large_result_is_rejected_before_samples_are_read(service, tenant, query
     assert "more than 10,000,000 values" in response.json()["error"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "answer"),
     [
@@ -61,6 +63,7 @@ def test_large_expression_is_rejected(service, query, answer):
     assert (response.status_code, response.json().get("errorType")) == answer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "query",
     [
@@ -76,12 +79,14 @@ def test_too_many_escapes_and_comments_are_rejected(query):
         parse(query)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", ["[" * 390 + "a " * 400_000, "offset" + " " * 900_000 + "x"])
 def test_long_invalid_expression_is_rejected_in_linear_time(query):
     with pytest.raises(BadExpression):
         parse(query)
 
 
+@pytest.mark.slow
 def test_large_form_is_rejected(service):
     """The first part of a truncated form could be a valid query."""
     response = service.client.post(f"{API}/query", data={"query": "1" + " " * 2_000_000 + "+ 1"})
@@ -103,6 +108,7 @@ def test_group_names_are_found_in_linear_time():
     assert group_names("[" * 100_000) == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", ["max_over_time(g[100y:1ms])", "g[100y:1ms]", "sum_over_time(vector(1)[1y:1s])"])
 def test_subquery_with_too_many_steps_is_rejected(service, tenant, query):
     feed(service, tenant, {"web": [gauge("g", number(1, at=at(0)), unit="")]})
@@ -168,6 +174,7 @@ def test_worker_gets_errors_of_its_calls():
         anyio.run(run)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "query",
     [

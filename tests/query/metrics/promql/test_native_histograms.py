@@ -48,6 +48,7 @@ def latency_metric(*points, deltas=False):
     return Metric(name="latency", unit="s", exponential_histogram=data)
 
 
+@pytest.mark.slow
 def test_histogram_has_buckets_of_prometheus(service, tenant):
     histogram_point = point(0, [1, 0, 2], negative=[3], zero=4, threshold=0.5, total=2.5)
     feed(service, tenant, {"web": [latency_metric(histogram_point)]})
@@ -62,6 +63,7 @@ def test_histogram_has_buckets_of_prometheus(service, tenant):
     }
 
 
+@pytest.mark.slow
 def test_count_sum_and_mean_are_numbers(service, tenant):
     feed(service, tenant, {"web": [latency_metric(point(0, [1, 3], total=6.0))]})
 
@@ -72,6 +74,7 @@ def test_count_sum_and_mean_are_numbers(service, tenant):
     assert query_value(service, tenant, "latency_seconds_sum", 60) == 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("quantile", "expected"),
     [
@@ -94,6 +97,7 @@ def test_quantile_is_interpolated_exponentially(service, quantile, expected):
     assert result == pytest.approx(expected) if math.isfinite(expected) else result == expected
 
 
+@pytest.mark.slow
 def test_histograms_are_merged_at_lower_scale(service, tenant):
     # At scale 1 the buckets from 2 on end at 2·√2 and 4; both lie in (2, 4] of scale 0.
     fine = point(0, [5, 7], scale=1, offset=2, who="fine")
@@ -145,6 +149,7 @@ def test_increase_of_delta_histogram_is_sum_of_points(service, tenant):
     assert query_value(service, tenant, "increase(latency_seconds_count[2m])", 120) == 18
 
 
+@pytest.mark.slow
 def test_histograms_support_arithmetic(service, tenant):
     feed(service, tenant, {"web": [latency_metric(point(0, [4, 6], who="a"), point(0, [1, 2], who="b"))]})
 
@@ -157,6 +162,7 @@ def test_histograms_support_arithmetic(service, tenant):
     assert [bucket[3] for bucket in mean["histogram"][1]["buckets"]] == ["2.5", "4"]
 
 
+@pytest.mark.slow
 def test_histograms_keep_buckets_in_vector_matching(service, tenant):
     """A pod replaces another, so first two series match one histogram, and later one series matches it."""
     first = [number(value, {"pod": "a"}, at=at(seconds)) for seconds, value in ((0, 1), (30, 1), (60, None))]
@@ -172,6 +178,7 @@ def test_histograms_keep_buckets_in_vector_matching(service, tenant):
     assert buckets == dict.fromkeys("ab", [[[0, "1", "2", "2"], [0, "2", "4", "6"]]] * 2)
 
 
+@pytest.mark.slow
 def test_functions_of_numbers_ignore_histograms(service, tenant):
     feed(service, tenant, {"web": [latency_metric(point(0, [4, 6]), point(30, [5, 6]))]})
 
@@ -181,6 +188,7 @@ def test_functions_of_numbers_ignore_histograms(service, tenant):
     assert query_value(service, tenant, "count(latency_seconds)", 60) == 1
 
 
+@pytest.mark.slow
 def test_point_without_recorded_value_ends_series(service, tenant):
     not_recorded = point(60)
     not_recorded.flags = NOT_RECORDED
@@ -191,6 +199,7 @@ def test_point_without_recorded_value_ends_series(service, tenant):
     assert [(stamp - at(0) // SECOND) for stamp, _ in series["histograms"]] == [0, 30]
 
 
+@pytest.mark.slow
 def test_fraction_between_bounds(service, tenant):
     feed(service, tenant, {"web": [latency_metric(point(0, [2, 2]))]})
 
@@ -211,6 +220,7 @@ def test_range_selector_returns_histograms(service, tenant):
     assert values_by_labels(query_instant(service, tenant, "sum by (who) (latency_seconds_count)", 45)) == {(): 2}
 
 
+@pytest.mark.slow
 def test_histograms_of_range_selector_are_decoded_in_worker_thread(service, tenant, monkeypatch):
     feed(service, tenant, {"web": [latency_metric(*(point(0, [n + 1], who=str(n)) for n in range(3)))]})
     on_loop = []
@@ -248,6 +258,7 @@ def test_count_values_counts_equal_histograms(service, tenant):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("quantile", "expected"), [(0.25, 4), (0.5, 32), (0.75, 128)])
 def test_quantile_between_buckets_is_outer_bound(service, tenant, quantile, expected):
     feed(service, tenant, {"web": [latency_metric(point(0, [0, 2, 0, 2, 0, 2, 0, 2], total=99))]})

@@ -42,6 +42,7 @@ def tenant(service):
     return tenant
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("expression", "expected"),
     [

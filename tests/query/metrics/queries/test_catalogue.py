@@ -12,6 +12,7 @@ def list_metrics(service, tenant, /, **parameters):
     return service.get("/api/v1/metrics", parameters, tenant=tenant)
 
 
+@pytest.mark.slow
 def test_metric_has_type_unit_and_cardinality(service, tenant):
     before = current_time() // 1_000_000 * 1_000_000
     points = [number(1.0, {"host": host}) for host in ("a", "b", "a")]
@@ -33,6 +34,7 @@ def test_metric_has_type_unit_and_cardinality(service, tenant):
     assert before <= int(metric["first_seen"]) <= int(metric["last_seen"]) <= current_time()
 
 
+@pytest.mark.slow
 def test_metrics_with_same_name_have_conflicts(service, tenant):
     feed(service, tenant, {"web": [gauge("m", number(1)), gauge("m", number(1), unit="By"), gauge("n", number(1))]})
     feed(service, tenant, {"cart": [counter("m", number(1)), counter("m", number(1), temporality=DELTA)]})
@@ -56,6 +58,7 @@ def test_metrics_with_same_name_have_conflicts(service, tenant):
     ]
 
 
+@pytest.mark.slow
 def test_metrics_are_filtered_by_name_service_and_time(service, tenant):
     feed(service, tenant, {"web": [gauge("queue.size", number(1)), gauge("memory", number(1))]})
     feed(service, tenant, {"cart": [gauge("queue.size", number(1))]})
@@ -125,6 +128,7 @@ def test_attributes_have_counts_and_values(service, tenant):
     assert limited["meta"]["truncated"] is True
 
 
+@pytest.mark.slow
 def test_attributes_are_filtered_by_series(service, tenant):
     feed_series(service, tenant)
 
@@ -159,6 +163,7 @@ def test_invalid_attribute_name_is_rejected(service, key):
     assert (response.status_code, response.json()["parameter"]) == (400, "key")
 
 
+@pytest.mark.slow
 def test_full_metric_has_count_of_refused_points(service, tenant):
     feed(service, tenant, {"web": [gauge("full", number(1, {"i": 1})), gauge("free", number(1, {"i": 1}))]})
     mark = "INSERT INTO metric_limits (tenant, metric, is_full) VALUES ({tenant:String}, 'full', true)"

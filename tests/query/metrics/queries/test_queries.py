@@ -48,6 +48,7 @@ def test_ambiguous_name_requires_type_unit_or_monotonic(service, tenant, path):
     assert (answer["metric"]["value_unit"], answer["metric"]["aggregation"]) == ("1/s", "rate")
 
 
+@pytest.mark.slow
 def test_listed_aggregations_are_supported(service, tenant):
     feed(
         service,
@@ -80,6 +81,7 @@ def test_unknown_metric_is_not_found_with_similar_names(service, tenant, path):
     )
 
 
+@pytest.mark.slow
 def test_series_of_both_temporalities_have_same_increase(service, tenant):
     feed(service, tenant, {"web": [counter("m", *points_by_minute([0, 5, 7]))]})
     feed(service, tenant, {"cart": [counter("m", *points_by_minute([1, 2, 4]), temporality=DELTA)]})
@@ -197,6 +199,7 @@ def test_compare_returns_previous_values(service, tenant):
     assert whole["compared_with"] == {"from": str(START), "to": str(START + 2 * MINUTE)} == steps["compared_with"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("now", "verdict"), [(104, "stable"), (106, "up"), (94, "down")])
 def test_verdict_depends_on_threshold(service, tenant, now, verdict):
     feed(service, tenant, {"web": [gauge("m", *points_by_minute([100, now]))]})
@@ -207,6 +210,7 @@ def test_verdict_depends_on_threshold(service, tenant, now, verdict):
     assert group["verdict"] == "stable"
 
 
+@pytest.mark.slow
 def test_limited_groups_are_marked_as_truncated(service, tenant):
     points = [point for host in range(4) for point in points_by_minute([float(host)] * 3, host=str(host))]
     feed(service, tenant, {"web": [gauge("m", *points)]})
@@ -218,6 +222,7 @@ def test_limited_groups_are_marked_as_truncated(service, tenant):
         assert service.get(path, {**parameters, "limit": 4}, tenant=tenant)["meta"]["truncated"] is False
 
 
+@pytest.mark.slow
 def test_meta_has_range_freshness_and_rows(service, tenant):
     feed(service, tenant, {"web": [gauge("m", *points_by_minute([1.0]))]})
     parameters = {"metric": "m", "from": START + 90 * SECOND, "to": START + 150 * SECOND, "step": "1m"}
@@ -235,6 +240,7 @@ def query_trend(service, tenant, values, **parameters):
     return trend
 
 
+@pytest.mark.slow
 def test_trend_has_line_season_forecast_and_verdict(service, tenant):
     times = np.arange(60)
     values = 100 + 0.5 * times + 10 * np.sin(2 * np.pi * times / 12)
@@ -254,11 +260,13 @@ def test_trend_has_line_season_forecast_and_verdict(service, tenant):
     assert (level["season"], len(level["forecast"])) == (None, 15)
 
 
+@pytest.mark.slow
 def test_trend_of_three_values_is_null(service, tenant):
     trend = query_trend(service, tenant, [1.0, 2.0, 3.0])
     assert trend == {"group": {}, "n": 3, "verdict": None, "line": None, "season": None, "forecast": None}
 
 
+@pytest.mark.slow
 def test_trend_uses_confidence_and_threshold(service, tenant):
     values = (100 + 0.1 * np.arange(60) + np.random.default_rng(2).normal(size=60)).tolist()
     wide, narrow = (

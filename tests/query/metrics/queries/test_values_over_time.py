@@ -25,6 +25,7 @@ def query_range_value(service, tenant, **parameters):
     return numbers(service.get("/api/v1/metrics/query", {**RANGE, **parameters}, tenant=tenant))
 
 
+@pytest.mark.slow
 def test_last_value_is_valid_until_stale_or_not_recorded(service, tenant):
     points = [
         number(1.0, {"host": "a"}, at=START - 30 * SECOND),
@@ -41,6 +42,7 @@ def test_last_value_is_valid_until_stale_or_not_recorded(service, tenant):
     assert query_range_value(service, tenant, aggregation="sum", staleness="1m") == {}
 
 
+@pytest.mark.slow
 def test_last_value_can_arrive_long_before_range(service, tenant):
     """For example of a job that runs once a day."""
     sent_at = START - 180 * MINUTE
@@ -52,6 +54,7 @@ def test_last_value_can_arrive_long_before_range(service, tenant):
     assert query_range_value(service, tenant, aggregation="sum") == {(): 1}
 
 
+@pytest.mark.slow
 def test_functions_use_points_in_step_except_last(service, tenant):
     points = [number(value, at=START + second * SECOND) for second, value in ((1, 4.0), (60, 2.0), (61, 9.0))]
     points.append(number(None, at=START + 30 * SECOND))
@@ -71,12 +74,14 @@ def test_functions_use_points_in_step_except_last(service, tenant):
     assert query_steps(service, tenant, aggregation="last") == {(): [2, 9, 9, 9, 9, 9]}
 
 
+@pytest.mark.slow
 def test_non_monotonic_sum_has_values_of_gauge(service, tenant):
     points = [number(value, {"host": host}, at=START + 90 * SECOND) for host, value in (("a", 5), ("b", -2))]
     feed(service, tenant, {"web": [counter("g", *points, monotonic=False)]})
     assert query_range_value(service, tenant) == {(): 3}
 
 
+@pytest.mark.slow
 def test_last_of_group_is_newest_value(service, tenant):
     points = [
         number(7.0, {"host": "a"}, at=START + 100 * SECOND),
@@ -148,6 +153,7 @@ def test_current_step_has_current_value(service, tenant):
     assert (first, set(later)) == (5, {None})
 
 
+@pytest.mark.slow
 def test_groups_by_service_point_and_resource_attributes(service, tenant):
     timestamp = START + 90 * SECOND
     feed(
@@ -170,6 +176,7 @@ def test_groups_by_service_point_and_resource_attributes(service, tenant):
     assert list(names["groups"][0]["group"]) == ["service", "resource.x", "point.a,b"]
 
 
+@pytest.mark.slow
 def test_filter_selects_series(service, tenant):
     points = [number(2.0**bit, {"host": f"h{bit}", "n": bit}, at=START + 90 * SECOND) for bit in range(4)]
     feed(service, tenant, {"web": [gauge("g", *points)]}, resource={"zone": "a"})

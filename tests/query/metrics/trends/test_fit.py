@@ -19,6 +19,7 @@ def fit(values, confidence=0.95, *, seasonal=True):
     return result
 
 
+@pytest.mark.slow
 @given(values=values_with_gaps)
 def test_line_equals_standard_library(values):
     points = [(float(time), value) for time, value in enumerate(values) if value is not None]
@@ -119,6 +120,7 @@ def test_line_and_season_equal_joint_least_squares():
         assert quantile == pytest.approx(1.986, abs=2e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("correlation", [0.0, 0.5, 0.8])
 @pytest.mark.parametrize("size", [30, 120])
 def test_intervals_have_stated_confidence(correlation, size):

@@ -11,6 +11,7 @@ from spanhouse_query.metrics.trends import moving_average
 NAN = math.nan
 
 
+@pytest.mark.slow
 @given(values=st.lists(st.none() | st.integers(-(10**6), 10**6), min_size=1, max_size=40), steps=st.integers(1, 50))
 def test_average_is_mean_of_present_values_in_window(values, steps):
     averages = moving_average(np.array([NAN if value is None else value for value in values], np.float64), steps)

@@ -11,6 +11,7 @@ from tests.support.effort import examples
 TIMES = np.arange(240.0)
 
 
+@pytest.mark.slow
 @given(
     period=st.sampled_from([4, 5, 6, 7, 12, 24, 30, 48, 60]),
     noise=st.floats(0, 0.5),
@@ -24,6 +25,7 @@ def test_sinusoid_with_noise_and_slope_has_period(period, noise, phase, slope, s
     assert find_period(values) == pytest.approx(period, rel=0.08)
 
 
+@pytest.mark.slow
 @given(period=st.floats(3.5, 50), seed=st.integers(0, 2**32 - 1))
 def test_period_can_be_fractional(period, seed):
     noise = 0.05 * np.random.default_rng(seed).normal(size=len(TIMES))
@@ -53,6 +55,7 @@ def test_gaps_do_not_hide_period():
     assert find_period(values) == pytest.approx(24, abs=0.2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("correlation", [0.0, 0.5, 0.9, 1.0])
 def test_noise_rarely_has_period(correlation):
     random = np.random.default_rng(round(correlation * 10))
@@ -81,6 +84,7 @@ def test_series_without_season_has_no_period(values):
     assert find_period(values) is None
 
 
+@pytest.mark.slow
 @given(
     period=st.sampled_from([6, 12, 24]),
     amplitude=st.floats(1, 1e6),

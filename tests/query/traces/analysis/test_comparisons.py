@@ -49,6 +49,7 @@ def test_two_traces_are_compared(service, tenant, slow):
     assert (comparison["base_traces"], comparison["differences"][0]["slower_ns"]) == (1, -495 * MILLISECOND)
 
 
+@pytest.mark.slow
 def test_query_dominates_critical_path_of_slow_traces(service, tenant, slow):
     comparison = service.get("/api/v1/select/critical-path", {"min_duration": "100ms"}, tenant=tenant)
     first = comparison["operations"][0]
@@ -56,6 +57,7 @@ def test_query_dominates_critical_path_of_slow_traces(service, tenant, slow):
     assert (first["operation"], first["critical_ns"], first["share"]) == ("SELECT", 500 * MILLISECOND, 0.9804)
 
 
+@pytest.mark.slow
 def test_selected_spans_differ_in_region(service, tenant, slow):
     more = [shop_request(number, 500, "south")[0] for number in range(21, 40)]
     service.feed([request({"web": web}) for web in more], tenant=tenant)
@@ -76,6 +78,7 @@ def test_selected_spans_differ_in_region(service, tenant, slow):
     assert not any(difference["significant"] for difference in others)
 
 
+@pytest.mark.slow
 def test_attribute_names_are_valid_in_filters(service, tenant):
     own = {"operation": "slow", "order id": "a", "region": "south"}
     slow = request({"web": [span("slow", duration=2, attributes=own) for _ in range(3)]})
@@ -94,6 +97,7 @@ def test_attribute_names_are_valid_in_filters(service, tenant):
         )
 
 
+@pytest.mark.slow
 def test_long_value_is_truncated_between_characters(service, tenant):
     spans = [span(duration=duration, attributes={"title": "x" + "ü" * 300}) for duration in (1, 2)]
     service.feed([request({"web": [*spans, span(duration=1)]})], tenant=tenant)
@@ -111,6 +115,7 @@ def test_p_value_depends_on_sample_size():
     assert compute_p_value(5, 5, 5, 5) == compute_p_value(0, 0, 5, 5) == 1
 
 
+@pytest.mark.slow
 def test_trace_with_deleted_spans_is_not_found(service, tenant, slow):
     for table in ("spans", "spans_v2"):
         service.store.command(f"DELETE FROM {table} WHERE tenant = {{tenant:String}}", {"tenant": tenant})

@@ -23,6 +23,7 @@ def test_path_equals_shared_example(vector):
 spans = st.lists(st.tuples(st.integers(0, 1000), st.integers(0, 50), st.integers(0, 50)), max_size=30)
 
 
+@pytest.mark.slow
 @given(shapes=spans)
 def test_path_covers_duration_of_root(shapes):
     descendants = [

@@ -1,9 +1,12 @@
 from __future__ import annotations
 
+import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, key_values, request, span
+
+pytestmark = pytest.mark.slow
 
 START = NOW - 10**9
 

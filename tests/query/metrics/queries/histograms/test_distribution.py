@@ -59,6 +59,7 @@ def test_bucket_without_bounds_has_no_estimate():
     assert Distribution([]).quantile(0.5) is None
 
 
+@pytest.mark.slow
 @given(
     bounds=st.lists(st.integers(-5, 20).map(float), unique=True, max_size=6).map(sorted),
     observations=st.lists(st.floats(-8, 25), min_size=1, max_size=40),

@@ -2,6 +2,7 @@
 
 from math import inf
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_query.metrics.queries.histograms import Bucket, merge_explicit
@@ -13,6 +14,7 @@ observation_lists = st.lists(st.integers(-8, 25).map(lambda number: number / 2),
 histograms = st.lists(st.tuples(bounds_lists, observation_lists), max_size=5)
 
 
+@pytest.mark.slow
 @given(inputs=histograms)
 def test_merge_equals_counting_all_observations(inputs):
     parts = [(bounds, count_by_bucket(bounds, observations)) for bounds, observations in inputs]
@@ -29,6 +31,7 @@ def test_merge_equals_counting_all_observations(inputs):
     assert merge_explicit(parts) == expected
 
 
+@pytest.mark.slow
 @given(bounds=bounds_lists, earlier=observation_lists, later=observation_lists, others=bounds_lists)
 def test_earlier_observations_can_be_subtracted(bounds, earlier, later, others):
     """The bounds of a cumulative histogram change between two points. Both count from the same start."""

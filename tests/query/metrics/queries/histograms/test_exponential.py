@@ -22,6 +22,7 @@ def counts_of(scale, observations, zeros):
     return ExponentialCounts(scale, 0.0, zeros, sides[1], sides[-1])
 
 
+@pytest.mark.slow
 @given(inputs=histogram_lists)
 def test_merge_equals_counting_all_observations_at_lowest_scale(inputs):
     buckets = merge_exponential(counts_of(*histogram) for histogram in inputs)
@@ -54,6 +55,7 @@ def test_example_of_data_model():
         assert first.count == 1
 
 
+@pytest.mark.slow
 @given(earlier=observation_lists, later=observation_lists, scales=st.tuples(st.integers(-2, 4), st.integers(-2, 4)))
 def test_earlier_observations_can_be_subtracted(earlier, later, scales):
     """The scale of a cumulative histogram changes between two points."""

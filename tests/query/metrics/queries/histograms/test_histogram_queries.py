@@ -132,6 +132,7 @@ def test_exact_percentile_is_between_bounds(service, tenant, kind):
             assert low <= exact <= (math.inf if point["high"] is None else point["high"]), percentile
 
 
+@pytest.mark.slow
 def test_percentiles_are_interpolated_between_common_bounds(service, tenant):
     """Ten observations are in (0, 2] and ten in (2, 6]: both hosts have the bound 2, and 6 is the maximum."""
     first = explicit_point(0.5, [1.0, 2.0], [0.5] * 4 + [1.5] * 4 + [6.0] * 2, started=0, host="a")
@@ -142,6 +143,7 @@ def test_percentiles_are_interpolated_between_common_bounds(service, tenant):
     assert result == pytest.approx(expected)
 
 
+@pytest.mark.slow
 def test_extremes_of_delta_histogram_are_exact(service, tenant):
     feed(service, tenant, {"web": [EXPLICIT["delta"]]})
     assert query_steps(service, tenant, "min") == [min(minute) for minute in OBSERVATIONS]
@@ -177,6 +179,7 @@ EXPONENTIAL = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", EXPONENTIAL)
 def test_error_of_exponential_percentiles_depends_on_scale(service, tenant, kind):
     """At scale 2 the bounds grow by 2^(1/4)."""
@@ -190,6 +193,7 @@ def test_error_of_exponential_percentiles_depends_on_scale(service, tenant, kind
             assert exact / 2**0.25 <= estimate <= exact * 2**0.25, percentile
 
 
+@pytest.mark.slow
 def test_points_without_buckets_still_count(service, tenant):
     at = START + 30 * 10**9
     plain = HistogramDataPoint(time_unix_nano=at, count=3, sum=6.0, min=1.0, max=3.0)
@@ -200,6 +204,7 @@ def test_points_without_buckets_still_count(service, tenant):
     assert query_steps(service, tenant, "avg") == [2, None, None]
 
 
+@pytest.mark.slow
 def test_histogram_without_sum_has_no_mean(service, tenant):
     point = HistogramDataPoint(time_unix_nano=START + MINUTE // 2, count=2, bucket_counts=[2, 0], explicit_bounds=[1.0])
     feed(service, tenant, {"web": [explicit_metric(point, temporality=DELTA)]})
@@ -207,6 +212,7 @@ def test_histogram_without_sum_has_no_mean(service, tenant):
     assert query_steps(service, tenant, "avg") == query_steps(service, tenant, "sum") == [None] * 3
 
 
+@pytest.mark.slow
 def test_step_without_observations_has_count_zero_and_no_percentile(service, tenant):
     points = [explicit_point(0.5, [1.0], [0.5], started=-0.5), explicit_point(1.5, [1.0], [0.5], started=-0.5)]
     feed(service, tenant, {"web": [explicit_metric(*points, temporality=CUMULATIVE)]})
@@ -215,6 +221,7 @@ def test_step_without_observations_has_count_zero_and_no_percentile(service, ten
     assert query_steps(service, tenant, "avg") == [0.5, None, None]
 
 
+@pytest.mark.slow
 def test_summary_has_count_and_sum_but_no_percentiles(service, tenant):
     points = [
         SummaryDataPoint(
@@ -229,6 +236,7 @@ def test_summary_has_count_and_sum_but_no_percentiles(service, tenant):
     assert (response.status_code, response.json()["allowed"]) == (400, ["sum", "avg", "count", "increase", "rate"])
 
 
+@pytest.mark.slow
 def test_limit_keeps_groups_with_most_observations(service, tenant):
     points = [
         explicit_point(0.5, BOUNDS, OBSERVATIONS[0][:size], started=0, host=host)
@@ -242,6 +250,7 @@ def test_limit_keeps_groups_with_most_observations(service, tenant):
         assert answer["meta"]["truncated"] is True
 
 
+@pytest.mark.slow
 def test_groups_without_new_observations_have_no_percentiles(service, tenant):
     """Their cumulative points continue with the same counts."""
     points = [
@@ -259,6 +268,7 @@ def test_groups_without_new_observations_have_no_percentiles(service, tenant):
     assert groups("avg") == groups("p95") == groups("min") == groups("max") == [("busy",)]
 
 
+@pytest.mark.slow
 def test_percentiles_of_too_many_steps_are_rejected(service, tenant):
     """The steps that the moving average needs count too: 50 groups of 10,979 steps."""
     points = [explicit_point(0.5, [1.0], [0.5], started=0, host=str(host)) for host in range(50)]
