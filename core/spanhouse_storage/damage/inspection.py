@@ -67,10 +67,11 @@ class Inspection:
             # Of a part that was lost in a crash, only the name and the rows are known.
             active |= {Part(part.table, part.name, part.rows) for part in active if self._was_added_after_stop(part)}
             entries = [updated for damage in entries if (updated := _update(damage, detached, active))]
-            entries += self._set_aside(detached - {(each.part.table, each.directory) for each in entries})
+            set_aside = list(self._set_aside(detached - {(each.part.table, each.directory) for each in entries}))
+            missing = self._missing({(damage.part.table, damage.part.name) for damage in set_aside})
             # The report of an unreadable part ends when it is gone, so it cannot stand for a loss.
-            lost_parts = [damage.part for damage in entries if damage.state != "unreadable"]
-            entries += self._missing({(part.table, part.name) for part in lost_parts})
+            reported = {(damage.part, damage.is_loss) for damage in entries if damage.state != "unreadable"}
+            entries += [*set_aside, *(damage for damage in missing if (damage.part, damage.is_loss) not in reported)]
         register.replace(entries)
         with suppress(OSError):
             (self._engine / INVENTORY_FILE).unlink()
@@ -107,10 +108,10 @@ class Inspection:
             is_replaced = bool(names & set(parse_part_names([name]))) and self._has_rows(part, others)
             yield Damage(part, "replaced" if is_replaced else "set_aside", directory)
 
-    def _missing(self, reported: Collection[tuple[str, str]]) -> Iterator[Damage]:
+    def _missing(self, set_aside: Collection[tuple[str, str]]) -> Iterator[Damage]:
         for part in self._inventory.parts:
             names = self._names.get(part.table, [])
-            if (part.table, part.name) not in reported and not is_covered(part.name, names):
+            if (part.table, part.name) not in set_aside and not is_covered(part.name, names):
                 yield Damage(part, "replaced" if self._has_rows(part, names) else "missing")
 
     def _has_rows(self, part: Part, others: Collection[PartName]) -> bool:

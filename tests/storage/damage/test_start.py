@@ -245,6 +245,24 @@ def test_part_that_is_moved_back_is_not_reported(engine):
 
 
 @pytest.mark.slow
+def test_part_that_is_lost_again_after_it_was_copied_back_is_a_loss(engine):
+    part = active_parts(engine, "access_tokens")[0]
+    file, content = largest_file(part), largest_file(part).read_bytes()
+    damage(file, "cut")
+    with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=engine)), for_repair=True)) as store:
+        (entry,) = store.damage.entries
+    shutil.copytree(part.parent / "detached" / entry.directory, part)
+    file.write_bytes(content)
+    with open_engine(engine) as store:
+        assert [entry.state for entry in store.damage.entries] == ["replaced"]
+
+    shutil.rmtree(part)
+
+    with pytest.raises(AccessDamaged):
+        open_engine(engine)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("has_crashed", [False, True])
 def test_new_part_with_the_name_of_a_lost_one_does_not_end_its_report(engine, has_crashed):
     with open_engine(engine) as store:
