@@ -11,18 +11,21 @@ import sys
 import time
 from collections.abc import Callable
 
+from spanhouse_runtime.resources import own_resources
+
 # In allocations. A full collection visits 200,000 in about 30 ms.
 _LARGE_HEAP_BLOCKS = 400_000
 _MAX_GROWTH = 1.5
 _MAX_PEAK_SECONDS = 60.0
-_MAX_FROZEN_SECONDS = 3600.0
+# A frozen cycle can hold large buffers, which count as few allocations.
+_MAX_FROZEN_SECONDS = 60.0 if own_resources().is_below(1 << 30) else 3600.0
 
 
 class FullCollections:
     """Freezes the survivors of each full collection in a large heap, so that the next one visits only newer objects.
 
-    Frozen cycles can become garbage. So a collection visits all objects once an hour, and when the heap has grown by
-    half and stayed so for a minute.
+    Frozen cycles can become garbage. So a collection visits all objects once an hour, or each minute in a process
+    with little memory. It also does so when the heap has grown by half and stayed so for a minute.
     count_blocks: returns the number of allocations that are in use.
     """
 

@@ -49,7 +49,8 @@ class Heap:
 
 
 @pytest.fixture
-def heap():
+def heap(monkeypatch):
+    monkeypatch.setattr("spanhouse_server.garbage_collection._MAX_FROZEN_SECONDS", 3600)
     callbacks = list(gc.callbacks)
     gc.disable()
     yield Heap()
