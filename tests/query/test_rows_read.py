@@ -49,6 +49,7 @@ def tenant(service, feed):
         start = NOW - age * SECOND
         root = span("other", start=start)
         feed([request({"web": [span(parent=root, start=start) for _ in range(OTHER_SPANS)]})], tenant=owner)
+    service.get("/api/v1/traces")  # after a write, the first query of spans checks which tables have rows
     return tenant
 
 
