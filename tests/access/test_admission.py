@@ -89,6 +89,7 @@ def test_store_that_is_away_gives_503_and_signs_nobody_out(shared_store, access,
         assert client.get("/api/v1/me").json()["name"] == "erin"
 
 
+@pytest.mark.slow
 def test_open_reads_do_not_depend_on_credentials_or_their_store(shared_store, tokens, monkeypatch):
     access = AccessControl(shared_store, AccessConfig())
     fail(monkeypatch, access, "rows")

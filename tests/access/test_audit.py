@@ -31,6 +31,7 @@ async def verify_with(process, store, records, heads=()):
     return (await process.owner.verify_audit_log(heads)).faults
 
 
+@pytest.mark.slow
 async def test_verification_finds_each_kind_of_change(start, shared_store):
     first, second = start(), start()
     await write(first, 4)
@@ -80,6 +81,7 @@ async def test_chains_longer_than_a_page_verify(start):
     assert result.records > 2 * verification._PAGE
 
 
+@pytest.mark.slow
 async def test_insert_with_a_lost_response_keeps_the_chain_whole_and_prevents_the_change(start, monkeypatch):
     process = start()
 

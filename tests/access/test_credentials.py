@@ -50,6 +50,7 @@ async def test_token_expires_and_frees_its_name(start, clock):
     assert (await process.identify(bearer(await process.owner.add_token("ci", roles("sender"))))).name == "ci"
 
 
+@pytest.mark.slow
 async def test_invitation_works_once_and_is_no_credential(start):
     process = start()
     replaced, invitation = await process.owner.add_user("Alice", roles("admin")), await process.owner.invite("alice")
@@ -147,6 +148,7 @@ async def test_admin_of_a_tenant_manages_nothing_beyond_it(start):
     assert [record.target for record in await admin.audit_records(0, 1 << 60, limit=9)] == ["own: admin@shop"]
 
 
+@pytest.mark.slow
 async def test_account_of_a_provider_has_the_roles_of_its_groups_only(start, clock):
     process = start(group_roles={"ops": roles("editor@shop"), "*": roles("viewer@demo")})
     await process.owner.add_user("alice", roles("admin"))

@@ -123,6 +123,7 @@ async def test_token_that_is_newer_than_a_running_read_is_accepted(collector):
     assert await asyncio.gather(earlier, request) == [True, "shop"]
 
 
+@pytest.mark.slow
 async def test_known_tokens_and_other_texts_cause_no_read_and_a_flood_causes_one(collector):
     token = await collector.add_token("known", "sender")
     await collector.send(token)

@@ -11,6 +11,8 @@ from tests.server.deletion.personal_data import MARKER, Traffic, files_with, rea
 from tests.support.command import http_request, invoke_command, run_command, running_command, running_server
 from tests.support.polling import eventually
 
+pytestmark = pytest.mark.slow
+
 LATE = ("--segment-age=60s", "--metrics-segment-age=60s")
 
 
@@ -75,7 +77,6 @@ def test_only_admins_of_the_tenant_may_delete(server):
     assert [post(*pair, Authorization=f"Bearer {token}") for pair in pairs] == [200, 400, 403]
 
 
-@pytest.mark.slow
 def test_same_command_succeeds_after_kills_on_a_stopped_server(tmp_path):
     data, log = tmp_path / "data", tmp_path / "delete.log"
     with running_server("up", data, *LATE) as server:

@@ -77,6 +77,7 @@ def test_options_are_parameters_of_the_api(explain):
     assert "p95 latency 330 ms → 330 ms (0)" in lines_of(report)
 
 
+@pytest.mark.slow
 def test_separating_attribute_is_shown(explain):
     line = 'cloud.availability_zone = "b" in 100 % of the affected spans and 0 % of the others.'
     assert line in lines_of(explain("zone"))
@@ -109,6 +110,7 @@ def test_control_characters_are_escaped(explain, flags):
     assert "\x1b" not in text
 
 
+@pytest.mark.slow
 def test_rejected_range_is_reported(server):
     result = invoke_command("explain", f"--data-dir={server.data_dir}", "--baseline-from=now-1h", "--baseline-to=now")
     assert (result.returncode, result.stdout) == (1, "")

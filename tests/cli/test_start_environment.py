@@ -203,6 +203,7 @@ def test_demo_gives_up_on_a_server_that_makes_no_progress(tmp_path, monkeypatch,
     assert machine.seconds == 160
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
 def test_work_counts_as_progress():
     ticks, limit = demo._cpu_ticks(os.getpid()), os.times().user + 0.05

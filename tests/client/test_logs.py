@@ -16,6 +16,8 @@ from tests.support.logs import ERROR, INFO, logs_request, record
 from tests.support.polling import eventually
 from tests.support.spans import SECOND, span
 
+pytestmark = pytest.mark.slow
+
 CALL = span()
 HOSTILE = "a\x1b[2J\x9b\u202e\rb\n2026-01-01T00:00:00.000Z INFO  forged"
 

@@ -22,14 +22,13 @@ from tests.collector.traces import request_body
 from tests.support.ports import free_port
 from tests.support.spans import SECOND, request, span
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 def current_error(running):
     return running.status["log"]["trouble"]
 
 
-@pytest.mark.slow
 async def test_segment_that_cannot_be_removed_is_stored_once(start, monkeypatch):
     async with start(segment_age=0.05) as running:
         with monkeypatch.context() as patch:
@@ -42,7 +41,6 @@ async def test_segment_that_cannot_be_removed_is_stored_once(start, monkeypatch)
         assert (running.count_new_spans(), current_error(running)) == (2, None)
 
 
-@pytest.mark.slow
 async def test_unexpected_exception_is_logged_and_the_segment_retried(start, monkeypatch, caplog):
     async with start(segment_age=0.05) as running:
         with monkeypatch.context() as patch:
@@ -54,7 +52,6 @@ async def test_unexpected_exception_is_logged_and_the_segment_retried(start, mon
         assert (running.count_new_spans(), current_error(running)) == (1, None)
 
 
-@pytest.mark.slow
 async def test_refused_request_is_truncated_before_export(start, data, monkeypatch):
     async with start(segment_age=3600) as running:
         await running.export(request_body("accepted"))
@@ -67,7 +64,6 @@ async def test_refused_request_is_truncated_before_export(start, data, monkeypat
     assert list((data.log / "traces").iterdir()) == []
 
 
-@pytest.mark.slow
 async def test_impossible_duration_counts_as_thirty_days(start, store):
     tenant = secrets.token_hex(8)
     spans = [span(start=begin, duration=time.time_ns()) for begin in (0, 0, 1)]
@@ -83,7 +79,6 @@ async def test_impossible_duration_counts_as_thirty_days(start, store):
     assert row == {"total": 3 * month, "longest": month}
 
 
-@pytest.mark.slow
 async def test_stop_waits_for_the_current_insert(start, store, data, spans_table, caplog):
     caplog.set_level("INFO", "spanhouse_collector")
     store.command("CREATE TABLE IF NOT EXISTS waits (waited UInt8) ENGINE = Null")
@@ -114,7 +109,6 @@ async def test_failed_startup_leaves_no_thread(store, data):
     assert [thread.name for thread in threading.enumerate() if thread.name == "segment-writer"] == []
 
 
-@pytest.mark.slow
 async def test_data_waits_in_the_log_while_clickhouse_is_down(tmp_path, data):
     directory, port = tmp_path / "clickhouse", free_port()
     with running_front(directory, port=port) as url:

@@ -11,7 +11,7 @@ import pytest
 
 from tests.collector.traces import request_body
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 SHOP = "https://shop.example"
 
@@ -53,7 +53,6 @@ async def connect(running):
         await writer.wait_closed()
 
 
-@pytest.mark.slow
 async def test_connection_is_kept_alive_after_errors(start):
     async with start() as running, connect(running) as connection:
         for content, status in ((request_body(), 200), (b"nonsense", 400), (request_body(), 200), (b"", 200)):
@@ -62,14 +61,12 @@ async def test_connection_is_kept_alive_after_errors(start):
         await running.wait_for_spans(2)
 
 
-@pytest.mark.slow
 async def test_connection_is_closed_on_request(start):
     async with start() as running, connect(running) as connection:
         connection.writer.write(encode_post(request_body(), "Connection: close"))
         assert (await connection.read_status_codes(1), await connection.is_closed()) == ([200], True)
 
 
-@pytest.mark.slow
 async def test_pipelined_requests_are_answered_in_order(start):
     requests = [
         encode_post(request_body()),
@@ -84,7 +81,6 @@ async def test_pipelined_requests_are_answered_in_order(start):
         await running.wait_for_spans(4)
 
 
-@pytest.mark.slow
 async def test_request_may_arrive_in_single_bytes(start):
     async with start() as running, connect(running) as connection:
         for byte in encode_post(request_body()):
@@ -93,7 +89,6 @@ async def test_request_may_arrive_in_single_bytes(start):
         assert await connection.read_status_codes(1) == [200]
 
 
-@pytest.mark.slow
 async def test_chunked_body_is_accepted_after_100_continue(start):
     async with start() as running, connect(running) as connection:
         head = "POST /v1/traces HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-protobuf\r\nExpect: 100-continue\r\n"
@@ -106,7 +101,6 @@ async def test_chunked_body_is_accepted_after_100_continue(start):
         await running.wait_for_spans(1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("data_sent", [b"NONSENSE\r\n\r\n", b"POST /v1/traces HTTP/1.1\r\nContent-Length: x\r\n\r\n"])
 async def test_invalid_http_closes_only_its_own_connection(start, data_sent):
     async with start() as running, connect(running) as valid, connect(running) as invalid:
@@ -136,7 +130,6 @@ async def test_pages_of_a_configured_origin_may_send(start):
             assert (status, headers["access-control-allow-origin"]) == (expected, SHOP)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("origins", [(SHOP,), ("*",)])
 async def test_beacons_may_send_credentials(start, origins):
     async with start(cors_origins=origins) as running, connect(running) as connection:
@@ -151,7 +144,6 @@ async def test_beacons_may_send_credentials(start, origins):
             assert headers["access-control-allow-origin"] == SHOP  # browsers do not accept `*` with credentials
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("origins", [(), (SHOP,)])
 async def test_pages_of_other_origins_may_not_send(start, origins):
     async with start(cors_origins=origins) as running, connect(running) as connection:

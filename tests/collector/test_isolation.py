@@ -88,6 +88,7 @@ async def test_span_that_is_sent_again_does_not_make_its_segment_partly_stored(s
         assert (running.count_new_spans(), running.status["quarantined"]) == (5, 0)
 
 
+@pytest.mark.slow
 async def test_failing_quarantine_does_not_block_other_segments(start, data, monkeypatch):
     write_segment(data, unvalidated_frame(INVALID_BODY))
     with monkeypatch.context() as patch:
@@ -203,6 +204,7 @@ def memory_bomb():
     return unvalidated_frame(body, len(spans))
 
 
+@pytest.mark.slow
 async def test_nothing_is_quarantined_after_many_refusals_in_a_row(store, data):
     quarantine = Quarantine(data.quarantine / "traces")
     quarantine.open()

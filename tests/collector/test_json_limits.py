@@ -47,6 +47,7 @@ def test_zipkin_tag_with_many_brackets_is_accepted():
     assert BOARD.encode() in request_from_zipkin(json.dumps(spans).encode(), Repairs())
 
 
+@pytest.mark.slow
 def test_commas_in_a_text_are_no_values():
     text = "," * 5_000_001
     assert text.encode() in traces_from_json(json.dumps(otlp_with({"stringValue": text})).encode())

@@ -72,6 +72,7 @@ def refusing(store, table, condition):
         store.command(f"ALTER TABLE {table} DROP CONSTRAINT refusal")
 
 
+@pytest.mark.slow
 async def test_all_protocols_store_the_valid_records_once(start, store, tenant, either_way):
     now, trace_id = time.time_ns(), secrets.token_hex(16)
     partly_valid = body(record("old", at=now - 10 * DAY), record("grpc"), record("wrong clock", at=now - 99 * DAY))
@@ -168,6 +169,7 @@ def test_logs_stop_before_the_disk_is_too_full_for_spans(tmp_path, monkeypatch):
         capacity.check(1, LOGS.share)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("last_table", ["logs", "log_arrivals"])
 async def test_interrupted_insert_of_blocks_is_completed(start, store, data, tenant, monkeypatch, last_table):
     require_native()
@@ -211,6 +213,7 @@ async def test_segment_that_fails_after_its_records_is_not_split(start, store, d
     assert read(store, tenant, "count()") == [(2,)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_stored", [True, False])
 async def test_segment_that_clickhouse_has_forgotten_is_stored_once(start, store, data, tenant, is_stored):
     segment = write_segment(data, logs_segment([logs_request({"web": [record()]})], tenant=tenant), signal="logs")

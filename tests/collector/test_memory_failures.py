@@ -12,7 +12,7 @@ from tests.collector.traces import request_body, write_segment
 from tests.support.polling import MAX_SECONDS
 from tests.support.spans import segment
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 LARGE_TOKEN = "00000000000000000001-aaaaaaaa"
 
@@ -32,7 +32,6 @@ def inserts(monkeypatch):
     return record_inserts(monkeypatch, fail_large_segment)
 
 
-@pytest.mark.slow
 async def test_other_segments_are_stored_before_a_retry(start, data, inserts):
     tokens = [LARGE_TOKEN, *(f"0000000000000000000{number}-bbbbbbbb" for number in range(2, 8))]
     for token in tokens:
@@ -44,7 +43,6 @@ async def test_other_segments_are_stored_before_a_retry(start, data, inserts):
         assert running.status["quarantined"] == 1
 
 
-@pytest.mark.slow
 async def test_new_segment_ends_the_pause_before_a_retry(start, data, inserts, monkeypatch):
     monkeypatch.setattr(exporter, "_INITIAL_DELAY", 120.0)
     write_segment(data, segment([request_body()]), LARGE_TOKEN)

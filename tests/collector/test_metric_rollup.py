@@ -25,7 +25,7 @@ from tests.collector.fault_injection import fail_calls
 from tests.support.effort import IS_RELEASE
 from tests.support.metrics import CUMULATIVE, DELTA, counter, gauge, metrics_request, metrics_segment, number
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 HOUR, DAY, SECOND = 3600, 86_400, 10**9
 START = int(time.time()) // DAY * DAY - 2 * DAY  # of the day before yesterday, whose hours are all over
@@ -175,7 +175,6 @@ def assert_windows(store, points):
             assert row == pytest.approx(expected_row, rel=1e-9, nan_ok=True), suffix
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3 if IS_RELEASE else 1))
 async def test_rollup_equals_a_computation_from_points_in_any_order(store, insert, seed):
     points = random_points(random.Random(seed))
@@ -193,7 +192,6 @@ async def test_rollup_equals_a_computation_from_points_in_any_order(store, inser
     assert_windows(store, points)
 
 
-@pytest.mark.slow
 async def test_single_point_in_the_first_second_of_an_hour_belongs_to_it(store, insert):
     points = [Point("gauge", hour * HOUR * 1000 + time, 1.0) for hour, time in enumerate((1, 500, 999))]
     for point in points:
@@ -207,7 +205,6 @@ MAKE_ARRIVALS_OLDER = (
 )
 
 
-@pytest.mark.slow
 async def test_only_hours_with_new_points_are_computed_again(store, insert):
     insert(store, [Point("gauge", time, 1.0) for time in range(1000, 5 * HOUR * 1000, 60_000)])
     assert await create_rollup(store).step() == 5 + 1
@@ -217,7 +214,6 @@ async def test_only_hours_with_new_points_are_computed_again(store, insert):
     assert await create_rollup(store).step() == 1 + 1
 
 
-@pytest.mark.slow
 async def test_upgrade_corrects_hours_in_which_start_times_changed(empty_store, insert):
     migrations = list(takewhile(lambda migration: migration.name != "metric_start_times", known_migrations()))
     migrate(empty_store, migrations)
@@ -239,7 +235,6 @@ async def test_upgrade_corrects_hours_in_which_start_times_changed(empty_store, 
     assert_windows(empty_store, points)
 
 
-@pytest.mark.slow
 async def test_hours_that_were_rolled_up_with_a_clock_ahead_get_later_points(store, insert, caplog):
     points = [Point("gauge", 1000, 1.0), Point("gauge", 2000, 5.0)]
     insert(store, points[:1])
@@ -282,7 +277,6 @@ async def test_clock_that_is_behind_removes_no_summaries_whose_points_have_expir
     assert caplog.text.count("the clock was set back") == 1
 
 
-@pytest.mark.slow
 async def test_current_hour_is_not_rolled_up(store, insert):
     now = int(time.time() - START) * 1000
     insert(store, [Point("gauge", now, 1.0), Point("gauge", now - 2 * HOUR * 1000, 1.0)])
@@ -302,7 +296,6 @@ def window_counts(store, suffix):
     return {row["until"]: row["count"] for row in rows}
 
 
-@pytest.mark.slow
 async def test_windows_keep_expired_points_when_late_points_arrive(store, insert):
     expiry = int(time.time()) - DAY - START
     expiry_hour = expiry // HOUR * HOUR
@@ -323,13 +316,11 @@ async def test_windows_keep_expired_points_when_late_points_arrive(store, insert
     assert all(window_counts(store, "1d")[until] >= count for until, count in days.items())
 
 
-@pytest.mark.slow
 async def test_late_points_are_rolled_up_within_their_retention(store, insert):
     insert(store, [Point("gauge", -20 * DAY * 1000 + 1, 1.0)])
     assert await create_rollup(store).step() == 1 + 1
 
 
-@pytest.mark.slow
 async def test_point_less_than_a_millisecond_after_an_hour_belongs_to_it(store, tmp_path):
     path = tmp_path / "one.frames"
     point = gauge("gauge", number(1.0, at=START * SECOND + 999_999))
@@ -341,7 +332,6 @@ async def test_point_less_than_a_millisecond_after_an_hour_belongs_to_it(store, 
     assert window_counts(store, "1h") == {START: 1}
 
 
-@pytest.mark.slow
 async def test_rollup_continues_after_unexpected_exceptions(store, monkeypatch, caplog):
     fail_calls(monkeypatch, QueryPool, "rows", error=RuntimeError("unforeseen"))
     registry = CollectorRegistry()
@@ -355,7 +345,6 @@ async def test_rollup_continues_after_unexpected_exceptions(store, monkeypatch, 
     assert registry.get_sample_value("spanhouse_metric_rollup_lag_seconds") > 0
 
 
-@pytest.mark.slow
 async def test_tenant_that_exceeds_a_limit_does_not_block_others(store, insert, monkeypatch):
     original_execute = QueryPool.execute
 
@@ -387,7 +376,6 @@ FROM numbers({series:UInt64} * 240)
 INSERT_ARRIVAL = "INSERT INTO metric_arrivals SELECT 't', toDateTime({until:Int64}, 'UTC'), now64(3)"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("memory", [400 << 20, 24 << 20])
 async def test_series_beyond_the_memory_limit_are_rolled_up_in_slices(store, memory):
     await to_thread.run_sync(store.command, INSERT_SERIES, {"start": START, "series": SERIES})

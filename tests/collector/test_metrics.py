@@ -80,6 +80,7 @@ async def test_request_is_counted_although_its_client_disconnected(start, monkey
     assert samples['spanhouse_otlp_requests_total{outcome="duplicate",signal="traces",transport="grpc"}'] == 1
 
 
+@pytest.mark.slow
 async def test_failed_request_of_a_disconnected_client_logs_no_traceback(start, monkeypatch, caplog):
     fsync_started, may_fail = threading.Event(), threading.Event()
 
@@ -138,6 +139,7 @@ async def test_backlog_is_shown_with_its_age_and_limits(start, monkeypatch):
     assert (after['spanhouse_log_oldest_seconds{signal="traces"}'], after[LOAD_FAILING]) == (0, 0)
 
 
+@pytest.mark.slow
 async def test_segments_from_quarantine_do_not_count_as_lag(start, monkeypatch):
     with monkeypatch.context() as patch:
         fail_calls(patch, Store, "insert_segment", error=StoreUnavailable("down"))

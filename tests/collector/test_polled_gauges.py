@@ -8,7 +8,7 @@ from tests.collector.fault_injection import fail_calls
 from tests.collector.own_metrics import GaugeReader
 from tests.support.spans import request, span
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 @pytest.fixture
@@ -27,7 +27,6 @@ def fail_queries_with(patch, store, word):
     patch.setattr(store.queries, "rows", rows)
 
 
-@pytest.mark.slow
 async def test_all_groups_are_updated(reader, tmp_path):
     directory = tmp_path / "quarantine" / "traces"
     (directory / "retry").mkdir(parents=True)
@@ -45,7 +44,6 @@ async def test_all_groups_are_updated(reader, tmp_path):
         assert reader.failures(group) == 0, group
 
 
-@pytest.mark.slow
 async def test_negative_memory_is_read_again(reader, store, monkeypatch):
     original_rows, sizes = store.queries.rows, [-2467769, 9000000]
 
@@ -60,7 +58,6 @@ async def test_negative_memory_is_read_again(reader, store, monkeypatch):
     assert reader.value("engine_memory_bytes") == 9000000
 
 
-@pytest.mark.slow
 async def test_parts_are_counted_for_the_largest_partition(reader, store):
     store.command("CREATE TABLE parted (n UInt8) ENGINE = MergeTree PARTITION BY n ORDER BY n")
     store.command("SYSTEM STOP MERGES parted")
@@ -74,7 +71,6 @@ async def test_parts_are_counted_for_the_largest_partition(reader, store):
     assert reader.value("table_rows", table="parted") == 50
 
 
-@pytest.mark.slow
 async def test_failed_group_keeps_its_values_and_others_are_updated(reader, store, monkeypatch):
     await reader.update()
     memory = reader.value("engine_memory_bytes")
@@ -103,7 +99,6 @@ async def test_repeated_failure_is_logged_once(reader, store, monkeypatch, caplo
     ]
 
 
-@pytest.mark.slow
 async def test_truncated_spans_are_counted_for_tenants_that_send_and_as_other(start, reader):
     large_span = span(attributes={"text": "x" * (1 << 17)})
     async with start(segment_age=0.05) as running:

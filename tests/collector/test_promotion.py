@@ -20,6 +20,7 @@ from tests.support.spans import CLIENT, SECOND, SERVER, segment, span
 pytestmark = pytest.mark.anyio
 
 
+@pytest.mark.slow
 async def test_edges_wait_for_the_history_of_their_minute(store, tmp_path, monkeypatch):
     def insert_call(start):
         client_span = span(kind=CLIENT, start=start)
@@ -64,6 +65,7 @@ async def test_metrics_wait_for_the_whole_history(store, tmp_path, monkeypatch):
     assert await rollup.step() > 0
 
 
+@pytest.mark.slow
 async def test_pause_begins_after_a_begun_segment_and_leaves_others_in_the_log(start, store, monkeypatch):
     insert_segment, has_failed = store.insert_segment, threading.Event()
 

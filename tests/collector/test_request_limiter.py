@@ -204,6 +204,7 @@ async def test_requests_beyond_max_requests_get_a_retryable_error(start):
         assert (await running.post(BODY)).status_code == 200
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_grpc_call_is_refused_before_its_message_arrives(start):
     async def send_nothing():

@@ -109,6 +109,7 @@ async def test_service_from_before_the_upgrade_keeps_its_name(start, store, tena
     assert stored_services(store, tenant) == ["billing", "billing", "wholesale/billing"]
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 async def test_names_survive_a_restart_and_metrics_keep_theirs(start, store, tenant):
     metrics = metrics_request({"billing": [gauge("invoices", number(1))]}, resource={"service.namespace": "wholesale"})

@@ -17,6 +17,7 @@ from tests.support.spans import request, span
 EMPTY_ATTRIBUTES = nested_fields(1, 1, content=b"\x0a\x00" * (5 * MIB - 16))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("body", [EMPTY_SPANS, EMPTY_SCOPES, EMPTY_RESOURCES, EMPTY_ATTRIBUTES])
 def test_many_empty_messages_are_refused_before_they_are_parsed(body):
     signal = replace(TRACES, validate=None)

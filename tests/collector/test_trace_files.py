@@ -209,6 +209,7 @@ def test_error_names_the_format(document, message):
 VALUES = st.sampled_from([None, "", "x", 1e999, -1, 10**30, True, [], [1], [[{}]], {}, {"key": []}, [{"key": {}}]])
 
 
+@pytest.mark.slow
 @given(data=st.data())
 def test_damaged_file_is_converted_or_refused(data):
     zipkin_row = ROW | {"serviceTags": attributes(endpointType="local")}

@@ -33,6 +33,7 @@ async def test_concurrent_requests_share_a_segment(tmp_path):
     assert (segment.items, segment.size) == (50, sum(map(len, frames)))
 
 
+@pytest.mark.slow
 async def test_segment_is_sealed_by_size_and_by_age(tmp_path):
     log = await open_log(tmp_path, segment_age=0.05, segment_bytes=1000)
     await write(log, frame(request_body()))
@@ -54,6 +55,7 @@ async def test_segment_grows_to_twice_its_size_while_others_wait(tmp_path):
     assert last.size < 1000
 
 
+@pytest.mark.slow
 async def test_age_does_not_seal_a_segment_while_others_wait(tmp_path):
     log = await open_log(tmp_path, segment_age=0.05)
     await write(log, frame(request_body()))
@@ -69,6 +71,7 @@ def test_segments_grow_to_64_mib_at_most(segment_mib, busy_mib):
     assert max_busy_size(segment_mib << 20) == busy_mib << 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "functions",
     [

@@ -221,6 +221,7 @@ def test_parent_outside_of_the_range_is_not_missing(examine):
     assert (answer["findings"], answer["traces"]) == ([], 6)
 
 
+@pytest.mark.slow
 def test_service_has_its_own_findings_and_those_of_its_calls(examine):
     (finding,) = examine(partial(skewed, at=-2000, resource={}), service="cart")["findings"]
 

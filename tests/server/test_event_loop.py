@@ -89,6 +89,7 @@ def test_frozen_garbage_is_collected_after_an_hour(heap):
     assert gc.get_objects(generation=2) == []
 
 
+@pytest.mark.slow
 def test_frozen_garbage_is_collected_once_the_heap_has_stayed_larger_for_a_minute(heap):
     garbage = heap.garbage_that_has_survived(2_000_000, at=0)
     for blocks, at in [(4_000_000, 10), (2_000_000, 40), (4_000_000, 70), (4_000_000, 129), (4_000_000, 130)]:

@@ -125,6 +125,7 @@ async def test_pipelined_requests_are_read_as_fast_as_they_are_answered():
     assert max(pipeline_lengths) < 1000
 
 
+@pytest.mark.slow
 async def test_upgrade_offer_works_with_expect_continue():
     headers = b"Connection: Upgrade\r\nUpgrade: h2c\r\nExpect: 100-continue\r\nContent-Length: 5\r\n\r\n"
     async with connect() as (_, reader, writer):

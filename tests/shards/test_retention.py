@@ -11,13 +11,12 @@ from spanhouse_storage import StoreError, StoreUnavailable, apply_retention
 
 from tests.collector.conftest import wait_until
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 SETTINGS = Settings(data_dir=Path("unused"))
 HAS_TTL = "SELECT 1 FROM system.tables WHERE name = 'spans_v2' AND engine_full LIKE '% TTL %'"
 
 
-@pytest.mark.slow
 async def test_retention_is_set_once_the_tables_are_free(store, monkeypatch, caplog):
     errors = [StoreUnavailable("an earlier change is not finished")]
 

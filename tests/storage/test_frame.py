@@ -75,6 +75,7 @@ def test_damaged_frame_does_not_affect_others(entries, data):
     assert [(part.start, part.end) for part in damage] == [(start, start + len(encoded_frames[index]))]
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=200))
 def test_scan_covers_all_bytes_of_random_data(data):
     ranges = [(part.start, part.end) for part in scan(memoryview(data))]

@@ -61,6 +61,7 @@ def test_second_move_is_refused_and_leaves_the_lease_to_the_first(store):
     assert anyio.run(first.renew)
 
 
+@pytest.mark.slow
 def test_move_takes_rollups_from_a_collector_and_ends_if_it_is_replaced(store, monkeypatch):
     monkeypatch.setattr(lease_keepers, "_RENEWAL_SECONDS", 0)
     collector, successor = leader_of(store, "rollup"), LeaseKeeper(store.open_pool(1, LEASE_LIMITS), "promote")

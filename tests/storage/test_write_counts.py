@@ -46,6 +46,7 @@ def test_statement_changes_the_counts_of_its_tables(open_shared_store, statement
         assert {table for table, count in before.items() if store.write_count(table) != count} == changed
 
 
+@pytest.mark.slow
 def test_failed_insert_counts_because_it_may_have_written_a_part(open_shared_store):
     with open_shared_store() as store:
         before = store.write_count("arrivals")

@@ -14,6 +14,8 @@ from tests.support.polling import eventually
 from tests.support.spans import SECOND, SERVER, request, span
 from tests.system.statement_log import PREFIX
 
+pytestmark = pytest.mark.slow
+
 WINDOW = 8
 # Without the native module, views fill all tables from one insert.
 POINTS_STORED = re.compile("INSERT INTO (metric_series|otlp_metrics_in)")
@@ -64,7 +66,6 @@ def statements_of_three_evaluations(server):
     return statements(server)[count:]
 
 
-@pytest.mark.slow
 def test_alert_for_missing_data_fires_without_any_arrival(server, webhook, last_heartbeat):
     eventually(lambda: any(POINTS_STORED.search(statement) for statement in statements(server)))
     due = last_heartbeat + WINDOW

@@ -58,6 +58,7 @@ def test_refused_connection_is_down():
     assert (result.is_down, result.phase) == (True, "connect")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "expiry", "is_trusted", "problem"),
     [
@@ -145,6 +146,7 @@ def test_targets_apply_to_resolved_addresses(monkeypatch):
     assert message == "127.0.0.1, the address of shop.example, is not in the agent's `targets`"
 
 
+@pytest.mark.slow
 def test_slow_names_do_not_delay_other_checks(monkeypatch):
     may_answer, lookups = threading.Event(), []
 
@@ -172,6 +174,7 @@ def test_slow_names_do_not_delay_other_checks(monkeypatch):
     assert len(lookups) == 50
 
 
+@pytest.mark.slow
 def test_next_address_is_tried_while_the_first_is_silent():
     async def open_socket(address):
         if address.version == 6:
@@ -182,6 +185,7 @@ def test_next_address_is_tried_while_the_first_is_silent():
         assert sock.family == socket.AF_INET
 
 
+@pytest.mark.slow
 def test_lack_of_file_descriptors_is_unknown(pytestconfig):
     program = """
 import asyncio, resource, types

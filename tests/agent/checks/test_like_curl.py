@@ -60,6 +60,7 @@ def test_old_cipher_is_offered(authority, cipher):
         assert curl("--cacert", ca_file, url) == b"ok"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("location", "names"),
     [

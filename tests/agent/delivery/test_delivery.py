@@ -101,6 +101,7 @@ def test_data_waits_on_disk_until_the_key_file_is_corrected(start, collector, tm
     assert delivery.dropped() == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [301, 400, 403, 404, 500])
 def test_errors_that_an_operator_can_correct_drop_nothing(start, collector, status):
     collector.status, collector.error = status, b"<html>The SSL certificate error</html>"

@@ -107,6 +107,7 @@ async def test_baseline_learns_for_four_weeks_and_then_reports_drop(tenant):
     assert await tenant.firing_alerts(baseline, END + STEP + MINUTE_MS) == tenant.summaries("anomaly") == []
 
 
+@pytest.mark.slow
 async def test_baseline_reports_retention_that_is_too_short(tenant):
     tenant.queries = replace(tenant.queries, config=QueryConfig(retention=Retention(minutes=14 * 86_400)))
 
@@ -128,6 +129,7 @@ def test_baseline_follows_local_time_across_daylight_saving_time():
     assert list(expected[::12]) == [(start + timedelta(hours=hour)).astimezone(zone).hour for hour in range(6)]
 
 
+@pytest.mark.slow
 async def test_capacity_alerts_for_series_that_will_reach_limit(tenant):
     filling = np.linspace(0.1, 0.9, 81) + 0.005
     for mount, values in {"/filling": filling, "/stable": [0.99] * 81, "/new": filling[-3:]}.items():

@@ -56,6 +56,7 @@ def test_failing_templates_are_replaced_by_default_texts(mailbox):
     assert "ledger fails" in received.get_content()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("password", "excluded"), [("hünter2", []), ("hünter2€", ["PLAIN"])])
 def test_login_follows_starttls(server_tls, trusted, password, excluded):
     def authenticate(server, session, envelope, mechanism, login):
@@ -192,6 +193,7 @@ def test_email_is_shortened_only_to_the_size_limit_of_the_server(mailbox):
     assert mailbox.emails[0].get_content().count("<b>Größe") == 400
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("by_date", "threads"), [("daily", 3), ("none", 2)])
 def test_emails_of_a_group_form_a_thread(mailbox, by_date, threads):
     for fields in ({}, {"id": "n2"}, {"created_at": 0}, {"group_key": "other"}):

@@ -44,6 +44,7 @@ def test_default_message_has_incident_cause_alerts_and_link(post, caplog, servic
     assert caplog.messages == []
 
 
+@pytest.mark.slow
 def test_teams_card_has_at_most_28_kilobytes(post, server):
     [attachment] = post("msteamsv2", LARGE_GROUP)["attachments"]
     heading, text = attachment["content"]["body"]
@@ -62,6 +63,7 @@ def test_telegram_escapes_values_for_its_mode(post, mode, text):
     assert (payload["text"], payload.get("parse_mode", "")) == (text, mode)
 
 
+@pytest.mark.slow
 def test_long_telegram_message_is_plain_text(post):
     payload = post("telegram", LARGE_GROUP)
     assert ("parse_mode" in payload, "<容量>" in payload["text"], payload["text"].endswith(NOTE)) == (False, True, True)
@@ -73,6 +75,7 @@ def test_telegram_message_with_invalid_markup_arrives_as_plain_text(post, server
     assert post("telegram", message=f'<h1><a href="/a">{SUMMARY}</a>')["text"] == "ledger fails (/a)"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "status", "body", "is_permanent", "needs_correction", "retry_after"),
     [
@@ -97,6 +100,7 @@ def test_errors_are_retried_or_reported(
     )
 
 
+@pytest.mark.slow
 def test_opsgenie_updates_and_closes_the_alert_of_a_group(post, server):
     post("opsgenie", update_alerts=True)
     post("opsgenie", notification(alert(state="resolved"), reason="resolved"))
@@ -119,6 +123,7 @@ def test_opsgenie_gets_only_what_it_accepts(post, caplog):
     assert "is not P1 to P5" in caplog.text
 
 
+@pytest.mark.slow
 def test_mattermost_interprets_only_the_markup_of_templates(post):
     priority = {"priority": "Important", "requested_ack": True, "persistent_notifications": True}
     keys = {"text": f"@ops {SUMMARY}", "attachments": [{"fields": [{"title": "a", "value": "{{ .Status }}"}]}]}

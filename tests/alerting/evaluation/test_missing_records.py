@@ -62,6 +62,7 @@ async def test_rule_of_another_group_counts_live_and_in_replays(rooms):
     assert ends(rooms.alerts("Hot")) == await replayed(rooms, ALERT, groups_in_use=rooms.groups.values()) == ENDS
 
 
+@pytest.mark.slow
 async def test_alert_of_an_edited_rule_follows_the_recording_rule(rooms):
     rooms.groups = {"shop": group(HOT, ALERT)}
     await rooms.evaluate(1)

@@ -17,7 +17,7 @@ from tests.alerting.evaluation.scenario import MINUTE, Scenario, group
 from tests.support import clock, spans
 from tests.support.metrics import DELTA, counter, gauge, metrics_request, number
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 NOW = clock.NOW // 10**6 // MINUTE * MINUTE
 EXPRESSIONS = [
@@ -76,7 +76,6 @@ async def evaluate(scenario, expressions, now=NOW, reader=None):
     return [values_of(job.evaluate(results.__getitem__, None, None)[0].matrix) for job in jobs]
 
 
-@pytest.mark.slow
 async def test_results_equal_those_of_the_api(scenario):
     store_examples(scenario)
     store(scenario, counter("sent", *points("a", [1, 2, 3]), temporality=DELTA))
@@ -104,7 +103,6 @@ async def test_statements_follow_the_writes(scenario, statements):
     assert len([sql for sql in statements if "FROM metric_" in sql]) == 2  # the version of the series, and the points
 
 
-@pytest.mark.slow
 async def test_new_points_series_and_metrics_are_seen_at_once(scenario):
     async def total():
         (values,) = await evaluate(scenario, ["sum(sum_over_time(level[5m])) + (sum(other) or vector(0))"])
@@ -120,7 +118,6 @@ async def test_new_points_series_and_metrics_are_seen_at_once(scenario):
     assert await total() == 1111
 
 
-@pytest.mark.slow
 async def test_series_that_appears_during_a_round_is_seen_in_this_round_and_the_next(scenario):
     store(scenario, gauge("level", *points("a", [1]), unit=""))
     await evaluate(scenario, ["sum(level)"])
@@ -132,7 +129,6 @@ async def test_series_that_appears_during_a_round_is_seen_in_this_round_and_the_
     assert await evaluate(scenario, ["sum(level)"]) == [{(): 11}]
 
 
-@pytest.mark.slow
 async def test_tenants_that_share_a_cache_see_only_their_samples(scenario):
     other = Scenario(scenario.queries.store, f"{scenario.queries.tenant}-other")
     other.queries = replace(other.queries, cache=scenario.queries.cache)
@@ -142,7 +138,6 @@ async def test_tenants_that_share_a_cache_see_only_their_samples(scenario):
     assert [await evaluate(owner, ["sum(level)"]) for owner in (scenario, other)] == [[{(): 1}], [{(): 2}]]
 
 
-@pytest.mark.slow
 async def test_samples_of_many_series_stay_in_the_engine(scenario, statements, monkeypatch):
     monkeypatch.setattr(recent_samples, "_MAX_SERIES_MINUTES", 9)
     store_examples(scenario)
@@ -153,7 +148,6 @@ async def test_samples_of_many_series_stay_in_the_engine(scenario, statements, m
     assert statements
 
 
-@pytest.mark.slow
 async def test_spans_are_not_read_for_a_window_after_the_last_one(scenario, statements, tmp_path):
     def insert(age):
         request = spans.request({"web": [spans.span("GET /", start=(NOW - age) * 10**6)]})

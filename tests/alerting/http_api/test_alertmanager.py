@@ -8,6 +8,8 @@ from starlette.testclient import TestClient
 
 from tests.alerting.http_api.api import HOUR, MINUTE, SECRET
 
+pytestmark = pytest.mark.slow
+
 ALERTS = "/alertmanager/api/v2/alerts"
 SILENCES = "/alertmanager/api/v2/silences"
 SILENCE = "/alertmanager/api/v2/silence/"

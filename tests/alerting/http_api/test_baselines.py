@@ -1,8 +1,11 @@
+import pytest
 from spanhouse_alerting.analysis.base import STEP, step_samples
 from spanhouse_alerting.evaluation.recording import store_series
 
 from tests.alerting.http_api.api import nanoseconds
 from tests.support.metrics import gauge, metrics_request, number
+
+pytestmark = pytest.mark.slow
 
 SETTINGS = """
 baselines:

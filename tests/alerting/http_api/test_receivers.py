@@ -313,6 +313,7 @@ def test_kept_secret_is_not_sent_to_a_new_address(api, network, type_, before, a
     put(api, "own", type_, **after, **{secret: "new"})
 
 
+@pytest.mark.slow
 def test_other_type_or_deleted_receiver_keeps_no_secret(api, url):
     put(api, "own", "discord", webhook_url=url)
     assert put(api, "own", "mattermost", status=400)["detail"] == "settings.webhook_url: this key is missing"

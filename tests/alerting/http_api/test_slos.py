@@ -3,6 +3,8 @@ import pytest
 from tests.alerting.http_api.api import MINUTE, SHOP
 from tests.support.spans import MILLISECOND
 
+pytestmark = pytest.mark.slow
+
 SETTINGS = """
 analysis: true
 slos: [{name: from-file, service: cart, objective: 99}]

@@ -191,6 +191,7 @@ def test_new_edge_is_evidence(system):
     assert (incident.cause.node, incident.cause.new_edges) == ("ads", (NewEdge(client="web", server="ads"),))
 
 
+@pytest.mark.slow
 def test_without_failed_traces_the_cause_is_the_node_that_the_others_call(system):
     system.run(Traffic({"web": ["api"], "api": ["ledger"]}, ("web",)), NOW - 6 * MINUTE - 30 * SECOND, count=40)
 

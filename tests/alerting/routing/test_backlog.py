@@ -47,6 +47,7 @@ def test_queue_of_a_group_is_bounded_and_names_every_alert():
     assert timeline.undelivered[-1].reason == "past"
 
 
+@pytest.mark.slow
 def test_groups_that_begin_and_end_during_a_long_outage_are_summarized(monkeypatch):
     monkeypatch.setattr(backlog, "MAX_ENDED_GROUPS", 3)
     monkeypatch.setattr(backlog, "MAX_ENDED_ALERTS", 110)

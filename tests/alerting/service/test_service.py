@@ -89,6 +89,7 @@ async def test_failing_webhook_is_reported_and_gets_the_notification_once_it_rec
     assert {notification.outcome for notification in process.records(Notification)} == {"delivered"}
 
 
+@pytest.mark.slow
 async def test_fallback_is_told_of_a_gap_of_more_than_an_hour(store, tmp_path, webhook):
     process = Process(store, write_files(tmp_path, webhook.url, fallback="backup"))
     await process.step_at(0, 3600)

@@ -203,6 +203,7 @@ def test_batches_are_retried_for_one_timeout_without_spool(reason, tmp_path, cre
     assert hasty_exporter.counts.total("unreachable") == 1
 
 
+@pytest.mark.slow
 def test_close_stores_pending_requests_of_silent_endpoint(collector, spool_directory, create_exporter):
     collector.is_responding.clear()
     exporter = create_exporter(collector.url)

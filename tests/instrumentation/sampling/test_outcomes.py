@@ -217,6 +217,7 @@ def test_error_without_initial_sampling_has_complete_span():
     assert (exported_span.start_time or 0) <= exported_span.events[0].timestamp <= (exported_span.end_time or 0)
 
 
+@pytest.mark.slow
 def test_long_stream_keeps_last_events():
     shop = Shop(target=10)
     for _ in range(500):

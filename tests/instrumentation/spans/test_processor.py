@@ -138,6 +138,7 @@ def test_signal_handler_can_flush_at_any_time(exporter):
     processor.shutdown()
 
 
+@pytest.mark.slow
 def test_flush_at_exit_closes_blocked_exporter(exporter):
     exporter.is_responding.clear()
     processor = SpanhouseSpanProcessor(

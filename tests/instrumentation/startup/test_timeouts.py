@@ -43,6 +43,7 @@ def test_fallback_replaces_silent_collector_after_timeout(silent_url, tmp_path):
             assert process.poll() is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["grpc", "http/protobuf"])
 @pytest.mark.parametrize("signal", ["traces", "metrics", "logs"])
 def test_exporters_respect_timeout(signal, protocol, silent_url, monkeypatch):

@@ -73,6 +73,7 @@ async def test_late_and_repeated_results_count(site):
     assert (state.state, state.since) == ("down", at(0))
 
 
+@pytest.mark.slow
 async def test_check_with_a_long_interval_keeps_its_old_result(site):
     await site.start("{shop: {http: 'http://a.example', interval: 1h}, fast: {http: 'http://b.example'}}")
     assert (await site.state(5000)).since is None
@@ -141,6 +142,7 @@ async def test_gap_is_filled_for_at_most_six_hours(site):
     assert await site.recorded("check.state", "unknown") == [(end, 1) for end in (0, *range(14460, 36001, 60))]
 
 
+@pytest.mark.slow
 async def test_failed_insert_keeps_the_conditions_and_is_repeated(site, monkeypatch):
     def fail(*_):
         raise StoreUnavailable("disk full")

@@ -78,6 +78,7 @@ def test_meta_names_the_primary_of_a_group(api, monkeypatch):
     assert primary("/api/v1/checks") == primary("/api/v1/checks/shop") == ("berlin", 3)
 
 
+@pytest.mark.slow
 def test_list_can_be_filtered_and_limited(api):
     def names(**parameters):
         return [check["name"] for check in api.get("/api/v1/checks", parameters)["checks"]]
@@ -93,6 +94,7 @@ def test_tenant_without_checks_has_an_empty_list(api):
     assert api.get("/api/v1/checks", headers={"X-Scope-OrgID": "nobody"})["checks"] == []
 
 
+@pytest.mark.slow
 def test_unknown_check_is_not_found(api):
     assert api.get("/api/v1/checks/shpo", status=404)["allowed"][0] == "shop"
 

@@ -151,6 +151,7 @@ async def test_loopback_address_is_not_watched_from_other_hosts(start):
     assert set(await start("peers: {}", agents).runners(agents)) == {agent.id for agent in remote}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "count"), [("checks: {a: {ping: a}}", 0), ("peers: {watchers: 0}", 0), ("peers: {}", 30)]
 )
@@ -176,6 +177,7 @@ async def test_etag_changes_with_the_response_and_version_only_with_the_file(sta
     assert json.loads((await collector.get(first, moved.headers["etag"])).body)["version"] != version
 
 
+@pytest.mark.slow
 async def test_known_agents_are_used_while_the_store_is_unavailable(start):
     agents = create_agents(5)
     collector = start(MANY_CHECKS, None)

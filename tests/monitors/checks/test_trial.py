@@ -10,6 +10,8 @@ from starlette.testclient import TestClient
 from tests.alerting.delivery.recipients import http_recipient
 from tests.monitors.checks.test_editing import Api
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def trials_and_api(shared_store):
@@ -35,7 +37,6 @@ def target():
         yield recipient
 
 
-@pytest.mark.slow
 def test_check_runs_once_and_is_not_saved(api, target):
     result = api.request("POST", "new/test", {"http": target.url})
 
@@ -55,7 +56,6 @@ def test_stored_secret_goes_only_to_its_target(api, target):
         api.request("DELETE", "secret")
 
 
-@pytest.mark.slow
 def test_targets_of_the_local_agent_apply(api, target, monkeypatch):
     monkeypatch.setenv("SPANHOUSE_AGENT_TARGETS", "192.0.2.0/24")
 

@@ -92,6 +92,7 @@ async def test_alert_stays_the_same_while_locations_deliver_one_by_one_after_an_
     assert await failing.run_until(320) == []
 
 
+@pytest.mark.slow
 async def test_silent_location_resolves_nothing_until_another_is_up(site, failing):
     site.report("eu", dict.fromkeys(range(30, 151, 30), "down"))
     assert await failing.run_until(150) == ["CheckDown", "CheckPartial"]

@@ -233,6 +233,7 @@ def test_nodes_are_listed_worst_first_and_filtered(network, get):
     assert get("/api/v1/nodes", status="ill").status_code == 400
 
 
+@pytest.mark.slow
 def test_node_has_its_watchers_and_history(network, get):
     network.report("rack/a", ago=2 * HOUR, cpu=1.0)
     network.report("rack/a", ago=10 * MINUTE, cpu=0.25, disks={"/": 0.5, "/data": 0.75})

@@ -67,6 +67,7 @@ def test_next_member_in_the_list_takes_over_within_seconds_after_the_votes_expir
     assert max(times) < 17
 
 
+@pytest.mark.slow
 def test_halves_of_equal_size_have_no_primary_until_the_partition_heals():
     simulation = elected("abcd")
     simulation.split("ab")

@@ -170,6 +170,7 @@ async def test_primary_that_shuts_down_returns_its_votes(network):
     assert (first.epoch(), second.primary(), witness.election.voter.votes_for(network.now)) == (None, None, None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "names", "key", "error", "is_reachable"),
     [

@@ -250,6 +250,7 @@ async def test_only_the_primary_forwards_to_alertmanagers(start, webhook):
     assert [request.path for request in webhook.requests] == ["/api/v2/alerts"]
 
 
+@pytest.mark.slow
 async def test_deliveries_and_silences_of_another_member_apply(start, webhook):
     instance, other = start(), Member("a", SharedEntries())
     other.share, other.entries = instance.shared.put, instance.shared.of

@@ -85,6 +85,7 @@ async def test_late_node_is_read_without_the_points_of_the_others(region, top, t
     assert (inputs, top.totals()) == ([2, 1, 1, 6], {"a eu": (4, 27), "eu": (1, 4)})
 
 
+@pytest.mark.slow
 async def test_refused_request_is_split_or_dropped_unless_all_are_refused(region, top, to_top, caplog):
     region.insert(cpu("a1", START), cpu("b1", START, zone="b"), cpu("c1", START, zone="c"))
     upstream = region.start(to_top.url)
@@ -177,6 +178,7 @@ async def test_histograms_count_once_in_a_loop_and_stop_circulating(region, top,
     assert [sum(CPU.encode() in body for body in way.bodies) for way in (to_top, to_region)] == [1, 1]
 
 
+@pytest.mark.slow
 async def test_sends_requests_and_errors_of_services_with_late_and_sampled_spans(region, top, to_top, tmp_path):
     def insert(name, *spans):
         (tmp_path / name).write_bytes(

@@ -39,6 +39,7 @@ def own_names(client, **options):
     return [entry["name"] for entry in client.get(PATH, **options).json()["dashboards"] if not entry["shipped"]]
 
 
+@pytest.mark.slow
 def test_dashboard_is_created_replaced_and_deleted(client, clients):
     created = client.post(PATH, json={"name": "Shop", "panels": PANELS}).json()
     path = f"{PATH}/{created['id']}"
@@ -85,6 +86,7 @@ def test_export_can_be_imported(client):
     assert imported["id"] != created["id"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("keys", "reason"),
     [

@@ -275,6 +275,7 @@ def test_notes_name_what_is_left_out():
         assert text in notes
 
 
+@pytest.mark.slow
 def test_panels_beyond_the_limit_are_named():
     panels, notes = converted(*({"type": "text", "title": str(number)} for number in range(MAX_PANELS + 1)))
     assert len(panels) == MAX_PANELS

@@ -8,6 +8,8 @@ from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, group_by_service, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 END = NOW // MINUTE * MINUTE - 5 * MINUTE
 START = END - 10 * MINUTE
@@ -106,7 +108,6 @@ def count_traces(service, tenant, q):
     return service.get("/api/v1/traces", RANGE | {"q": q, "total": "exact", "limit": 1}, tenant=tenant)["total"]
 
 
-@pytest.mark.slow
 def test_worst_databases_come_first_with_their_callers(service, tenant):
     failing, slower, shop, *_ = service.get("/api/v1/databases", RANGE, tenant=tenant)["databases"]
     assert [(database["name"], database["state"]) for database in (failing, slower, shop)] == [
@@ -121,7 +122,6 @@ def test_worst_databases_come_first_with_their_callers(service, tenant):
     ]
 
 
-@pytest.mark.slow
 def test_one_database_has_a_point_for_each_step(service, tenant):
     answer = service.get("/api/v1/databases/postgresql:shop@db-1", RANGE, tenant=tenant)
     assert [(point["calls"], point["errors"]) for point in answer["points"]] == [(21, 3), *[(12, 0)] * 9]
@@ -129,14 +129,12 @@ def test_one_database_has_a_point_for_each_step(service, tenant):
     assert service.get("/api/v1/databases/mongodb:a%2Fb", RANGE, tenant=tenant)["database"]["calls"] == 3
 
 
-@pytest.mark.slow
 def test_other_tenants_see_no_databases(service, tenant):
     assert service.get("/api/v1/databases", RANGE)["databases"] == []
     assert service.response("/api/v1/databases/redis", RANGE).status_code == 404
     assert service.response("/api/v1/statements", RANGE | {"database": "redis"}).status_code == 404
 
 
-@pytest.mark.slow
 def test_statements_add_up_to_the_calls_of_the_database(service, tenant):
     answer = get_statements(service, tenant)
     update, _, select, _ = statements = answer["statements"]
@@ -154,14 +152,12 @@ def test_statements_add_up_to_the_calls_of_the_database(service, tenant):
     assert (count_traces(service, tenant, answer["q"]), answer["sample_share"]) == (126, None)
 
 
-@pytest.mark.slow
 def test_limit_keeps_the_first_statements_of_each_ranking(service, tenant):
     answer = get_statements(service, tenant, limit=1)
     assert [statement["calls"] for statement in answer["statements"]] == [3, 1, 124]
     assert (answer["total"], answer["meta"]["truncated"]) == (4, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("tenant", ["blocks"], indirect=True)
 @pytest.mark.parametrize("system", TEXTS)
 def test_texts_are_grouped_without_values_and_found_again(service, tenant, system):
@@ -171,7 +167,6 @@ def test_texts_are_grouped_without_values_and_found_again(service, tenant, syste
     assert {row["statement"]: count_traces(service, tenant, row["q"]) for row in statements} == expected
 
 
-@pytest.mark.slow
 def test_collections_have_their_own_statements(service, tenant):
     statements = get_statements(service, tenant, "mongodb:a/b")["statements"]
     assert [(row["collection"], count_traces(service, tenant, row["q"])) for row in statements] == [
@@ -180,7 +175,6 @@ def test_collections_have_their_own_statements(service, tenant):
     ]
 
 
-@pytest.mark.slow
 def test_large_range_is_sampled_and_scaled(service, tenant, monkeypatch):
     monkeypatch.setattr(sample, "MAX_CALLS", 30)
     answer = get_statements(service, tenant)
@@ -195,7 +189,6 @@ def test_range_before_the_retention_has_no_statements(service):
     assert answer["meta"]["kept_from"] is not None
 
 
-@pytest.mark.slow
 def test_statements_are_compared_with_the_previous_period(service):
     def calls(start, **durations):
         attributes = {"db.system.name": "redis"}

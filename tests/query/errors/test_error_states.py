@@ -8,6 +8,8 @@ from tests.query.errors.test_errors import JAVA, SINCE, START, failed_span
 from tests.support.clock import current_time
 from tests.support.spans import SECOND, request, span
 
+pytestmark = pytest.mark.slow
+
 
 class Errors:
     """A tenant with three exceptions of the type A, two of B and one of C."""
@@ -42,7 +44,6 @@ def errors(service, tenant):
     return Errors(service, tenant)
 
 
-@pytest.mark.slow
 def test_state_selects_groups_before_the_limit(errors, service, tenant):
     errors.change("A", "resolve")
     errors.change("C", "mute")
@@ -60,7 +61,6 @@ def test_state_selects_groups_before_the_limit(errors, service, tenant):
     assert errors.get("", state="open", limit=1)["total"] == 2
 
 
-@pytest.mark.slow
 def test_resolved_error_regresses_only_with_a_later_span(errors):
     for kind, action in [("A", "resolve"), ("B", "resolve"), ("C", "mute")]:
         errors.change(kind, action)
@@ -86,7 +86,6 @@ def test_error_is_shown_also_without_exceptions_in_the_range(errors, service, te
     errors.change("abcd", "mute", 404)
 
 
-@pytest.mark.slow
 def test_error_with_the_message_of_its_caller_is_found(errors, service, tenant):
     caller, callee = span(start=START, error=True), failed_span(0, "Abort", "", "")
     caller.status.message, callee.status.message = "out of stock", ""
@@ -100,7 +99,6 @@ def test_error_with_the_message_of_its_caller_is_found(errors, service, tenant):
     assert (shown["message"], shown["state"]) == ("out of stock", "muted")
 
 
-@pytest.mark.slow
 def test_oldest_resolution_makes_room_at_the_limit(errors, monkeypatch):
     monkeypatch.setattr(error_states, "MAX_DOCUMENTS", 2)
     for kind, action in [("A", "mute"), ("B", "resolve"), ("C", "resolve")]:

@@ -141,6 +141,7 @@ def test_release_shows_its_new_patterns_first(service, tenant):
     assert [own["is_new"] for own in first["patterns"]] == [False]
 
 
+@pytest.mark.slow
 def test_logs_without_a_version_follow_the_releases_of_spans(service, tenant):
     for version, at in (("1.0", START - 10 * MINUTE), ("1.1", START)):
         export = request({"shop": [span(start=at)]})

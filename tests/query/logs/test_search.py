@@ -134,6 +134,7 @@ def test_parameters_select_records(service, shop):
     assert names(service, shop, sort="recent", limit=3) == ALL[:-4:-1]
 
 
+@pytest.mark.slow
 def test_record_has_its_fields_with_their_types(service, shop):
     logs = {log["attributes"].pop("name"): log for log in service.get("/api/v1/logs", tenant=shop)["logs"]}
 

@@ -78,6 +78,7 @@ def test_records_beyond_the_limit_are_counted(service, tenant):
     assert (tail.read(), tail.answer["skipped"]) == ([], 0)
 
 
+@pytest.mark.slow
 @pytest.mark.not_on_cluster
 def test_records_that_are_too_large_together_are_skipped(service, tenant, monkeypatch):
     monkeypatch.setattr(records_module, "_RESULT_COPIES", service.store.queries.limits.memory // 500_000)

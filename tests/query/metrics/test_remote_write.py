@@ -87,6 +87,7 @@ def test_rates_from_rollups_equal_those_from_samples_for_any_name(service, tenan
         assert rates(name) == pytest.approx(expected, rel=1e-12)
 
 
+@pytest.mark.slow
 def test_chart_takes_type_and_unit_from_the_name_and_translates_to_promql(service, tenant):
     labels = {"_queue": "mail", "http.route": "/"}
     units = {"sent.body_bytes_total": "By/s", "job:wait_seconds": "s", "boot_time_seconds": "1"}

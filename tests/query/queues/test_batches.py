@@ -14,6 +14,8 @@ from tests.query.service import fresh_tenant
 from tests.support.reference_calls import reference
 from tests.support.spans import CLIENT, CONSUMER, MILLISECOND, PRODUCER, SECOND, group_by_service, request, span
 
+pytestmark = pytest.mark.slow
+
 SIZES = (1, 4)
 
 
@@ -175,7 +177,6 @@ def test_message_counts_once_in_live_minutes_and_rollups(service, stored, use_vi
     assert {queue["name"]: queue["consumers"][0]["calls"] for queue in queues} == CALLS
 
 
-@pytest.mark.slow
 def test_message_counts_once_in_slices_of_a_minute(service, stored, use_views):
     tenant, _ = stored[use_views]
 
@@ -199,7 +200,6 @@ def test_reference_counts_each_message_once():
     assert {ends.client: count for ends, count in calls.items() if ends.client_type == "messaging"} == CALLS
 
 
-@pytest.mark.slow
 def test_later_spans_replace_a_batch_that_is_rolled_up(service, tenant):
     queue, rollup = build_queue("mail", children(links=False, at=70_000), 3), create_rollup(service)
     counts = []

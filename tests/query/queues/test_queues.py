@@ -104,6 +104,7 @@ def get_queue(service, tenant, name, **parameters):
     return service.get(f"/api/v1/queues/{quote(name, safe='')}", RANGE | parameters, tenant=tenant)
 
 
+@pytest.mark.slow
 def test_queues_that_are_behind_come_first(queues):
     assert [(name, queue["state"]) for name, queue in queues.items()][:7] == [
         ("stalled", "stalled"),
@@ -141,6 +142,7 @@ def test_longest_range_has_all_messages(service, tenant):
     assert sum(get_queue(service, tenant, "calm", **{"from": 0, "to": "now+1000d"})["sent"]) == 300
 
 
+@pytest.mark.slow
 def test_only_the_slow_consumer_is_behind(queues):
     audit, worker = queues["fan-out"]["consumers"]
     assert (audit["name"], audit["behind_ns"]) == ("audit", pytest.approx(9.8 * MINUTE, rel=0.03))
@@ -148,14 +150,17 @@ def test_only_the_slow_consumer_is_behind(queues):
     assert [(producer["name"], producer["calls"]) for producer in queues["fan-out"]["producers"]] == [("shop", 300)]
 
 
+@pytest.mark.slow
 def test_consumer_stays_behind_when_its_wait_time_exceeds_the_lookback(queues):
     assert (queues["far"]["behind_ns"], queues["far"]["backlog"]["messages"]) == (15 * MINUTE, None)
 
 
+@pytest.mark.slow
 def test_batch_counts_as_its_messages(queues):
     assert queues["batches"]["consumers"][0]["calls"] == 300
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "waiting"),
     {"late": 100, "fan-out": 100, "sampled": 400, "stalled": 100, "calm": 0, "shared": 0, "lossy": 0}.items(),
@@ -185,6 +190,7 @@ def test_estimate_follows_a_burst_until_it_is_processed(service, tenant):
     assert backlog["messages"][1:11] == pytest.approx(range(90, -1, -10), abs=10)
 
 
+@pytest.mark.slow
 def test_broker_metrics_replace_the_estimate(queues):
     backlogs = {name: queue["backlog"] for name, queue in queues.items() if queue["backlog"]["metric"]}
     assert {name: (backlog["metric"], backlog["messages"]) for name, backlog in backlogs.items()} == {
@@ -204,6 +210,7 @@ def test_one_queue_has_a_backlog_for_each_group(service, tenant):
     assert get_queue(service, tenant, RABBIT)["backlog"] == [{"group": "/", "messages": [40] * 30}]
 
 
+@pytest.mark.slow
 def test_one_queue_has_messages_and_wait_times_for_each_step(service, tenant, queues):
     answer = get_queue(service, tenant, "fan-out")
     audit, worker = answer["consumers"]
@@ -214,6 +221,7 @@ def test_one_queue_has_messages_and_wait_times_for_each_step(service, tenant, qu
     assert answer["backlog"][0]["messages"][9::10] == pytest.approx([0, 50, 100], abs=6)
 
 
+@pytest.mark.slow
 def test_other_tenants_see_no_queues(service, tenant):
     assert service.get("/api/v1/queues", RANGE)["queues"] == []
     assert service.response("/api/v1/queues/lagging", RANGE).status_code == 404

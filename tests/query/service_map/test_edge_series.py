@@ -59,6 +59,7 @@ def test_series_equals_the_edge_on_the_map(service, tenant):
             raise AssertionError(edge)
 
 
+@pytest.mark.slow
 def test_each_connection_has_its_own_series(service, tenant):
     call, send = span(kind=CLIENT, start=START), span(kind=PRODUCER, start=START)
     servers = [span(kind=SERVER, parent=caller, start=START) for caller in (call, send)]

@@ -97,6 +97,7 @@ def test_odd_names_are_unknown_services(service, name):
     assert get_problem(service, MAP, {**RANGE, "service": name}, 404)["type"] == "not-found"
 
 
+@pytest.mark.slow
 def test_service_in_an_empty_store_is_unknown(service):
     response = service.response(MAP, {"service": "checkout"}, tenant="nobody")
 

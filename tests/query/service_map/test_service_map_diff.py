@@ -86,6 +86,7 @@ def test_edges_with_few_calls_are_not_compared(service, tenant):
     assert changed_measures(with_few_calls) == {"web": {"rate", "server_ns.p50"}}
 
 
+@pytest.mark.slow
 def test_new_edges_have_their_first_trace_and_gone_edges_their_last(service, tenant):
     old = [span(kind=SERVER, start=START + minute * MINUTE) for minute in (2, 7)]
     new = [span(kind=SERVER, start=LATER + minute * MINUTE) for minute in (8, 3)]

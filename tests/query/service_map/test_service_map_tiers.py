@@ -156,6 +156,7 @@ def test_first_step_at_the_end_of_retention_is_complete(service, tenant):
     assert [sum(column["counts"]) for column in heatmap["columns"]] == [minutes, minutes]
 
 
+@pytest.mark.slow
 def test_step_finer_than_the_stored_rollup_is_rejected(service, tenant):
     parameters = {"from": "now-20d", "to": "now-19d", "step": "30m"}
 

@@ -10,6 +10,8 @@ from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import CLIENT, INTERNAL, SECOND, SERVER, key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 START = (NOW // (60 * MINUTE) - 2) * 60 * MINUTE
 RANGE = {"from": START, "to": START + 10 * MINUTE}
@@ -32,7 +34,6 @@ def assert_percentiles(values, actual, *, error):
     assert (actual["n"], actual["max"]) == (len(values), max(values))
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(25))
 @given(values=durations)
 def test_percentiles_equal_those_of_numpy(service, values):
@@ -56,7 +57,6 @@ def test_percentiles_equal_those_of_numpy(service, values):
     assert (service_row["latency_ns"]["error"], node["latency_ns"]["error"], exact["error"]) == (BOUND, BOUND, 0)
 
 
-@pytest.mark.slow
 def test_each_step_has_a_point(service, tenant):
     spans = [span(kind=SERVER, start=START + minute * MINUTE, duration=SECOND) for minute in (0, 0, 3)]
     service.feed([request({"web": spans})], tenant=tenant)
@@ -69,7 +69,6 @@ def test_each_step_has_a_point(service, tenant):
         assert [point["p50"] for point in series["points"]][:2] == [SECOND, None]
 
 
-@pytest.mark.slow
 def test_range_is_widened_to_whole_steps(service, tenant):
     parameters = {"from": START + 90 * SECOND, "to": START + 150 * SECOND, "step": "1m"}
 
@@ -78,7 +77,6 @@ def test_range_is_widened_to_whole_steps(service, tenant):
     assert response["meta"]["effective"] == {"from": str(START + MINUTE), "to": str(START + 3 * MINUTE)}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("length", ["1s", "1m", "1h", "6h", "1d", "7d", "30d", "365d", "3650d"])
 def test_default_step_makes_at_most_120_points(service, tenant, length):
     service.feed([request({"web": [span(kind=SERVER)]})], tenant=tenant)
@@ -115,7 +113,6 @@ def test_spans_are_grouped_and_filtered(service, tenant):
     assert groups(group_by="route,kind") == by_route
 
 
-@pytest.mark.slow
 def test_groups_are_named_like_in_filters(service, tenant):
     spans = [span(start=START, attributes={"zone": "own"}), span(start=START, error=True), span(start=START)]
     batch = request({"web": spans})
@@ -131,7 +128,6 @@ def test_groups_are_named_like_in_filters(service, tenant):
     assert groups("resource.zone,host.name") == {"sender,h1": 3}
 
 
-@pytest.mark.slow
 def test_response_with_too_many_points_is_rejected(service, tenant):
     service.feed([request({f"service-{number}": [span(start=START)] for number in range(13)})], tenant=tenant)
     week = {"from": "now-7d", "step": "1m", "group_by": "service", "spans": "all"}
@@ -143,7 +139,6 @@ def test_response_with_too_many_points_is_rejected(service, tenant):
     assert len(service.get("/api/v1/latency", {**week, "limit": 9}, tenant=tenant)["series"]) == 9
 
 
-@pytest.mark.slow
 def test_series_beyond_limit_are_reported(service, tenant):
     spans = {f"s{number}": [span(kind=SERVER, start=START)] * (number + 1) for number in range(3)}
     service.feed([request(spans)], tenant=tenant)
@@ -176,7 +171,6 @@ def test_invalid_parameter_is_rejected(service, parameter, value):
     assert (response.status_code, response.json()["parameter"]) == (400, parameter)
 
 
-@pytest.mark.slow
 def test_percentile_is_named_as_in_the_request(service, tenant):
     service.feed([request({"web": [span(kind=SERVER, start=START)]})], tenant=tenant)
     parameters = {**RANGE, "step": "10m", "percentiles": "0,50.0,99.999999999,100"}
@@ -186,7 +180,6 @@ def test_percentile_is_named_as_in_the_request(service, tenant):
     assert [name for name in series["points"][0] if name.startswith("p")] == ["p0", "p50", "p99.999999999", "p100"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("exact", ["false", "true"])
 def test_several_services_can_be_selected(service, tenant, exact):
     service.feed([request({name: [span(start=START)] for name in ("a,b", "a", "c")})], tenant=tenant)
@@ -197,7 +190,6 @@ def test_several_services_can_be_selected(service, tenant, exact):
     assert [line["group"]["service"] for line in series] == ["a,b", "c"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "parameters", [{}, {"exact": "true"}, {"group_by": "operation"}, {"from": START - 601 * MINUTE}]
 )

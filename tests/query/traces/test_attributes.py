@@ -5,6 +5,8 @@ import pytest
 from tests.support.clock import current_time
 from tests.support.spans import key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def old_tenant(service, tenant):
@@ -19,7 +21,6 @@ def old_tenant(service, tenant):
     return tenant
 
 
-@pytest.mark.slow
 def test_attributes_are_sorted_by_frequency(service, old_tenant):
     result = service.get("/api/v1/attributes", {"prefix": "h"}, tenant=old_tenant)
     assert [(item["name"], item["scope"], item["seen"], item["values"]) for item in result["attributes"]] == [
@@ -31,7 +32,6 @@ def test_attributes_are_sorted_by_frequency(service, old_tenant):
     assert service.get("/api/v1/attributes", {"service": "cart"}, tenant=old_tenant)["looked_at"] == 1
 
 
-@pytest.mark.slow
 def test_sample_is_extended_until_it_is_large_enough(service, old_tenant):
     recent = [span(attributes={"new": number}) for number in range(4999)]
     service.feed([request({"web": recent})], tenant=old_tenant)
@@ -43,7 +43,6 @@ def test_sample_is_extended_until_it_is_large_enough(service, old_tenant):
     assert [item["name"] for item in enough["attributes"] if item["scope"] == "span"] == ["new"]
 
 
-@pytest.mark.slow
 def test_sample_size_counts_spans_not_resources(service, tenant):
     start = current_time() - 1800 * 10**9
     batch = request({f"web{number}": [span(start=start, attributes={"a": 1})] for number in range(5000)})
@@ -54,7 +53,6 @@ def test_sample_size_counts_spans_not_resources(service, tenant):
     assert (result["looked_at"], [item["name"] for item in result["attributes"]]) == (5000, ["a", "service.name"])
 
 
-@pytest.mark.slow
 def test_resource_counts_once(service, tenant):
     for _ in range(3):
         service.feed([request({"web": [span()]})], tenant=tenant)
@@ -64,7 +62,6 @@ def test_resource_counts_once(service, tenant):
     assert (attribute["name"], attribute["seen"]) == ("service.name", 1)
 
 
-@pytest.mark.slow
 def test_values_beyond_limit_are_counted(service, old_tenant):
     result = service.get("/api/v1/attributes/n/values", {"limit": 2}, tenant=old_tenant)
     assert (result["values"], result["total"], result["looked_at"], result["meta"]["truncated"]) == (
@@ -75,7 +72,6 @@ def test_values_beyond_limit_are_counted(service, old_tenant):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "values"), [("http.route", ["/0", "/1"]), ("resource.host.name", ["a"]), ("service", ["web", "cart"])]
 )
@@ -84,7 +80,6 @@ def test_fields_and_attributes_have_values(service, old_tenant, key, values):
     assert [item["value"] for item in result["values"]] == values
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "value", "value_type"),
     [
@@ -107,7 +102,6 @@ def test_literal_is_valid_in_a_filter(service, tenant, key, value, value_type):
     assert (suggestion["type"], matching["total"]) == (value_type, 1)
 
 
-@pytest.mark.slow
 def test_truncated_value_has_no_literal(service, tenant):
     service.feed([request({"web": [span(attributes={"a": "ü" * length}) for length in (256, 257)]})], tenant=tenant)
     complete = {"value": "ü" * 256, "type": "string", "literal": f'"{"ü" * 256}"', "seen": 1}

@@ -6,6 +6,8 @@ from spanhouse_query.store_access.long_spans import MAX_LATER_MINUTES
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SECOND, SERVER, key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
 DAY = 24 * HOUR
@@ -37,7 +39,6 @@ def around(instant):
     return {"from": instant - SECOND, "to": instant + SECOND}
 
 
-@pytest.mark.slow
 def test_requests_and_errors_count_at_the_end(get):
     services = get("/api/v1/services", RECENTLY)["services"]
 
@@ -45,14 +46,12 @@ def test_requests_and_errors_count_at_the_end(get):
     assert counts == dict.fromkeys(ROOTS, (1, 1))
 
 
-@pytest.mark.slow
 def test_requests_do_not_count_at_the_start(get):
     services = get("/api/v1/services", {"from": END - 6 * HOUR, "to": END - MINUTE})["services"]
 
     assert sum(row["requests"] for row in services) == 0
 
 
-@pytest.mark.slow
 def test_metrics_of_the_last_minute_have_the_errors(get):
     query = 'sum by (service) (increase(traces_spanmetrics_calls_total{status_code="STATUS_CODE_ERROR"}[1m]))'
 
@@ -61,7 +60,6 @@ def test_metrics_of_the_last_minute_have_the_errors(get):
     assert {row["metric"]["service"]: row["value"][1] for row in series} == dict.fromkeys(ROOTS, "1")
 
 
-@pytest.mark.slow
 def test_map_and_errors_have_the_failures(get):
     edges = get("/api/v1/service-map", RECENTLY)["edges"]
     errors = get("/api/v1/errors", RECENTLY)["groups"]
@@ -70,7 +68,6 @@ def test_map_and_errors_have_the_failures(get):
     assert sorted(error["service"] for error in errors) == sorted(ROOTS)
 
 
-@pytest.mark.slow
 @each_root
 @pytest.mark.parametrize("sort", ["recent", "duration"])
 @pytest.mark.parametrize("at_end", [True, False], ids=["end", "start"])
@@ -85,12 +82,10 @@ def test_search_finds_the_whole_trace(get, name, sort, at_end):
     assert trace["matching_span"] == ROOTS[name].span_id.hex()
 
 
-@pytest.mark.slow
 def test_search_beside_the_start_finds_nothing(get):
     assert get("/api/v1/traces", around(ROOTS["job"].start_time_unix_nano + 5 * SECOND))["traces"] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "condition",
     [{}, {"min_duration": "1h"}, {"min_duration": "1h", "sort": "errors"}, {"q": "trace.errors > 0"}],
@@ -102,7 +97,6 @@ def test_earlier_step_of_a_workflow_is_listed_with_its_root(get, condition):
     assert (trace["root_operation"], trace["root_missing"], trace["errors"]) == ("workflow", False, 1)
 
 
-@pytest.mark.slow
 @each_root
 def test_trace_and_its_analysis_have_the_reported_times(get, name):
     root = ROOTS[name]
@@ -116,7 +110,6 @@ def test_trace_and_its_analysis_have_the_reported_times(get, name):
     assert analysis["duration_ns"] == DURATIONS[name]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("at_end", [True, False], ids=["end", "start"])
 def test_jaeger_and_tempo_find_the_span_with_its_start(get, at_end):
     start = ROOTS["job"].start_time_unix_nano
@@ -130,7 +123,6 @@ def test_jaeger_and_tempo_find_the_span_with_its_start(get, at_end):
     assert tempo["spanSets"][0]["spans"][0]["startTimeUnixNano"] == str(start)
 
 
-@pytest.mark.slow
 def test_view_for_sql_dashboards_has_the_start(get, service):
     sql = """
         SELECT DISTINCT SpanName, toUnixTimestamp64Nano(Timestamp) AS start FROM otel_traces
@@ -155,7 +147,6 @@ def test_search_reads_a_limited_number_of_later_minutes(service, tenant, count):
     assert page["meta"]["truncated"] == (count > MAX_LATER_MINUTES)
 
 
-@pytest.mark.slow
 def test_call_within_a_long_span_is_no_clock_skew(service, tenant):
     client = span(kind=CLIENT, start=END - HOUR, duration=HOUR)
     server = span(kind=SERVER, parent=client, start=END - SECOND)
@@ -166,7 +157,6 @@ def test_call_within_a_long_span_is_no_clock_skew(service, tenant):
     assert analysis["clock_skew"] == analysis["clock_corrections"] == []
 
 
-@pytest.mark.slow
 def test_long_span_that_ends_in_the_future_counts_at_its_arrival(service, tenant):
     service.feed([request({"jobs": [span(start=END - HOUR, duration=DAY)]})], tenant=tenant, received_at=END)
 

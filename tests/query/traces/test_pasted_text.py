@@ -13,6 +13,8 @@ from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
 from tests.support.spans import SECOND, request, span
 
+pytestmark = pytest.mark.slow
+
 START = NOW - 60 * SECOND
 ID, SHORT_ID, SPAN_ID = "7cff3e01d24b4a9f8c15e6a0b93d72f4", "5d21f0c39ab8e647", "1f2e3d4c5b6a7988"
 UNPADDED_IDS = ["9d41c7e2b05a4f6e8a3c17d92e6b0f5", "e2b05a4f6e8a3c17d92e6b0f5a41", "c7d92e6b0f5a41"]
@@ -94,7 +96,6 @@ def find(service, tenant):
     return lambda q: {t["trace_id"] for t in service.get("/api/v1/traces", {"q": q}, tenant=tenant)["traces"]}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", FORMS)
 def test_trace_id_is_found_in_any_form(service, tenant, find, text):
     assert find(text) == {ID}
@@ -108,7 +109,6 @@ def test_all_apis_accept_other_forms(service, tenant, path, text):
     assert service.response(f"{path}/{quote(text, safe='')}", tenant=tenant).status_code == 200
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("trace_id", [ID, SHORT_ID.zfill(32)])
 @pytest.mark.parametrize("convert", [str, lambda digits: str(int(digits, 16))])
 def test_64_bits_find_a_short_id_and_the_end_of_a_long_one(service, tenant, find, trace_id, convert):
@@ -119,13 +119,11 @@ def test_64_bits_find_a_short_id_and_the_end_of_a_long_one(service, tenant, find
     assert service.response(f"/api/v1/traces/{text}", tenant=fresh_tenant()).status_code == 404
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("digits", UNPADDED_IDS)
 def test_trace_id_is_found_without_leading_zeros(find, digits):
     assert find(digits) == find(f'trace_id = "{digits}"') == {digits.zfill(32)}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("length", [14, 31])
 def test_start_of_an_id_is_found(find, length):
     assert find(ID[:length]) == {ID}
@@ -140,7 +138,6 @@ def test_uuid_is_also_found_as_a_value(find):
     assert find(ORDER) == {ORDERED.trace_id.hex()}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("message", MESSAGES)
 def test_message_is_found(find, message):
     assert find(message) == {FAILURES[message].trace_id.hex()}
@@ -158,6 +155,5 @@ def test_text_is_found_with_the_escapes_of_json(find, q):
     assert find(q) == {item.trace_id.hex() for item in PROMPTS}
 
 
-@pytest.mark.slow
 def test_long_text_is_found_with_escapes(find):
     assert find(LETTER) == {item.trace_id.hex() for item in LETTERS}

@@ -6,6 +6,8 @@ from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
 from tests.support.spans import SECOND, request, span
 
+pytestmark = pytest.mark.slow
+
 START = NOW - SECOND
 FIRST, TWIN, OTHER = (bytes.fromhex(text + "00" * 11) for text in ("d9ed5abf01", "d9ed5abf02", "ffffffff03"))
 PATH = "/api/v1/traces"
@@ -20,7 +22,6 @@ def tenant(service):
     return tenant
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("prefix", "trace_id"), [("D9ED5ABF01", FIRST), ("ffffffff", OTHER), ("f" * 8 + "03", OTHER)])
 def test_unique_prefix_of_id_is_enough(service, tenant, prefix, trace_id):
     (sender,) = service.get(f"{PATH}/{prefix}", tenant=tenant)["resourceSpans"]
@@ -42,7 +43,6 @@ def test_ambiguous_prefix_is_rejected_with_candidates(service, tenant):
     )
 
 
-@pytest.mark.slow
 def test_64_bit_id_takes_precedence_over_prefix(service):
     tenant, short = fresh_tenant(), "48485a3953bb6124"
     ids = [bytes(8) + bytes.fromhex(short), bytes.fromhex(short) + b"\1" * 8]
@@ -58,7 +58,6 @@ def test_unknown_prefix_is_not_found(service, tenant):
     assert (response.status_code, response.json()["detail"]) == (404, "there is no trace d9ed5abf03…")
 
 
-@pytest.mark.slow
 def test_trace_names_its_service_before_the_resource_is_stored(service):
     tenant = fresh_tenant()
     service.feed([request({"web": [span("GET", trace_id=FIRST, start=START)]}, version="1")], tenant=tenant)

@@ -19,6 +19,8 @@ from tests.support.clock import NOW
 from tests.support.effort import examples
 from tests.support.spans import request, span
 
+pytestmark = pytest.mark.slow
+
 TRACE = bytes.fromhex("00112233445566778899aabbccddee00")
 
 text = st.text(max_size=12) | st.sampled_from(["", '"\\\n\t\x01/', "\x00", "�", "😀", "nan", "true"])
@@ -153,7 +155,6 @@ def from_json(document):
     return ParseDict(translate(document), TracesData())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", ["json", "protobuf"])
 @settings(max_examples=examples(25), suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
 @given(batch=requests)
@@ -174,7 +175,6 @@ def test_response_equals_sent_spans(service, form, batch):
     assert normalize(batch) == normalize(response_spans)
 
 
-@pytest.mark.slow
 def test_spans_are_sorted_by_start_and_id(service, tenant):
     late = span("late", trace_id=TRACE, span_id=b"\1" * 8, start=NOW + 2)
     twins = [span("twin", trace_id=TRACE, span_id=bytes([number]) * 8, start=NOW + 1) for number in (9, 2, 7)]
@@ -186,7 +186,6 @@ def test_spans_are_sorted_by_start_and_id(service, tenant):
     assert [item["spanId"] for item in scope["spans"]] == ["02" * 8, "07" * 8, "09" * 8, "01" * 8]
 
 
-@pytest.mark.slow
 def test_json_is_the_default(service, tenant):
     service.feed([request({"web": [span(trace_id=TRACE)]})], tenant=tenant)
 
@@ -202,7 +201,6 @@ def test_unknown_media_type_is_rejected(service, tenant):
     assert response.json()["allowed"] == ["application/json", "application/x-protobuf", "application/protobuf"]
 
 
-@pytest.mark.slow
 def test_unknown_trace_is_not_found(service, tenant):
     response = service.response(f"/api/v1/traces/{'ab' * 16}", tenant=tenant)
 
@@ -211,7 +209,6 @@ def test_unknown_trace_is_not_found(service, tenant):
     assert response.json()["detail"] == f"there is no trace {'ab' * 16}"
 
 
-@pytest.mark.slow
 def test_trace_is_not_found_by_other_tenants(service, tenant):
     trace_id = NOW.to_bytes(16, "big")
     service.feed([request({"web": [span(trace_id=trace_id)]})], tenant=tenant)
@@ -229,7 +226,6 @@ def test_invalid_trace_id_is_rejected(service, trace_id):
     assert "32 hexadecimal digits" in response.json()["detail"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", ["json", "protobuf"])
 def test_large_trace_is_read_in_ranges(service, tenant, monkeypatch, form):
     small = RANGES_SQL.replace("{part_bytes:UInt64}", "2000")
@@ -263,7 +259,6 @@ def test_duplicate_of_large_span_leaves_valid_json(service, tenant, monkeypatch)
     assert len(response_spans["resourceSpans"]) == 2
 
 
-@pytest.mark.slow
 def test_header_has_number_of_corrected_spans(service, tenant):
     spans = [span(trace_id=TRACE, start=start) for start in (NOW, NOW - 40 * 86_400 * 10**9, NOW - 10**9)]
     service.feed([request({"web": spans})], tenant=tenant)
@@ -273,7 +268,6 @@ def test_header_has_number_of_corrected_spans(service, tenant):
     assert response.headers["Spanhouse-Corrected-Spans"] == "1"
 
 
-@pytest.mark.slow
 def test_header_has_number_of_truncated_spans(service, tenant):
     spans = [span(trace_id=TRACE, attributes={"text": "x" * length}) for length in (1 << 16, (1 << 16) + 1, 1 << 18)]
     service.feed([request({"web": spans})], tenant=tenant)
@@ -285,7 +279,6 @@ def test_header_has_number_of_truncated_spans(service, tenant):
     assert (summary["truncated_spans"], summary["corrected_spans"]) == (2, 0)
 
 
-@pytest.mark.slow
 def test_negative_zero_keeps_its_sign_in_json(service, tenant):
     service.feed([request({"web": [span(trace_id=TRACE, attributes={"x": -0.0})]})], tenant=tenant)
 

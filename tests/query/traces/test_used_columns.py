@@ -9,6 +9,8 @@ from tests.support.clock import NOW
 from tests.support.native import require_native
 from tests.support.spans import SECOND, key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 START = NOW - 60 * SECOND
 CHANGES = {
     "nothing": lambda _: None,
@@ -39,7 +41,6 @@ def fields(scope):
     return scope.scope.attributes, scope.schema_url, item.status.message, others
 
 
-@pytest.mark.slow
 def test_each_rare_field_of_a_late_span_is_returned(service, tenant):
     roots = {name: span("root", start=START) for name in CHANGES}
     service.feed([request({"web": list(roots.values())})], tenant=tenant)
@@ -69,7 +70,6 @@ def test_span_that_the_index_does_not_count_yet_has_all_fields(service, tenant, 
     assert read_scopes(service, tenant, root.trace_id)["cart"].spans[0].events == child.events
 
 
-@pytest.mark.slow
 def test_search_returns_whole_traces_that_are_far_apart(service, tenant):
     roots = [
         span(f"root {age}", start=START // (10 * SECOND) * 10 * SECOND - age * SECOND - 1) for age in (0, 900, 2000)

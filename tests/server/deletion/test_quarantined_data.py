@@ -72,6 +72,7 @@ def test_marker_leaves_requests_damaged_bytes_and_reasons(tenant, tmp_path):
     assert shared.read_bytes() == foreign
 
 
+@pytest.mark.slow
 def test_trace_service_and_tenant_leave_the_quarantine(tenant, tmp_path):
     traffic = fill(tmp_path, tenant.name)
     metrics = add(tmp_path, "metrics", "3.frame", metrics_segment([traffic.metrics], tenant=tenant.name))

@@ -46,6 +46,7 @@ def test_number_must_stand_alone():
     assert not any(search(encoded_text_pattern("90210"), text) for text in (b"190210", b"%3D902101", b"ab90210"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("length", [200, 201])
 def test_long_text_is_found_in_a_url(shared_store, length):
     text = "".join(chr(0x4E00 + number) for number in range(length))
@@ -87,6 +88,7 @@ def mark_logs():
     return type(requests[0])(resource_logs=resources)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "use_views"), [(MARKER, False), (f'"{MARKER}" and service = "web"', True)], ids=["blocks", "views"]
 )

@@ -72,6 +72,7 @@ def test_lost_part_is_reported_with_its_rows_and_times_at_each_start(engine, cap
         assert f"the part {part.name} of the table logs, with 30 rows from" in caplog.text
 
 
+@pytest.mark.slow
 def test_report_ends_when_an_incomplete_copy_is_completed(original, engine):
     part = active_parts(engine, "access_tokens")[0]
     shutil.rmtree(part)
@@ -185,6 +186,7 @@ def test_damaged_definition_without_a_copy_is_named(engine, way):
         repair_definitions(engine, {})
 
 
+@pytest.mark.slow
 def test_failed_start_names_the_table_in_one_line(engine, capfd):
     definition = engine / "metadata/default/logs.sql"
     definition.write_text(definition.read_text().replace("MergeTree", "MergeTrxe"))
@@ -196,6 +198,7 @@ def test_failed_start_names_the_table_in_one_line(engine, capfd):
     assert capfd.readouterr().err == ""
 
 
+@pytest.mark.slow
 def test_files_of_file_managers_and_empty_versions_are_no_damage(engine):
     part = active_parts(engine, "logs")[0]
     for directory in (part, part.parent / "deduplication_logs", engine / "metadata/default"):
@@ -279,6 +282,7 @@ def test_new_part_with_the_name_of_a_lost_one_does_not_end_its_report(engine, ha
         assert summarize(store) == [("documents", "set_aside", 1, None)]
 
 
+@pytest.mark.slow
 def test_part_of_any_size_is_set_aside(engine):
     with largest_file(active_parts(engine, "logs")[0]).open("r+b") as file:
         file.truncate(2 << 30)

@@ -129,6 +129,7 @@ def test_tag_can_be_an_attribute_of_any_scope(service, tenant, key):
     assert data(service, "traces", tenant, service="web", tag=f"{key}:w") == []
 
 
+@pytest.mark.slow
 def test_missing_trace_is_404(service):
     response = service.response(f"/api/traces/{'ab' * 16}")
 
@@ -174,6 +175,7 @@ def test_finds_traces_in_which_one_span_satisfies_all_conditions(shop, parameter
     assert (len(trace["spans"]), len(trace["processes"])) == (3, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "parameters",
     [

@@ -84,6 +84,7 @@ def test_logs_for_this_span(loki, pipeline, expected):
     assert lines(loki, TAGS + pipeline) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "expected"),
     [

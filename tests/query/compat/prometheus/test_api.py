@@ -109,6 +109,7 @@ def test_many_to_many_matching_is_error(service, tenant):
     assert "many-to-many matching not allowed" in response.json()["error"]
 
 
+@pytest.mark.slow
 def test_timeout_parameter_limits_query(service, tenant):
     feed(service, tenant, {"web": [gauge("g", number(1, at=at(0)), unit="")]})
     parameters = {"query": "sum_over_time(g[1h:1s])", "timeout": "1ms", "start": at(0) / SECOND}

@@ -47,6 +47,7 @@ def test_version_1_lists_names_of_all_scopes(shop):
     assert "http.route" in shop.get("/tempo/api/search/tags", tenant="shop")["tagNames"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tag", "parameters", "values"),
     [
@@ -83,6 +84,7 @@ def test_reads_no_more_of_the_range_than_a_sample_needs(service, tenant):
     assert values_of_rare_attribute == ["1"]
 
 
+@pytest.mark.slow
 def test_version_1_lists_values_of_names_without_scope(shop):
     assert shop.get("/tempo/api/search/tag/service.name/values", tenant="shop") == {"tagValues": ["web", "cart"]}
     assert shop.get("/tempo/api/search/tag/status/values", tenant="shop") == {"tagValues": ["unset", "ok", "error"]}

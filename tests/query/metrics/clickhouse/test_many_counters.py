@@ -85,6 +85,7 @@ def summed_batches(monkeypatch):
     return sizes
 
 
+@pytest.mark.slow
 def test_sums_of_the_engine_equal_sums_of_points(service, tenant, summed_batches, monkeypatch):
     feed(service, tenant, {"web": [counters()]})
     feed(service, f"other-{uuid.uuid4().hex}", {"web": [counters()]})

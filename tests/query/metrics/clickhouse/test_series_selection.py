@@ -138,6 +138,7 @@ def test_replicas_without_instance_id_are_separate_series(service, tenant, resou
     assert query_value(service, tenant, joined, 270) == 320
 
 
+@pytest.mark.slow
 def test_replica_keeps_instance_after_others_end(service, tenant):
     earlier = -3 * 3600
     for pod, seconds in (("a", earlier), ("b", earlier), ("b", 0)):
@@ -225,6 +226,7 @@ def test_target_info_has_resource_attributes(service, tenant):
     assert series["metric"] == {"job": "web", "instance": "i-1", "service_version": "1.2"}
 
 
+@pytest.mark.slow
 def test_target_info_covers_points_that_arrive_late(service, tenant):
     levels = gauge("g", *(number(seconds, at=at(seconds)) for seconds in range(15, 600, 60)), unit="")
     feed(service, tenant, {"web": [levels]}, resource={"k8s.pod.name": "web-1"})

@@ -13,7 +13,7 @@ from tests.query.metrics.rollup import BEGIN, DAY, HOUR, roll_up
 from tests.support.metrics import gauge, number
 from tests.support.spans import SECOND
 
-pytestmark = pytest.mark.usefixtures("real_clock")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
 
 TENANT = "tier-quantiles"
 ERROR = 0.011
@@ -51,7 +51,6 @@ def rollup(service):
     roll_up(service, TENANT)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("rollup")
 @pytest.mark.parametrize("q", [0, 0.05, 0.5, 0.99, 1])
 @pytest.mark.parametrize(("window", "steps"), RANGES)
@@ -75,7 +74,6 @@ def test_quantiles_are_within_stated_error(service, q, window, steps):
             assert error <= (1e-12 if name == "constant" else ERROR * neighbour)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("rollup")
 def test_native_query_states_error(service):
     parameters = {"metric": "level", "from": BEGIN * SECOND, "to": (BEGIN + DAY) * SECOND, "group_by": "of"}

@@ -109,6 +109,7 @@ def test_limit_of_exemplars_counts_only_matching_series(service, tenant, monkeyp
     assert 0 < len(series["exemplars"]) <= 3
 
 
+@pytest.mark.slow
 def test_exemplars_of_spans_are_the_slowest_of_each_minute(service, tenant):
     query = 'traces_spanmetrics_latency_bucket{service="cart"}'
 

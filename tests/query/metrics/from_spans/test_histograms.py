@@ -81,6 +81,7 @@ def test_matchers_select_bounds(service, tenant):
     assert counts == {"0.0335544": sum(duration <= 2**25 for duration in DURATIONS), "+Inf": len(DURATIONS)}
 
 
+@pytest.mark.slow
 def test_sums_and_counts_of_durations(service, tenant):
     total = sum(DURATIONS) / 1e9
     of_server = '{service="cart", span_kind="SPAN_KIND_SERVER"}'
@@ -124,6 +125,7 @@ def test_quantiles_agree_with_the_native_api(service, tenant):
         assert value == pytest.approx(operation["latency_ns"][name] / 1e9, rel=0.014 + 0.011 + 0.02)
 
 
+@pytest.mark.slow
 def test_range_query_returns_a_native_histogram_for_each_minute(service, tenant):
     (series,) = query_range(service, tenant, f'increase({SERVER}{{server="cart"}}[1m])', (1, 3), 60)
 

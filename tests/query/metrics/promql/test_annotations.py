@@ -81,11 +81,13 @@ def test_ambiguous_query_has_info(service, tenant_with_metrics, query):
     assert annotations(service, tenant_with_metrics, query) == ([], INFOS[query])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", WITHOUT_ANNOTATIONS)
 def test_valid_query_has_no_annotations(service, tenant_with_metrics, query):
     assert annotations(service, tenant_with_metrics, query) == ([], [])
 
 
+@pytest.mark.slow
 def test_sort_in_range_query_has_warning(service, tenant_with_metrics):
     range_ = {"query": "sort(depth)", "start": at(0) / SECOND, "end": at(240) / SECOND, "step": 60}
     answer = service.get(f"{API}/query_range", range_, tenant=tenant_with_metrics)
@@ -94,6 +96,7 @@ def test_sort_in_range_query_has_warning(service, tenant_with_metrics):
     ]
 
 
+@pytest.mark.slow
 def test_annotations_are_limited_to_ten_of_each_kind(service, tenant):
     points = [number(second, at=at(second)) for second in (0, 60)]
     feed(service, tenant, {"web": [gauge(f"g{place}", *points, unit="") for place in range(12)]})

@@ -6,8 +6,9 @@ from tests.query.metrics.ingest import feed
 from tests.query.metrics.promql_queries import API, at, query_instant
 from tests.support.metrics import gauge, number
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize(
     ("text", "expression", "replacement", "expected"),
     [
@@ -32,7 +33,6 @@ def test_label_replace_expands_groups(service, tenant, text, expression, replace
     assert series["metric"].get("to") == expected
 
 
-@pytest.mark.slow
 def test_expression_with_exponential_backtracking_is_fast(service, tenant):
     feed(service, tenant, {"web": [gauge("g", number(1, {"from": "a" * 5000}, at=at(0)), unit="")]})
 
@@ -41,7 +41,6 @@ def test_expression_with_exponential_backtracking_is_fast(service, tenant):
     assert query_instant(service, tenant, '{__name__=~".*.*.*.*.*.*.*.*.*.*.*.*b"}', 60) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("query", ['label_replace(vector(1), "to", "x", "from", "(")', 'g{from=~"\\\\u{1F600}"}'])
 def test_invalid_expression_is_rejected(service, tenant, query):
     feed(service, tenant, {"web": [gauge("g", number(1, {"from": "a"}), unit="")]})
@@ -68,7 +67,6 @@ def test_expression_cannot_close_the_group_that_anchors_it(service, tenant, path
     assert "unexpected )" in response.json()["error"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("expression", [r"a\)", "a[)]", "a[])]", "a[^](]", "[[:alpha:])]+", r"\Qa)\E", r"(?i)(A)(\))"])
 def test_parenthesis_as_plain_text_is_accepted(service, tenant, expression):
     feed(service, tenant, {"web": [gauge("g", number(1, {"from": "a)"}, at=at(0)), unit="")]})

@@ -119,6 +119,7 @@ def test_subquery_with_too_many_steps_is_rejected(service, tenant, query):
     assert "steps, more than the limit of 10,000,000" in response.json()["error"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "message"),
     [
@@ -137,6 +138,7 @@ def test_timestamp_out_of_range_is_rejected(service, tenant, query, message):
     assert message in response.json()["error"]
 
 
+@pytest.mark.slow
 def test_at_sign_in_string_is_no_modifier(service):
     answer = service.get(f"{API}/query", {"query": 'label_replace(vector(1), "to", "x @ -1", "", "")'})
 
@@ -192,6 +194,7 @@ def test_expensive_nested_subqueries_are_rejected(service, query):
     assert "exceeds the limit of" in response.json()["error"]
 
 
+@pytest.mark.slow
 def test_nested_means_of_infinite_values_are_evaluated_once(service):
     nested = "avg(" * 100 + "vector(1) / 0" + ")" * 100
 
@@ -200,6 +203,7 @@ def test_nested_means_of_infinite_values_are_evaluated_once(service):
     assert answer["data"]["result"][0]["value"][1] == "+Inf"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "expected"),
     [

@@ -140,6 +140,7 @@ def test_increase_adds_buckets_after_resets(service, tenant):
     assert float(series["histogram"][1]["sum"]) == pytest.approx(23 * stretched)
 
 
+@pytest.mark.slow
 def test_increase_of_delta_histogram_is_sum_of_points(service, tenant):
     points = [point(0, [1, 2]), point(60, [3, 4]), point(120, [5, 6])]
     feed(service, tenant, {"web": [latency_metric(*points, deltas=True)]})

@@ -8,6 +8,8 @@ from tests.query.service import fresh_tenant
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.slow
+
 CART_1, CART_2 = {"job": "shop/cart", "instance": "1"}, {"job": "shop/cart", "instance": "2"}
 MAIL = {"job": "mail"}
 A, B = {"host_name": "a"}, {"host_name": "b"}
@@ -42,7 +44,6 @@ def tenant(service):
     return tenant
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("expression", "expected"),
     [

@@ -8,10 +8,11 @@ from tests.query.metrics.promql_queries import API, at, query_instant, query_ran
 from tests.support.metrics import CUMULATIVE, DELTA, NOT_RECORDED, counter, gauge, number, summary
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.slow
+
 Quantile = SummaryDataPoint.ValueAtQuantile
 
 
-@pytest.mark.slow
 def test_increase_of_delta_sum_is_sum_of_points(service, tenant):
     points = [
         number(increment, at=at(30 * place), started=at(30 * place - 30))
@@ -26,7 +27,6 @@ def test_increase_of_delta_sum_is_sum_of_points(service, tenant):
     assert query_instant(service, tenant, "increase(hits_total[30s])", 200) == []
 
 
-@pytest.mark.slow
 def test_other_functions_use_values_of_delta_points(service, tenant):
     points = [number(increment, at=at(30 * place)) for place, increment in enumerate([5, 7, 0, 3])]
     feed(service, tenant, {"web": [counter("hits", *points, temporality=DELTA)]})
@@ -35,7 +35,6 @@ def test_other_functions_use_values_of_delta_points(service, tenant):
     assert query_value(service, tenant, "max_over_time(hits_total[2m])", 90) == 7
 
 
-@pytest.mark.slow
 def test_falling_counter_was_reset(service, tenant):
     points = [number(count, at=at(30 * place)) for place, count in enumerate([100, 130, 10, 40])]
     feed(service, tenant, {"web": [counter("hits", *points)]})
@@ -45,7 +44,6 @@ def test_falling_counter_was_reset(service, tenant):
     assert query_value(service, tenant, "resets(hits_total[2m])", 90) == 1
 
 
-@pytest.mark.slow
 def test_counter_with_new_start_time_was_reset(service, tenant):
     points = [
         number(100, at=at(0), started=at(-600)),
@@ -60,7 +58,6 @@ def test_counter_with_new_start_time_was_reset(service, tenant):
     assert query_value(service, tenant, "increase(hits_total[2m])", 90) == pytest.approx(260 * (90 + 15 + 15) / 90)
 
 
-@pytest.mark.slow
 def test_unknown_start_time_is_no_reset(service, tenant):
     """A restarted scraper sends the timestamp of its first point as the start time."""
     samples = [(0, 70_000, -600), (30, 70_060, -600), (60, 70_120, 60), (90, 70_180, 60), (120, 70_240, 60)]
@@ -85,7 +82,6 @@ def test_unknown_start_time_is_no_reset(service, tenant):
     assert query_value(service, tenant, 'increase(latency_seconds_bucket{le="1"}[2m])', 120) == pytest.approx(240)
 
 
-@pytest.mark.slow
 def test_start_time_equal_to_previous_point_is_reset(service, tenant):
     samples = [(0, 100, -600), (30, 150, 0), (60, 160, 0)]
     feed(
@@ -98,7 +94,6 @@ def test_start_time_equal_to_previous_point_is_reset(service, tenant):
     assert query_value(service, tenant, "irate(hits_total[2m])", 30) == 5
 
 
-@pytest.mark.slow
 def test_point_without_recorded_value_ends_series(service, tenant):
     points = [number(1, at=at(0)), number(2, at=at(30)), number(None, at=at(60)), number(4, at=at(120))]
     feed(service, tenant, {"web": [gauge("g", *points, unit="")]})
@@ -111,7 +106,6 @@ def test_point_without_recorded_value_ends_series(service, tenant):
     assert query_value(service, tenant, "sum_over_time(g[3m])", 150) == 7
 
 
-@pytest.mark.slow
 def test_lookback_is_five_minutes_by_default(service, tenant):
     feed(service, tenant, {"web": [gauge("g", number(1, at=at(0)), unit="")]})
 
@@ -132,7 +126,6 @@ def histogram_point(seconds, counts, bounds, total=0.0):
     )
 
 
-@pytest.mark.slow
 def test_classic_histogram_has_cumulative_buckets(service, tenant):
     feed(service, tenant, {"web": [histogram_metric(histogram_point(0, [1, 2, 3], [0.005, 5], 7.5))]})
 
@@ -165,7 +158,6 @@ def test_or_matchers_select_buckets(service, tenant):
     assert "matchers on le differ between the sides of `or`" in response.json()["error"]
 
 
-@pytest.mark.slow
 def test_count_values_groups_by_its_own_label(service, tenant):
     points = [number(1, {"i": str(n), "version": str(n)}, at=at(0)) for n in range(2)]
     feed(service, tenant, {"web": [gauge("m", *points, number(2, {"i": "2"}, at=at(0)), unit="")]})
@@ -185,7 +177,6 @@ def test_count_values_groups_by_its_own_label(service, tenant):
     assert count_values('count_values without (i, version) ("version", m)') == {(web,): 3}
 
 
-@pytest.mark.slow
 def test_quantile_uses_current_bounds(service, tenant):
     points = [histogram_point(0, [2, 2, 0], [1.0, 2.0]), histogram_point(600, [0, 4, 0], [10.0, 20.0])]
     feed(service, tenant, {"web": [histogram_metric(*points)]})
@@ -194,7 +185,6 @@ def test_quantile_uses_current_bounds(service, tenant):
     assert query_value(service, tenant, "histogram_quantile(0.5, latency_seconds_bucket)", 660) == 15
 
 
-@pytest.mark.slow
 def test_increase_of_delta_histogram_is_sum_of_buckets(service, tenant):
     points = [
         histogram_point(0, [9, 9], [1.0]),
@@ -209,7 +199,6 @@ def test_increase_of_delta_histogram_is_sum_of_buckets(service, tenant):
     assert query_value(service, tenant, "increase(latency_seconds_sum[2m])", 120) == 8
 
 
-@pytest.mark.slow
 def test_histogram_point_without_recorded_value_ends_all_buckets(service, tenant):
     not_recorded = HistogramDataPoint(time_unix_nano=at(60), flags=NOT_RECORDED)
     feed(service, tenant, {"web": [histogram_metric(histogram_point(0, [1, 2], [1.0]), not_recorded)]})
@@ -219,7 +208,6 @@ def test_histogram_point_without_recorded_value_ends_all_buckets(service, tenant
     assert query_instant(service, tenant, "latency_seconds_count", 61) == []
 
 
-@pytest.mark.slow
 def test_summary_point_without_recorded_value_ends_all_quantiles(service, tenant):
     point = SummaryDataPoint(time_unix_nano=at(0), quantile_values=[Quantile(quantile=0.5), Quantile(quantile=0.9)])
     not_recorded = SummaryDataPoint(time_unix_nano=at(60), flags=NOT_RECORDED)
@@ -229,7 +217,6 @@ def test_summary_point_without_recorded_value_ends_all_quantiles(service, tenant
     assert query_instant(service, tenant, "size_bytes", 61) == []
 
 
-@pytest.mark.slow
 def test_histogram_without_buckets_has_infinite_bucket(service, tenant):
     feed(service, tenant, {"web": [histogram_metric(HistogramDataPoint(time_unix_nano=at(0), count=3, sum=1.5))]})
 
@@ -238,7 +225,6 @@ def test_histogram_without_buckets_has_infinite_bucket(service, tenant):
     }
 
 
-@pytest.mark.slow
 def test_histogram_without_sum_has_no_sum_series(service, tenant):
     one = HistogramDataPoint(time_unix_nano=at(0), count=1, bucket_counts=[1, 0], explicit_bounds=[1.0])
     feed(service, tenant, {"web": [histogram_metric(one)]})
@@ -246,7 +232,6 @@ def test_histogram_without_sum_has_no_sum_series(service, tenant):
     assert query_instant(service, tenant, "latency_seconds_sum", 60) == []
 
 
-@pytest.mark.slow
 def test_summary_has_series_of_quantiles(service, tenant):
     quantiles = [Quantile(quantile=0.5, value=2.0), Quantile(quantile=0.99, value=3.0)]
     point = SummaryDataPoint(time_unix_nano=at(0), count=4, sum=9.0, quantile_values=quantiles)

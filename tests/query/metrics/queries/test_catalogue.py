@@ -141,6 +141,7 @@ def test_attributes_are_filtered_by_series(service, tenant):
     assert names(q="n = 99") == []
 
 
+@pytest.mark.slow
 def test_attribute_values_have_counts(service, tenant):
     feed_series(service, tenant)
 

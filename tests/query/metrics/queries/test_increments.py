@@ -12,6 +12,8 @@ from tests.support.effort import examples
 from tests.support.metrics import DELTA, counter, histogram, number
 from tests.support.spans import SECOND, key_values
 
+pytestmark = pytest.mark.slow
+
 RANGE = {"from": START, "to": START + 6 * MINUTE, "metric": "c"}
 
 
@@ -104,14 +106,12 @@ CUMULATIVE_CASES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("case", CUMULATIVE_CASES)
 def test_increase_of_cumulative_sum(service, tenant, case):
     points, expected = CUMULATIVE_CASES[case]
     assert query_increases(service, tenant, points) == expected
 
 
-@pytest.mark.slow
 def test_increase_of_delta_sum_is_sum_of_points(service, tenant):
     points = [
         point(0.5, 3, started=0),
@@ -123,14 +123,12 @@ def test_increase_of_delta_sum_is_sum_of_points(service, tenant):
     assert query_increases(service, tenant, points, temporality=DELTA) == [7, 0, 2.5, None, None, None]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("pair", [(5, 7), (7, 5)])
 def test_greatest_of_points_with_same_time_counts(service, tenant, pair):
     points = [point(0.5, 3, started=-1), *(point(1.5, value, started=-1) for value in pair), point(2.5, 10, started=-1)]
     assert query_increases(service, tenant, points) == [3, 4, 3, None, None, None]
 
 
-@pytest.mark.slow
 def test_non_monotonic_sum_can_fall_without_reset(service, tenant):
     points = [point(0.5, 3, started=-1), point(1.5, -2, started=-1), point(2.5, 4, started=2)]
     assert query_increases(service, tenant, points, monotonic=False) == [3, -5, 4, None, None, None]
@@ -139,7 +137,6 @@ def test_non_monotonic_sum_can_fall_without_reset(service, tenant):
 half_minutes = st.lists(st.tuples(st.integers(0, 9), st.booleans()), min_size=1, max_size=12)
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(20))
 @given(events=half_minutes, with_start=st.booleans())
 def test_delta_and_cumulative_sums_have_same_increase(service, events, with_start):
@@ -166,7 +163,6 @@ def test_delta_and_cumulative_sums_have_same_increase(service, events, with_star
     assert sum(value or 0 for value in over_time["web",]) == total_increase
 
 
-@pytest.mark.slow
 def test_rate_uses_elapsed_part_of_window(service, tenant):
     now = current_time()
     feed(service, tenant, {"web": [counter("c", number(60, at=now - 10 * SECOND), temporality=DELTA)]})
@@ -177,7 +173,6 @@ def test_rate_uses_elapsed_part_of_window(service, tenant):
     assert numbers(service.get("/api/v1/metrics/query", past, tenant=tenant)) == {(): pytest.approx(60 / 55, rel=1e-4)}
 
 
-@pytest.mark.slow
 def test_aggregations_of_groups(service, tenant):
     points = [
         number(total * factor, {"host": host, "path": path}, at=START + minute * MINUTE, started=START - MINUTE)
@@ -233,7 +228,6 @@ def test_batches_of_series_add_up(service, tenant):
     assert by_host == {(str(host),): 3 * (host + 1) for host in range(40)}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("aggregation", ["increase", "max", "p50", "last"])
 def test_attribute_can_have_the_name_that_promql_reserves(service, tenant, aggregation):
     points = [

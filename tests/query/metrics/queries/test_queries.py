@@ -17,6 +17,7 @@ def points_by_minute(values, **attributes):
     return [number(value, attributes, at=START + minute * MINUTE + SECOND) for minute, value in enumerate(values)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", PATHS)
 def test_ambiguous_name_requires_type_unit_or_monotonic(service, tenant, path):
     feed(
@@ -98,6 +99,7 @@ def tenant_with_metrics(service, shared_tenant):
     return shared_tenant
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parameter", "value"),
     [
@@ -294,6 +296,7 @@ def test_trend_ignores_current_step(service, tenant):
     assert 18 <= trend["n"] <= 19
 
 
+@pytest.mark.slow
 def test_long_horizon_is_rejected(service, tenant):
     feed(service, tenant, {"web": [gauge("m", *points_by_minute([1.0]))]})
     response = service.response("/api/v1/metrics/trend", {"metric": "m", "horizon": "30d"}, tenant=tenant)

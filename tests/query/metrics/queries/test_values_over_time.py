@@ -127,6 +127,7 @@ def test_aggregations_equal_numpy(service, hosts, percentile):
         assert result == pytest.approx(float(value), rel=1e-9, abs=1e-6), (aggregation, function)
 
 
+@pytest.mark.slow
 def test_nan_and_infinity_differ_from_missing_values(service, tenant):
     value_by_host = {"nan": math.nan, "up": math.inf, "down": -math.inf, "zero": 0.0}
     points = [number(value, {"host": host}, at=START + 61 * SECOND) for host, value in value_by_host.items()]

@@ -19,6 +19,8 @@ from tests.support.spans import (
     span,
 )
 
+pytestmark = pytest.mark.slow
+
 START = NOW - 60 * SECOND
 STATUS = "http.response.status_code"
 DAY = 86_400 * SECOND
@@ -160,7 +162,6 @@ def analyse(service):
     return lambda spans: service.get(f"/api/v1/traces/{spans[0][1].trace_id.hex()}/analysis", tenant=tenant)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", WAITS)
 def test_wait_is_not_corrected(analyse, name):
     spans = [item for _, item in WAITS[name]]
@@ -173,7 +174,6 @@ def test_wait_is_not_corrected(analyse, name):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SKEWS)
 def test_wrong_clock_is_corrected(analyse, name):
     spans, offset, count = SKEWS[name]
@@ -186,7 +186,6 @@ def test_wrong_clock_is_corrected(analyse, name):
     assert analysis["duration_ns"] <= SECOND
 
 
-@pytest.mark.slow
 def test_correction_refers_to_the_time_that_was_sent(analyse):
     (correction,) = analyse(FUTURE)["clock_corrections"]
 

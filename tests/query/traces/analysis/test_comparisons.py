@@ -30,6 +30,7 @@ def slow(service, tenant):
     return str(traces[-1][0][0].trace_id.hex())
 
 
+@pytest.mark.slow
 def test_slow_trace_is_compared_with_recent_ones(service, tenant, slow):
     comparison = service.get("/api/v1/traces/compare", {"trace": slow}, tenant=tenant)
 
