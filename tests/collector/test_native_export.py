@@ -12,7 +12,6 @@ from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import write_segment
 from tests.native.trace_tables import assert_same_rows
-from tests.support.effort import combinations
 from tests.support.native import remove_native, require_native
 from tests.support.spans import CLIENT, SECOND, SERVER, frame, request, span
 
@@ -62,7 +61,8 @@ async def export(start):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("last_table", "has_module"), combinations(TABLES, [True, False]))
+@pytest.mark.parametrize("has_module", [True, False], ids=["with the module", "without the module"])
+@pytest.mark.parametrize("last_table", TABLES)
 async def test_interrupted_insert_of_blocks_is_completed(
     start, store, data, tmp_path, monkeypatch, last_table, has_module
 ):
