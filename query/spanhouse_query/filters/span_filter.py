@@ -13,7 +13,7 @@ from spanhouse_query.filters import parse_search
 from spanhouse_query.filters.ast import Node, depends_on_others
 from spanhouse_query.filters.condition import node_condition
 from spanhouse_query.store_access.long_spans import NO_PERIODS, LaterPeriods, find_later_periods
-from spanhouse_query.store_access.reader import SMALL_READ, WITHIN_SHARD, Reader
+from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
 SpanKind = Literal["unspecified", "internal", "server", "client", "producer", "consumer"]
@@ -28,14 +28,12 @@ SPAN_WEIGHT = "round(adjusted_count)::UInt64"
 # Searches read the trace index from the day before their range, and a span may be dated an hour after its arrival.
 _MAX_REACH = 2 * DAY_NS + 2 * HOUR_NS
 # The first row of `shards` has the time 0. The materialized views store all spans on the first shard.
+# Without a condition on the tenant, ClickHouse takes the newest time from the metadata of the parts, and reads no span.
 _MAY_BE_SPLIT = """
 SELECT 1 AS found FROM shards WHERE toUnixTimestamp(since)::Int64 * 1000000000 > {since:Int64}
 UNION ALL
-SELECT 1 AS found FROM spans WHERE tenant = {tenant:String} AND ts >= fromUnixTimestamp64Nano({since:Int64}, 'UTC')
-LIMIT 1
+SELECT 1 AS found FROM (SELECT max(ts) AS newest FROM spans) WHERE toUnixTimestamp64Nano(newest) > {since:Int64}
 """
-# Before LIMIT stops a statement, each of its threads reads a whole block, which by default has 65,409 rows.
-_FIRST_ROW = {**SMALL_READ, "max_block_size": 1024}
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +109,7 @@ async def keep_on_shards(reader: Reader, where: SpanFilter) -> SpanFilter:
     if not reader.store.layout.is_cluster or WITHIN_SHARD in where.sql:
         return where
     since = max(0, where.parameters["from"] - _MAX_REACH)
-    if await reader.raw(_MAY_BE_SPLIT, output="RowBinary", settings=_FIRST_ROW, since=since):
+    if (await reader.pool.rows(_MAY_BE_SPLIT, {"since": since})).rows:
         return where
     return replace(where, sql=f"{WITHIN_SHARD} {where.sql}")
 
