@@ -15,13 +15,14 @@ from pathlib import Path
 
 import pytest
 from hypothesis import settings
-from spanhouse_storage import EmbeddedConfig, ServerConfig, Store, StoreConfig, embedded, migrate, open_store
+from spanhouse_storage import EmbeddedConfig, ServerConfig, Store, StoreConfig, migrate, open_store
 
 from tests.clickhouse_front.process import running_front
 from tests.support.children import kill_children, let_children_receive_signals, mark_children
 from tests.support.clickhouse import ClickHouse
 from tests.support.cluster_stores import ClusterStores
 from tests.support.effort import IS_FUZZING
+from tests.support.engine_settings import disable_compilation
 from tests.support.native import remove_native, require_native
 from tests.support.programs import reduce_path, require_program
 from tests.support.shard_servers import ShardServers
@@ -35,8 +36,7 @@ settings.load_profile("spanhouse")
 _, max_open_files = resource.getrlimit(resource.RLIMIT_NOFILE)
 resource.setrlimit(resource.RLIMIT_NOFILE, (max_open_files, max_open_files))
 
-# Compiling an expression takes up to a second, and the few rows of a test never repay it. Started servers compile.
-embedded._SETTINGS.update(compile_expressions=0, compile_aggregate_expressions=0, compile_sort_description=0)
+disable_compilation()
 # The threads of OpenBLAS spin after they start. This applies to workers and other children.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 

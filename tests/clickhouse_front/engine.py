@@ -11,6 +11,7 @@ from urllib.parse import urlencode
 import chdb
 
 from tests.clickhouse_front.errors import NOTHING_TO_KILL, SESSION_IS_LOCKED, QueryError
+from tests.support.engine_settings import NO_COMPILATION
 from tests.support.polling import MAX_SECONDS
 
 DEFAULT_MEMORY = 1_000_000_000
@@ -29,7 +30,7 @@ class Engine:
     def __init__(self, path: Path, memory: int = DEFAULT_MEMORY, config: Path | None = None) -> None:
         self.spool = path / "spool"
         self.spool.mkdir(parents=True, exist_ok=True)
-        options = {"max_server_memory_usage": memory} | ({"config-file": config} if config else {})
+        options = {"max_server_memory_usage": memory} | ({"config-file": config} if config else NO_COMPILATION)
         self._target = f"{path.resolve() / 'engine'}?{urlencode(options, safe='/')}"
         self._main_connection = chdb.connect(self._target)
         self._lock = threading.Lock()

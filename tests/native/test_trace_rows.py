@@ -13,6 +13,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.collector.fuzz.bodies import PROTOBUF_SEEDS
 from tests.native.trace_tables import assert_both_ways_store_the_same
+from tests.support.effort import IS_RELEASE
 from tests.support.spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SECOND, SERVER, key_values, request, span
 
 pytestmark = pytest.mark.slow
@@ -211,7 +212,7 @@ def test_names_of_queues_and_hosts_are_normalized_alike(compare):
     assert compare(spans)["all_spans"] == len(spans)
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2))])
+@pytest.mark.parametrize("seed", range(3 if IS_RELEASE else 1))
 def test_spans_have_the_same_roles_in_calls(compare, seed):
     generator = random.Random(seed)
     services = {"a": [], "b": []}

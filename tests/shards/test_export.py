@@ -16,6 +16,7 @@ from spanhouse_storage import DataRefused, RequestTooLarge, Store, StoreError, S
 
 from tests.collector.conftest import wait_until
 from tests.collector.traces import write_segment
+from tests.support.effort import IS_RELEASE
 from tests.support.logs import logs_request, record
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.native import remove_native
@@ -166,7 +167,7 @@ async def test_next_process_sends_only_what_is_missing(start, store, data, shard
     assert_stored_once(store, 1)
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(3 if IS_RELEASE else 1))
 async def test_lost_requests_and_responses_restarts_and_a_new_shard(start, store, data, monkeypatch, seed):
     rnd, insert_block, (first, second) = random.Random(seed), Store.insert_block, store.shards.current()
     used = [first]

@@ -7,7 +7,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 # An attempt is often a query. Without a pause, queries would take the CPU time of the process that they wait for.
-_FIRST_PAUSE, _LONGEST_PAUSE = 0.02, 0.2
+_FIRST_PAUSE, _LONGEST_PAUSE, _PAUSE_AFTER_SLOW_ATTEMPT = 0.02, 0.2, 0.8
 # The limit for waits that need one: in threads, during cleanup, and instead of a library's short default.
 # pytest-timeout ends a test much earlier, but not its threads.
 MAX_SECONDS = 900
@@ -16,9 +16,10 @@ MAX_SECONDS = 900
 def eventually(attempt: Callable[[], T | None]) -> T:
     """Repeat `attempt` until its result is true, and return the result."""
     deadline = time.monotonic() + MAX_SECONDS
-    pause = _FIRST_PAUSE
+    pause, start = _FIRST_PAUSE, time.monotonic()
     while not (result := attempt()):
-        assert time.monotonic() < deadline
-        time.sleep(pause)
-        pause = min(_LONGEST_PAUSE, pause * 1.5)
+        end = time.monotonic()
+        assert end < deadline
+        time.sleep(max(pause, min(2 * (end - start), _PAUSE_AFTER_SLOW_ATTEMPT)))
+        pause, start = min(_LONGEST_PAUSE, pause * 1.5), time.monotonic()
     return result

@@ -18,6 +18,7 @@ import httpx2
 from spanhouse_storage import ServerConfig, Store, StoreConfig, migrate, open_store
 from spanhouse_storage.tables import PLACEMENTS, Placement
 
+from tests.support.engine_settings import NO_COMPILATION
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
 
@@ -28,10 +29,15 @@ _REPLICATED = re.compile(r"Replicated(\w*MergeTree)\('[^']*', '[^']*'(, )?")
 _CONFIG = """<clickhouse>
 <listen_host>127.0.0.1</listen_host><tcp_port>{tcp}</tcp_port><http_port>{http}</http_port>
 <max_server_memory_usage>2147483648</max_server_memory_usage>
+<users_config>users.xml</users_config>
 <macros><shard>{name}</shard><replica>127.0.0.1</replica></macros>
 <remote_servers>
 <spanhouse><shard>{replicas}</shard></spanhouse><spanhouse_shard>{all}</spanhouse_shard><first>{first}</first>
 </remote_servers>
+</clickhouse>"""
+_SETTINGS = "".join(f"<{name}>{value}</{name}>" for name, value in NO_COMPILATION.items())
+_USERS = f"""<clickhouse><profiles><default>{_SETTINGS}</default></profiles>
+<users><default><password/><networks><ip>::/0</ip></networks><profile>default</profile></default></users>
 </clickhouse>"""
 _REPLICA = "<replica><host>127.0.0.1</host><port>{}</port></replica>"
 _SHARD = "<shard><name>{:02}</name>{}</shard>"
@@ -91,6 +97,7 @@ class ShardServers:
         ports = {"tcp": self._tcp_ports[number], "http": self._http_ports[number]}
         config = _CONFIG.format(**ports, name=f"{number + 1:02}", **clusters)
         (directory / "config.xml").write_text(config)
+        (directory / "users.xml").write_text(_USERS)
         command = [sys.executable, str(_REPOSITORY / "tests/support/listening_engine.py")]
         process = self._processes[number] = subprocess.Popen(command, cwd=directory, stdin=subprocess.PIPE)
 

@@ -4,6 +4,7 @@ import sys
 import pytest
 
 from tests.support.command import running_server
+from tests.support.effort import examples
 
 pytestmark = pytest.mark.slow
 
@@ -17,7 +18,7 @@ def test_generated_requests_get_documented_responses(tmp_path):
     with running_server("up", tmp_path / "data", "--no-local-agent") as server:
         command = [sys.executable, "-m", "schemathesis.cli", "run", f"{server.url}/openapi.json", "--no-color"]
         command += ["--checks", CHECKS, "--exclude-path-regex", EXCLUDED_PATHS, "--phases", "examples,fuzzing"]
-        command += ["--max-examples", "5", "--generation-deterministic"]
+        command += ["--max-examples", str(examples(12)), "--generation-deterministic"]
         result = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path)
 
     assert result.returncode == 0, result.stdout + result.stderr

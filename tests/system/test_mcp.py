@@ -18,6 +18,7 @@ from mcp.client.streamable_http import streamable_http_client
 from tests.access.server.installation import running_installation
 from tests.query.explain.shop import BASELINE, WINDOW, Shop
 from tests.support.command import running_server
+from tests.support.effort import combinations
 from tests.support.logs import logs_request, record
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.polling import MAX_SECONDS, eventually
@@ -99,9 +100,9 @@ async def connect(installation, transport, mode):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("mode", "version"), [("2026-07-28", "2026-07-28"), ("legacy", "2025-11-25")])
-@pytest.mark.parametrize("transport", ["http", "stdio"])
-async def test_official_client_calls_every_tool(installation, failure, transport, mode, version):
+@pytest.mark.parametrize(("transport", "mode"), combinations(["http", "stdio"], ["2026-07-28", "legacy"]))
+async def test_official_client_calls_every_tool(installation, failure, transport, mode):
+    version = "2025-11-25" if mode == "legacy" else mode
     calls = [
         ("overview", {}, "1 requests, 100% failed"),
         ("get_service", {"service": "payment"}, 'Callers:\n"web" [rpc] 1 calls, 100% failed'),

@@ -19,6 +19,8 @@ from tests.web_page.browsing import CHROMIUM, QUIET, BrowserSession
 from tests.web_page.provider import Provider
 
 PROTOBUF = {"Content-Type": "application/x-protobuf"}
+# Animations and the emulated graphics card would take a third of the browser's time.
+LESS_CPU = ["--force-prefers-reduced-motion", "--disable-gpu", "--in-process-gpu", "--disable-smooth-scrolling"]
 
 
 def exception_event(kind: str, message: str) -> Span.Event:
@@ -63,13 +65,13 @@ def server(tmp_path_factory: pytest.TempPathFactory, built_page: None) -> Iterat
         yield server
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
-    """Start a browser for one module, because no other event loop can run in its thread while Playwright is open."""
+    """Start a browser for these tests only, because no other event loop can run in its thread while it is open."""
     if CHROMIUM is None:
         _skip_or_fail("there is no Chromium on the PATH")
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=QUIET)
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*QUIET, *LESS_CPU])
         yield browser
         browser.close()
 

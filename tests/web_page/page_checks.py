@@ -4,14 +4,17 @@ from playwright.sync_api import Page, expect
 from tests.web_page.browsing import wait_until_loaded
 
 RULES = {"runOnly": ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]}
+COLOUR_RULES = {"runOnly": ["color-contrast", "link-in-text-block"]}
+_RUN_AXE = "async (options) => (await axe.run(options)).violations"
 
 
 def violations(page: Page) -> list[str]:
-    """Return the findings of axe by theme."""
+    """Return the findings of axe by theme. Themes differ only in their colours."""
     findings = []
-    for theme in ("light", "dark"):
-        page.emulate_media(color_scheme="dark" if theme == "dark" else "light")
-        for violation in Axe().run(page, options={**RULES, "resultTypes": ["violations"]}).response["violations"]:
+    page.evaluate(Axe().axe_script)
+    for theme, rules in (("light", RULES), ("dark", COLOUR_RULES)):
+        page.emulate_media(color_scheme=theme)
+        for violation in page.evaluate(_RUN_AXE, {**rules, "resultTypes": ["violations"]}):
             node = violation["nodes"][0]
             findings.append(f"{theme}: {violation['id']}: {node['html'][:200]} {node['failureSummary'][:300]}")
     return findings

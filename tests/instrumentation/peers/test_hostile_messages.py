@@ -19,7 +19,9 @@ from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapProp
 from spanhouse_instrumentation.peers import Channel, Hop, extract, inject, split, wrap
 from spanhouse_instrumentation.peers.hop import with_outgoing_hop
 
-MESSAGES, SECONDS = 100_000, 30
+from tests.support.effort import examples
+
+MESSAGES, SECONDS = examples(100_000), 30
 SPAN = SpanContext(0xABC, 0xDEF, False, TraceFlags(1), TraceState([("ot", "th:8"), ("b", "2")]))
 CONTEXT = with_outgoing_hop(
     Hop(number=1, message_id="message", peer="peer", first_sent_ns=1),

@@ -4,7 +4,7 @@ import pytest
 from spanhouse_monitors.primary.votes import Timing
 
 from tests.monitors.primary.simulation import Simulation
-from tests.support.effort import IS_FUZZING
+from tests.support.effort import IS_FUZZING, examples
 
 
 def disturbed(seed, **options):
@@ -22,7 +22,7 @@ def elected(names="abc", **options):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(400 if IS_FUZZING else 12))
+@pytest.mark.parametrize("seed", range(400 if IS_FUZZING else examples(12)))
 def test_two_members_never_act_at_once_and_epochs_grow(seed):
     simulation = disturbed(seed)
     epochs = [epoch for epoch, _ in simulation.terms]

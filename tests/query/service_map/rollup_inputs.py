@@ -3,6 +3,7 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from tests.query.service_map.reference_map import HOUR
 from tests.support.call_graphs import call_graph, segments
 from tests.support.clock import current_time
+from tests.support.effort import IS_RELEASE
 from tests.support.reference_requests import find_nested_servers
 from tests.support.spans import CLIENT, PRODUCER
 
@@ -40,7 +41,7 @@ def spans_of_days(rnd):
     """Spans of the last hours and days."""
     spans = []
     for age in AGES:
-        for item in call_graph(rnd, minutes=100):
+        for item in call_graph(rnd, traces=6 if IS_RELEASE else 2, minutes=100):
             item[1].start_time_unix_nano -= age
             item[1].end_time_unix_nano -= age
             spans.append(item)
