@@ -4,7 +4,6 @@ import time
 from dataclasses import dataclass
 from importlib.resources import files
 from pathlib import Path
-from unittest.mock import AsyncMock
 from urllib.parse import quote
 
 import anyio
@@ -227,20 +226,19 @@ def test_metrics_are_rolled_up(shop):
         assert [float(result) for _, result in series["values"]] == pytest.approx([value] * 2)
 
 
-def test_engine_adds_up_the_increases_of_many_counters(shop, monkeypatch):
+def test_rates_of_many_counters_come_from_rollups_by_minute(shop, monkeypatch):
     age_arrivals(shop, "default")
     roll_up_metrics(shop.store)
-    for name in ("_MANY_SERIES", "_MIN_GROUP_SIZE", "_MIN_RANGE"):
-        monkeypatch.setattr(evaluation, name, 1)
-    monkeypatch.setattr(evaluation, "read_group_sums", sums := AsyncMock(wraps=evaluation.read_group_sums))
+    monkeypatch.setattr(evaluation, "_MANY_SERIES", 1)
     end = (time.time_ns() - 10 * MINUTE) // HOUR * 3600  # the rollup waits for late points
     parameters = {"query": "sum(rate(sales_total[5m]))", "start": end - 3600, "end": end, "step": 60}
 
     with TestClient(create_app(shop.store, registry=CollectorRegistry())) as client:
-        (series,) = client.get("/prometheus/api/v1/query_range", params=parameters).json()["data"]["result"]
+        answer = client.get("/prometheus/api/v1/query_range", params=parameters).json()
 
+    (series,) = answer["data"]["result"]
     assert [float(result) for _, result in series["values"]] == pytest.approx([2] * 61)
-    sums.assert_awaited()
+    assert any("minute" in info for info in answer["infos"])
 
 
 def test_nothing_has_failed_in_the_background(shop):

@@ -16,7 +16,6 @@ from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_query.metrics.clickhouse.minutes.evaluation import (
     MinuteEvaluation,
-    can_sum_minutes,
     can_use_minutes,
     count_rolled_up_steps,
     has_minutes,
@@ -59,7 +58,7 @@ class _Strategy:
 class Evaluation:
     """An evaluator of PromQL range functions, such as `rate`, for the series that a selector matched.
 
-    kinds: the series, in lists that one database query can read together. rows: number of rows in the result.
+    kinds: the series, in lists that one database query can read together.
     point_matchers: conditions on the labels `le` and `quantile`. is_complete: whether these are all series of their
     metrics.
     """
@@ -67,7 +66,6 @@ class Evaluation:
     reader: Reader
     budget: Budget
     kinds: Sequence[Sequence[Series]]
-    rows: int
     point_matchers: Alternatives
     is_complete: bool
     grouping: Grouping | None
@@ -137,13 +135,8 @@ class Evaluation:
 
     def _minute_strategies(self, query: WindowQuery, slices: Sequence[TierSlice]) -> list[_Strategy]:
         minutes = MinuteEvaluation(self.reader, self._points)
-        counters = sum(len(kind) for kind in self.kinds if has_minutes(kind[0]))
-        rows = query.duration // MINUTE_MS
-        if self.grouping is not None and can_sum_minutes(query, self.grouping, counters, self.rows):
-            strategy = _Strategy(has_minutes, rows, partial(minutes.sum, query, self.grouping))
-        else:
-            # Twice the minutes, because a minute takes as much memory as two samples.
-            strategy = _Strategy(has_minutes, 2 * rows, partial(minutes.evaluate, query))
+        # Twice the minutes, because a minute takes as much memory as two samples.
+        strategy = _Strategy(has_minutes, 2 * (query.duration // MINUTE_MS), partial(minutes.evaluate, query))
         return [strategy, *self._strategies(query, slices)]
 
     def _strategies(self, query: WindowQuery, slices: Sequence[TierSlice]) -> list[_Strategy]:

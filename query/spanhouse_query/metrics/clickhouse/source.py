@@ -71,7 +71,6 @@ class StoredMetrics:
             self._reader,
             self._budget,
             layout.kinds,
-            layout.rows,
             selection.point_matchers,
             selection.is_complete,
             grouping,

@@ -69,24 +69,13 @@ def approx(values):
     return pytest.approx(values, rel=1e-9, nan_ok=True)
 
 
-@pytest.fixture
-def summed_batches(monkeypatch):
-    """Let few counters count as many, and provide the number of series of each statement that adds them up."""
-    sizes = []
-    read_group_sums = evaluation.read_group_sums
-
-    async def record(reader, series, *arguments):
-        sizes.append(len(series))
-        return await read_group_sums(reader, series, *arguments)
-
+@pytest.fixture(autouse=True)
+def few_counters_are_many(monkeypatch):
     monkeypatch.setattr(evaluation, "_MANY_SERIES", 1)
-    monkeypatch.setattr(evaluation, "_MIN_GROUP_SIZE", 1)
-    monkeypatch.setattr(evaluation, "read_group_sums", record)
-    return sizes
 
 
 @pytest.mark.slow
-def test_sums_of_the_engine_equal_sums_of_points(service, tenant, summed_batches, monkeypatch):
+def test_sums_from_rollups_equal_sums_of_points(service, tenant, monkeypatch):
     feed(service, tenant, {"web": [counters()]})
     feed(service, f"other-{uuid.uuid4().hex}", {"web": [counters()]})
     cases = [(f"sum by (host) (rate(hits_total[{window}s]))", step) for window, step in RANGES]
@@ -94,19 +83,15 @@ def test_sums_of_the_engine_equal_sums_of_points(service, tenant, summed_batches
     expected = [query_range(service, tenant, *case)[0] for case in cases]
     in_batches = "sum by (zone) (rate(hits_total[4m]))", 60
     expected_in_batches, _ = query_range(service, tenant, *in_batches)
-    assert not summed_batches
 
     roll_up(service, tenant)
 
     for case, from_points in zip(cases, expected, strict=True):
         assert query_range(service, tenant, *case) == (approx(from_points), True), case
-    assert len(summed_batches) == len(cases)
     monkeypatch.setattr(strategies, "_MAX_SERIES", 7)
     assert query_range(service, tenant, *in_batches)[0] == approx(expected_in_batches)
-    assert sorted(summed_batches[len(cases) :]) == [5, 7]
 
 
-@pytest.mark.usefixtures("summed_batches")
 def test_instants_from_rollups_equal_points_until_a_late_point_arrives(service, tenant):
     def instant(window, at):
         return query(service, tenant, "query", query=f"rate(hits_total[{window}s])", time=BEGIN + at)

@@ -16,7 +16,7 @@ from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers
 from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS, extrapolation_factor
 from spanhouse_query.metrics.series.source import WindowQuery
 
-MAX_GAP = 1.0999
+_MAX_GAP = 1.0999
 """Slightly less than the 1.1 intervals from which on Prometheus does not extrapolate to the end of the window."""
 # Minutes of all rows in a block, whose intermediate results fit into the processor's cache.
 _BLOCK_CELLS = 100_000
@@ -148,7 +148,7 @@ def _write_increases(
     # counter would begin below zero. Without a gap, at most 1.1 times the increase is added at the start.
     is_special = first_value < np.multiply(increase, 1.1, out=result)
     gap = np.multiply(np.maximum(before, after), count - 1, dtype=np.float32)
-    is_special |= gap >= np.multiply(sampled, MAX_GAP, dtype=np.float32)
+    is_special |= gap >= np.multiply(sampled, _MAX_GAP, dtype=np.float32)
     is_special &= present
     np.multiply(increase, length, out=result)
     result /= sampled

@@ -20,7 +20,7 @@ from spanhouse_query.metrics.series.arrays import Bools, Floats, Integers
 from spanhouse_query.metrics.series.source import Series, WindowQuery
 from spanhouse_query.store_access.reader import Reader
 
-HOUR_COLUMNS = (
+_HOUR_COLUMNS = (
     SERIES,
     Column("version", "toUnixTimestamp64Milli(version)", "<i8"),
     Column("until_seconds", "toUnixTimestamp(until)", "<u4"),
@@ -29,7 +29,7 @@ HOUR_COLUMNS = (
     Column("first_start_ts", "toUnixTimestamp64Milli(first_started)", "<i8"),
     Column("last_ts", "toUnixTimestamp64Milli(last_ts)", "<i8"),
 )
-MINUTE_COLUMNS = (
+_MINUTE_COLUMNS = (
     Column("counts", "samples", "<u2"),
     Column("first_at", "first_at", "<u2"),
     Column("last_at", "last_at", "<u2"),
@@ -37,17 +37,15 @@ MINUTE_COLUMNS = (
     Column("last_value", "last", "<f8"),
 )
 """Arrays with an element for each minute."""
-RESET_KEYS = f"arrayMap((before, after) -> toInt64(before * {MINUTES_PER_HOUR} + after), lost_in, restarted_in)"
-"""The minutes before and after each reset, as one number."""
-IN_HOURS = (
-    "tenant = {tenant:String} AND metric IN {metrics:Array(String)}"
-    " AND until > toDateTime({after:UInt32}, 'UTC') AND until <= toDateTime({until:UInt32}, 'UTC')"
-)
 # Blocks of 3 MB need few copies, and the engine reuses their memory. Blocks of 512 rows take a fifth more time.
-SETTINGS = {"max_block_size": 2048, "preferred_block_size_bytes": 0, "max_threads": 1}
+_SETTINGS = {"max_block_size": 2048, "preferred_block_size_bytes": 0, "max_threads": 1}
 
-# Resets are a map, because only maps may differ in length.
-_HOURS = f"SELECT %s, mapFromArrays({RESET_KEYS}, lost) AS resets FROM metric_numbers_1m WHERE {IN_HOURS}"
+# Resets are a map, because only maps may differ in length. Its keys have the minutes before and after each reset.
+_RESET_KEYS = f"arrayMap((before, after) -> toInt64(before * {MINUTES_PER_HOUR} + after), lost_in, restarted_in)"
+_HOURS = f"""
+SELECT %s, mapFromArrays({_RESET_KEYS}, lost) AS resets FROM metric_numbers_1m
+WHERE tenant = {{tenant:String}} AND metric IN {{metrics:Array(String)}}
+    AND until > toDateTime({{after:UInt32}}, 'UTC') AND until <= toDateTime({{until:UInt32}}, 'UTC')"""
 # The cost of a reset grows with the number of windows that contain it.
 _MAX_RESETS = 100
 
@@ -70,11 +68,6 @@ class Hours:
     @property
     def count(self) -> int:
         return (self.until - self.after) // HOUR_MS
-
-    def parameters(self, series: Sequence[Series]) -> dict[str, Any]:
-        """Return the parameters of the condition `IN_HOURS`."""
-        metrics = sorted({s.metric.name for s in series})
-        return {"metrics": metrics, "after": self.after // 1000, "until": self.until // 1000}
 
     def numbers(self, until_seconds: NDArray[np.uint32]) -> Integers:
         """Return the numbers, from 0, of the hours that end at these times."""
@@ -119,18 +112,19 @@ async def read_minutes(reader: Reader, series: Sequence[Series], hours: Hours, *
 
     is_complete: whether `series` contains all series of their metrics, so that the query does not need their IDs.
     """
-    minutes = [f"{hours.part.sql(column.sql)} AS _{column.name}" for column in MINUTE_COLUMNS]
-    sql = _HOURS % ", ".join([column.selected for column in HOUR_COLUMNS] + minutes)
-    parameters = hours.parameters(series)
+    minutes = [f"{hours.part.sql(column.sql)} AS _{column.name}" for column in _MINUTE_COLUMNS]
+    sql = _HOURS % ", ".join([column.selected for column in _HOUR_COLUMNS] + minutes)
+    metrics = sorted({s.metric.name for s in series})
+    parameters: dict[str, Any] = {"metrics": metrics, "after": hours.after // 1000, "until": hours.until // 1000}
     if not is_complete:
         sql += " AND series IN {ids:Array(UInt64)}"
         parameters["ids"] = [s.ids[0] for s in series]
-    answer = await reader.raw(sql, output="Native", settings=SETTINGS, **parameters)
+    answer = await reader.raw(sql, output="Native", settings=_SETTINGS, **parameters)
     blocks = ({name.removeprefix("_"): array for name, array in block.items()} for block in blocks_of(answer, Names()))
-    return await to_thread.run_sync(RollupBuilder(RowIndex([s.ids for s in series]), hours).build, blocks)
+    return await to_thread.run_sync(_RollupBuilder(RowIndex([s.ids for s in series]), hours).build, blocks)
 
 
-class RollupBuilder:
+class _RollupBuilder:
     """A builder of per-minute matrices from database rows, each of which holds one hour of a series."""
 
     def __init__(self, index: RowIndex, hours: Hours) -> None:
@@ -140,13 +134,13 @@ class RollupBuilder:
         self._versions = np.full(shape, -1, np.int64)
         self._sources = np.full(shape, -1, np.int64)  # number of the database row that each hour is copied from
         self._times = {name: np.zeros(shape, np.int64) for name in ("first_ts", "last_ts", "first_start_ts")}
-        self._minutes = {column.name: np.zeros((*shape, hours.part.width), column.dtype) for column in MINUTE_COLUMNS}
+        self._minutes = {column.name: np.zeros((*shape, hours.part.width), column.dtype) for column in _MINUTE_COLUMNS}
         self._is_sufficient = np.ones(index.rows, np.bool_)
 
     def build(self, blocks: Iterable[Columns]) -> MinuteRollup:
         """Build the matrices. Rows of series that are not in the index are ignored.
 
-        blocks: have HOUR_COLUMNS, MINUTE_COLUMNS, and the map `resets` from RESET_KEYS to the lost values.
+        blocks: have _HOUR_COLUMNS, _MINUTE_COLUMNS, and the map `resets` from _RESET_KEYS to the lost values.
         """
         copied = []
         first = 0
