@@ -36,6 +36,13 @@ pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 
 @pytest.fixture
+def store(open_shared_store):
+    """Return an empty store, because each new rollup would compute the minutes of earlier tests again."""
+    with open_shared_store() as store:
+        yield store
+
+
+@pytest.fixture
 def insert(store, tmp_path):
     """Return a function that inserts serialized requests of a tenant."""
 

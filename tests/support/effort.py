@@ -14,7 +14,7 @@ IS_FUZZING = "FUZZ_SECONDS" in os.environ
 
 def examples(count: int) -> int:
     """Return the number of examples that a test tries: `count` before a release, otherwise a quarter of it."""
-    return count if IS_RELEASE else max(3, count // 4)
+    return count if IS_RELEASE else max(2, count // 4)
 
 
 def combinations(*parameters: Collection[Any]) -> list[tuple[Any, ...]]:

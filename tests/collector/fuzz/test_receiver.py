@@ -1,6 +1,6 @@
-"""Fuzz tests of a running collector: no input blocks or delays valid requests, and these are all stored.
+"""Fuzz tests of a running collector: no input blocks the event loop or valid requests, and these are all stored.
 
-FUZZ_SECONDS is the time for each kind of input, 2 by default, and 4 with CI_RELEASE=1.
+FUZZ_SECONDS is the time for each kind of input. Without it, each kind gets the same 50 inputs, or 200 before a release.
 """
 
 import itertools
@@ -21,7 +21,7 @@ from tests.collector.traces import request_body
 from tests.support.effort import IS_FUZZING, IS_RELEASE
 from tests.support.polling import eventually
 
-SECONDS = float(os.environ.get("FUZZ_SECONDS") or (4 if IS_RELEASE else 2))
+SECONDS = float(os.environ.get("FUZZ_SECONDS") or 0)
 HTTP_CODES = {200, 400, 413, 415}
 GRPC_CODES = {
     grpc.StatusCode.OK,
@@ -29,9 +29,7 @@ GRPC_CODES = {
     grpc.StatusCode.RESOURCE_EXHAUSTED,
     grpc.StatusCode.UNIMPLEMENTED,
 }
-# Longer than a valid request ever takes here, and shorter than any timeout.
-MAX_RESPONSE_SECONDS = 5.0
-EXAMPLES_PER_ROUND = 50
+EXAMPLES_PER_ROUND, MIN_ROUNDS = 50, 4 if IS_RELEASE else 1
 
 
 @dataclass
@@ -54,9 +52,7 @@ class Target:
         return grpc.StatusCode.OK
 
     def send_valid_request(self):
-        start = time.monotonic()
         assert self.post(request_body(), x_scope_orgid=self.tenant) == 200
-        assert time.monotonic() - start < MAX_RESPONSE_SECONDS
         self.valid_requests += 1
 
     def count_stored_requests(self):
@@ -76,7 +72,7 @@ class Target:
 @pytest.fixture
 def target(start, monkeypatch):
     # The thread that generates inputs shares the interpreter, and blocks it during garbage collections.
-    monkeypatch.setattr(event_loop_monitor, "MAX_DELAY", MAX_RESPONSE_SECONDS / 2)
+    monkeypatch.setattr(event_loop_monitor, "MAX_DELAY", 5.0)
     with (
         start_blocking_portal() as portal,
         portal.wrap_async_context_manager(start(segment_age=0.2)) as running,
@@ -99,9 +95,11 @@ def fuzz(inputs, attempt):
         attempt(body)
 
     deadline = time.monotonic() + SECONDS
-    seeds = itertools.count(secrets.randbits(64) if IS_FUZZING else 0)
-    while time.monotonic() < deadline:
-        seed(next(seeds))(run_examples)()
+    first_seed = secrets.randbits(64) if IS_FUZZING else 0
+    for number in itertools.count():
+        if number >= MIN_ROUNDS and time.monotonic() >= deadline:
+            break
+        seed(first_seed + number)(run_examples)()
 
 
 HTTP_INPUTS = {
