@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import replace
 from functools import partial
 from typing import Annotated, Any, Literal
 
@@ -33,7 +32,6 @@ from spanhouse_query.services.minutes import ServiceMinutes, read_service_minute
 from spanhouse_query.services.percentiles import (
     SKETCH_ERROR,
     SKETCH_FUNCTIONS,
-    estimate_percentiles,
     exact_percentiles_sql,
     percentile_name,
     sketch_percentiles_sql,
@@ -136,12 +134,6 @@ class LatencyParameters(SpanParameters):
         has_dimensions = self.q is None and self.exact == "false" and self.group_by.keys() <= _ROLLUP_DIMENSIONS.keys()
         return has_dimensions and not self.sum and (self.step is None or self.step % MINUTE_NS == 0)
 
-    @property
-    def is_one_short_series(self) -> bool:
-        """Whether the response has so few points that their histograms can be evaluated in this process."""
-        steps = DEFAULT_POINTS if self.step is None else (self.range.end - self.range.start) // max(1, self.step)
-        return not self.group_by and steps <= 2 * DEFAULT_POINTS
-
 
 class Point(BaseModel):
     """Latency of one step. It also has a field for each percentile, such as p50 or p99.9, which is null if n is 0.
@@ -175,27 +167,6 @@ class LatencyAnswer(BaseModel):
     meta: Meta
 
 
-def histograms_sql(parameters: LatencyParameters, red: str) -> str:
-    """Build the SQL query that merges the histograms of the rollups, with a row for each series and time step.
-
-    red: subquery that selects rows of the rollup tables.
-    """
-    return f"""
-        SELECT
-            {_array([f"{name}::String" for name in parameters.group_by])} AS keys,
-            {ROLLUP_STEP} AS step,
-            sum(r.spans) AS n,
-            sum(r.requests) AS requests,
-            sum(r.errors) AS errors,
-            least(min(duration_min), {MAX_DURATION})::UInt64 AS smallest,
-            least(max(duration_max), {MAX_DURATION})::UInt64 AS largest,
-            sumMap(buckets) AS histogram
-        FROM ({red}
-        ) AS r
-        WHERE {parameters.rollup_condition}
-        GROUP BY keys, step"""
-
-
 def sketch_sql(parameters: LatencyParameters, quantiles: Sequence[float], red: str) -> str:
     """Build the SQL query that estimates latency percentiles from the rollups, with a row for each series.
 
@@ -210,7 +181,20 @@ def sketch_sql(parameters: LatencyParameters, quantiles: Sequence[float], red: s
     WITH {SKETCH_FUNCTIONS}
     SELECT keys, step, n, requests, errors, largest, {percentiles} AS percentiles
     FROM
-    ({histograms_sql(parameters, red)}
+    (
+        SELECT
+            {_array([f"{name}::String" for name in parameters.group_by])} AS keys,
+            {ROLLUP_STEP} AS step,
+            sum(r.spans) AS n,
+            sum(r.requests) AS requests,
+            sum(r.errors) AS errors,
+            least(min(duration_min), {MAX_DURATION})::UInt64 AS smallest,
+            least(max(duration_max), {MAX_DURATION})::UInt64 AS largest,
+            sumMap(buckets) AS histogram
+        FROM ({red}
+        ) AS r
+        WHERE {parameters.rollup_condition}
+        GROUP BY keys, step
     )"""
     return _group_by_series(inner)
 
@@ -280,8 +264,6 @@ async def _read_rollups(context: RequestContext, parameters: LatencyParameters) 
         if step % HOUR_NS and (minutes := await read_service_minutes(context, effective)):
             rows = await to_thread.run_sync(_add_up_series, minutes, parameters, effective, step)
             return SpanSeries(rows, effective, step, ["minute"])
-    if parameters.is_one_short_series:
-        return await _read_single_series(context, parameters)
     sql = partial(sketch_sql, parameters, _quantiles(parameters))
     return await read_rollups(context, parameters, parameters.step, sql, series=parameters.limit + 1)
 
@@ -309,28 +291,12 @@ def _add_up_series(
     points = defaultdict(list)
     for number, *point in zip(*(column.tolist() for column in columns), strict=True):
         points[number].append(point)
-    rows = [
-        _series_row([minutes.names[number]] if parameters.group_by else [], values) for number, values in points.items()
-    ]
+    rows: list[dict[str, Any]] = []
+    for number, values in points.items():
+        spans, requests = (sum(point[column] for point in values) for column in (1, 2))
+        keys = [minutes.names[number]] if parameters.group_by else []
+        rows.append({"keys": keys, "steps": values, "spans": spans, "requests": requests})
     return sorted(rows, key=lambda row: (-row["requests"], row["keys"]))[: parameters.limit + 1]
-
-
-def _series_row(keys: list[str], steps: Sequence[Sequence[Any]]) -> dict[str, Any]:
-    spans, requests = (sum(step[column] for step in steps) for column in (1, 2))
-    return {"keys": keys, "steps": steps, "spans": spans, "requests": requests}
-
-
-async def _read_single_series(context: RequestContext, parameters: LatencyParameters) -> SpanSeries:
-    """Return the rows of `sketch_sql` for one series. Planning that query takes longer than computing them here."""
-    result = await read_rollups(context, parameters, parameters.step, partial(histograms_sql, parameters))
-    if not (rows := result.rows):
-        return result
-    percentiles = await to_thread.run_sync(estimate_percentiles, rows, _quantiles(parameters))
-    steps = [
-        (row["step"], row["n"], row["requests"], row["errors"], row["largest"], values)
-        for row, values in zip(rows, percentiles, strict=True)
-    ]
-    return replace(result, rows=[_series_row([], steps)])
 
 
 async def _read_spans(context: RequestContext, parameters: LatencyParameters) -> SpanSeries:

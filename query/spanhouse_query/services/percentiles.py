@@ -11,8 +11,7 @@ relative error is at most 1.083 %, also after interpolation.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 import numpy as np
 from numpy.typing import NDArray
@@ -70,20 +69,6 @@ def exact_percentiles_sql(
     arguments = ", ".join(argument for argument in (value, weight, condition) if argument)
     suffix = "If" if condition else ""
     return f"arrayMap(v -> if(isFinite(v), round(v), 0)::UInt64, {function}{suffix}({levels})({arguments}))"
-
-
-def estimate_percentiles(rows: Sequence[Mapping[str, Any]], quantiles: Sequence[float]) -> list[list[int]]:
-    """Return the percentiles of each row of a query with the columns n, smallest, largest and histogram."""
-    histograms = [row["histogram"] for row in rows]
-    sketches = Sketches(
-        np.array([row["n"] for row in rows], np.int64),
-        np.array([row["smallest"] for row in rows], np.uint64),
-        np.array([row["largest"] for row in rows], np.uint64),
-        np.repeat(np.arange(len(rows)), [len(histogram) for histogram in histograms]),
-        np.array([bucket for histogram in histograms for bucket in histogram], np.int16),
-        np.array([weight for histogram in histograms for weight in histogram.values()], np.float64),
-    )
-    return [[round(value) for value in values] for values in sketches.quantiles(quantiles).tolist()]
 
 
 # Functions for a WITH clause. h is a merged histogram: Map(Int16, Float64) with ascending keys, as sumMap returns it.
