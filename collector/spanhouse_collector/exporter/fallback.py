@@ -6,16 +6,16 @@ their inserts have other deduplication tokens. The items are the first block, so
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import Any
 
-from spanhouse_storage import SchemaError, Store
+from spanhouse_storage import Store
 from spanhouse_storage.engine import LOAD_SETTINGS
 from spanhouse_storage.frame import Frame, encode_frame
 from spanhouse_storage.sql import settings_clause
+from spanhouse_storage.views.definitions import VIEW_QUERY, with_source
 
 from spanhouse_collector.signals import LOGS, TRACES, OtlpSignal
 from spanhouse_collector.signals.spans import has_valid_ids
@@ -36,8 +36,6 @@ _SUMMARY_VIEWS = {
         "log_arrivals_mv": "log_arrivals(tenant, minute, arrived, records)",
     },
 }
-_VIEW_QUERY = "SELECT as_select FROM system.tables WHERE database = {database:String} AND name = {view:String}"
-_VIEW_SOURCE = re.compile(r"\bFROM (?:`(?:[^`\\]|\\.)*`|\w+)\.(?:spans|logs_in)\b")
 _SEGMENT_ITEMS = (
     "FROM (SELECT * FROM {items:Identifier} WHERE arrived = fromUnixTimestamp64Nano({arrived:Int64}, 'UTC'))"
 )
@@ -91,11 +89,8 @@ def _parameters(signal: OtlpSignal, frames: Sequence[Frame]) -> dict[str, str | 
 
 def _summary_inserts(signal: OtlpSignal, store: Store) -> Iterator[str]:
     for view, table in _SUMMARY_VIEWS[signal].items():
-        (row,) = store.rows(_VIEW_QUERY, {"database": store.layout.shard_database, "view": view})
-        sql, sources = _VIEW_SOURCE.subn(_SEGMENT_ITEMS, row["as_select"])
-        if not sources:  # the query would count all stored items again
-            raise SchemaError(f"the view {view} does not read the converted {signal.item_name}")
-        yield f"INSERT INTO {table} {sql}"
+        (row,) = store.rows(VIEW_QUERY, {"database": store.layout.shard_database, "view": view})
+        yield f"INSERT INTO {table} {with_source(row['as_select'], _SEGMENT_ITEMS)}"
     if signal is TRACES:
         yield _SPAN_ARRIVALS
 

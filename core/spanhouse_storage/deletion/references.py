@@ -6,13 +6,12 @@ so it can be repeated after an interruption.
 
 from __future__ import annotations
 
-import re
 import uuid
 
 from spanhouse_storage.deletion.mutations import OF_TENANT, Mutations
-from spanhouse_storage.errors import SchemaError
 from spanhouse_storage.span_columns import START_NS
 from spanhouse_storage.tables import DELETIONS, Deletion
+from spanhouse_storage.views.definitions import VIEW_QUERY, with_source
 
 REFERENCES = "deletion_references"
 _SPANS, _LOGS = DELETIONS[Deletion.SPANS], DELETIONS[Deletion.LOGS]
@@ -21,9 +20,7 @@ _LOG_KEYS = "arrayConcat(mapKeys(attributes), mapKeys(scope_attributes))"
 _INNER_KEYS = "arrayFlatten(arrayMap(m -> mapKeys(m), arrayConcat(events.attributes, links.attributes)))"
 _SPAN_KEYS = f"arrayConcat({_LOG_KEYS}, {_INNER_KEYS})"
 _KEYS = {**dict.fromkeys(_SPANS, _SPAN_KEYS), **dict.fromkeys(_LOGS, _LOG_KEYS)}
-_INDEX_VIEW = "SELECT as_select FROM system.tables WHERE database = {database:String} AND name = 'trace_index_mv'"
 _INDEX_COLUMNS = "tenant, day, trace_id, first, last, ended, spans, errors, corrected, truncated, root, services"
-_VIEW_SOURCE = re.compile(r"\bFROM (?:`(?:[^`\\]|\\.)*`|\w+)\.spans\b")
 _ARRIVAL = "sipHash64(minute, arrived, stored, spans, call_spans)"
 _ARRIVALS = f"""
 SELECT max(part) AS partition, max(arrival) AS key_hash, sum(present) AS remaining, sum(present_calls) AS calls
@@ -93,11 +90,8 @@ async def _find_unused_keys(mutations: Mutations, hashes: set[int]) -> set[int]:
 
 
 async def _index_traces(mutations: Mutations, spans: str) -> None:
-    (view,) = await mutations.select(_INDEX_VIEW, database=mutations.pool.layout.shard_database)
-    sql, sources = _VIEW_SOURCE.subn(spans, view["as_select"])
-    if not sources:  # the query would count all stored spans again
-        raise SchemaError("the view trace_index_mv does not read the table spans")
-    await _insert(mutations, "trace_index", f"({_INDEX_COLUMNS}) {sql}")
+    (view,) = await mutations.select(VIEW_QUERY, database=mutations.pool.layout.shard_database, view="trace_index_mv")
+    await _insert(mutations, "trace_index", f"({_INDEX_COLUMNS}) {with_source(view['as_select'], spans)}")
 
 
 async def _remove_exemplars(mutations: Mutations, in_days: str, traces: str) -> None:

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Sequence
 from spanhouse_storage.errors import SchemaError
 
 VIEW_QUERY = "SELECT as_select FROM system.tables WHERE database = {database:String} AND name = {view:String}"
-_SOURCE = re.compile(r"\bFROM (?:`(?:[^`\\]|\\.)*`|\w+)\.(?:spans|logs)_in\b")
+_SOURCE = re.compile(r"\bFROM (?:`(?:[^`\\]|\\.)*`|\w+)\.(?:spans|logs_in)\b")
 CHANGED_VIEW = re.compile(r"^ALTER TABLE (\w+) MODIFY QUERY", re.MULTILINE)
 _CREATED_VIEW = re.compile(r"^CREATE MATERIALIZED VIEW IF NOT EXISTS (\w+) TO \w+ AS\b", re.MULTILINE)
 _CREATED_OR_DROPPED = re.compile(
@@ -22,14 +22,8 @@ def view_names(scripts: Iterable[str]) -> set[str]:
     return {name for name in exists if exists[name]}
 
 
-def is_obsolete(statement: str, views: Collection[str]) -> bool:
-    """Return whether a statement creates or changes a view that a later one drops. views: those that remain."""
-    view = _CREATED_VIEW.search(statement) or CHANGED_VIEW.search(statement)
-    return view is not None and view[1] not in views
-
-
 def with_source(query: str, source: str) -> str:
-    """Return a result of VIEW_QUERY with another FROM clause instead of `spans_in` or `logs_in`. Raises SchemaError."""
+    """Return a result of VIEW_QUERY with another FROM clause instead of `spans` or `logs_in`. Raises SchemaError."""
     sql, count = _SOURCE.subn(lambda _: source, query)
     if not count:  # the query would read other rows, or all stored ones
         raise SchemaError("a materialized view does not read the converted spans or log records")

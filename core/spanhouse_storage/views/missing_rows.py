@@ -20,6 +20,7 @@ from spanhouse_storage.retention import TABLE_TTL
 from spanhouse_storage.sql import settings_clause
 from spanhouse_storage.store import Store
 from spanhouse_storage.ttl_rules import TtlRules
+from spanhouse_storage.views.definitions import with_source
 
 RED_TIERS = {"red_1h": "hour", "red_1d": "day"}
 CALL_VIEWS = ("callers_mv", "callees_mv", "call_links_mv")
@@ -38,7 +39,6 @@ _SETTINGS: Settings = {
 _TABLE = f"SELECT as_select, {TABLE_TTL} AS ttl FROM system.tables WHERE database = currentDatabase() AND name = "
 _COLUMNS = "SELECT name, type FROM system.columns WHERE database = currentDatabase() AND table = {table:String}"
 _FUNCTION = re.compile(r"SimpleAggregateFunction\((\w+),")
-_SPANS = re.compile(r"\bFROM (?:`(?:[^`\\]|\\.)*`|\w+)\.spans\b")
 _HALF = "cityHash64(tenant::String, side::String, minute, key, ts, trace_id, service::String, duration)"
 # Of rows with `sign` 1 from the view, and -1 from the target.
 _DIFFERENCES = {
@@ -101,7 +101,7 @@ class MissingRows:
             in_window = _between("minute", start, end)
             for query, names in zip(queries, columns, strict=True):
                 missing = f"""
-                    FROM ({_SPANS.sub(spans, query)})
+                    FROM ({with_source(query, spans)})
                     WHERE {in_window} AND {_HALF} NOT IN (SELECT {_HALF} FROM call_halves WHERE {in_window})"""
                 rows = f"SELECT {names}, sum({_HALF}) OVER (PARTITION BY tenant, minute) AS gap {missing}"
                 gaps = f"SELECT sum({_HALF}) {missing} GROUP BY tenant, minute"
