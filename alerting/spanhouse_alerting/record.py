@@ -30,6 +30,23 @@ class Record(ABC):
         return None
 
 
+@dataclass(frozen=True, kw_only=True)
+class NamedRecord(Record):
+    """Something that users create, change and delete by its name."""
+
+    name: str
+    updated_at: int
+    is_deleted: bool = False
+
+    @property
+    def key(self) -> str:
+        return self.name
+
+    @property
+    def expires_at(self) -> int | None:
+        return self.updated_at if self.is_deleted else None
+
+
 @dataclass(frozen=True, slots=True)
 class PastVersion(Record):
     """A version of a record that would have been committed at an earlier time. A commit stores it with that time.

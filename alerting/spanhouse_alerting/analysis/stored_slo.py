@@ -8,27 +8,16 @@ from typing import ClassVar
 
 from spanhouse_alerting.analysis.slo import Slo
 from spanhouse_alerting.files.rule_file import RuleGroup
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.record import NamedRecord
 
 
 @dataclass(frozen=True, kw_only=True)
-class StoredSlo(Record):
+class StoredSlo(NamedRecord):
     """An objective in the store. document: as JSON, in the format of `alerting_file`."""
 
     kind: ClassVar[str] = "slo"
 
-    name: str
     document: str
-    updated_at: int
-    is_deleted: bool = False
-
-    @property
-    def key(self) -> str:
-        return self.name
-
-    @property
-    def expires_at(self) -> int | None:
-        return self.updated_at if self.is_deleted else None
 
     @cached_property
     def slo(self) -> Slo:

@@ -8,14 +8,14 @@ from typing import ClassVar
 
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.simple_rule import SimpleRule
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.record import NamedRecord
 
 SOURCE = "api"
 """The first part of the keys of these groups, where other groups have the path of their file."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class StoredGroup(Record):
+class StoredGroup(NamedRecord):
     """A rule group in the store.
 
     document: the group as JSON, in the format of rule files. is_paused: whether it is not evaluated, which is also true
@@ -24,20 +24,9 @@ class StoredGroup(Record):
 
     kind: ClassVar[str] = "rule_group"
 
-    name: str
     document: str
-    updated_at: int
     is_paused: bool = False
-    is_deleted: bool = False
     simple_document: str = ""
-
-    @property
-    def key(self) -> str:
-        return self.name
-
-    @property
-    def expires_at(self) -> int | None:
-        return self.updated_at if self.is_deleted else None
 
     @cached_property
     def group(self) -> RuleGroup:

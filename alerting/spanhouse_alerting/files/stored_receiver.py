@@ -18,7 +18,7 @@ from spanhouse_runtime.units import DAY_MS
 
 from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.files.receivers import GlobalSettings, Receiver
-from spanhouse_alerting.record import Record
+from spanhouse_alerting.record import NamedRecord
 
 ReceiverType: TypeAlias = Literal[
     "webhook", "slack", "msteamsv2", "discord", "mattermost", "telegram", "email", "pagerduty", "opsgenie"
@@ -67,21 +67,14 @@ def is_secret(key: str) -> bool:
 
 
 @dataclass(frozen=True, kw_only=True)
-class StoredReceiver(Record):
+class StoredReceiver(NamedRecord):
     """A receiver in the store. min_severity: it gets all alerts from this severity on, besides those that name it."""
 
     kind: ClassVar[str] = "receiver"
 
-    name: str
     type: ReceiverType
     settings: Settings = field(repr=False)
-    updated_at: int
     min_severity: Severity | None = None
-    is_deleted: bool = False
-
-    @property
-    def key(self) -> str:
-        return self.name
 
     @property
     def expires_at(self) -> int | None:
