@@ -151,7 +151,7 @@ STATEMENTS = {
     "trace_beginning": ID_PREFIX_SQL,
     "trace_next_page": NEXT_PAGE_SQL % f"{TRACE_ID_IN} AND {IN_RANGE}",
     "trace_parts": RANGES_SQL % TRACE_ID_IN,
-    "trace_spans": spans_sql(TRACE_ID_IN, uses=0b110),
+    "trace_spans": spans_sql("all_spans", TRACE_ID_IN, uses=0b110),
 }
 
 

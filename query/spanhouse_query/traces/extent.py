@@ -90,6 +90,11 @@ class TraceExtent:
         return sum(self.sizes.values())
 
     @property
+    def table(self) -> str:
+        """Table with the spans. Through the Merge table, ClickHouse could not avoid a replica that lags."""
+        return "all_spans" if self.uses == ALL_COLUMNS else "spans_v2"
+
+    @property
     def where(self) -> str:
         """SQL condition that selects the spans of the traces. It needs the query parameters in `parameters`."""
         return f"tenant = {{tenant:String}} AND {TRACE_ID_IN} AND {_IN_EXTENT}"

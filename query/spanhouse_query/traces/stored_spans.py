@@ -151,12 +151,12 @@ def _used_columns(uses: int) -> list[str]:
     return [column for bit, columns in enumerate(_RARE_COLUMNS) if uses >> bit & 1 for column in columns]
 
 
-def spans_sql(where: str, uses: int) -> str:
+def spans_sql(table: str, where: str, uses: int) -> str:
     """Build the SQL query for complete spans. uses: the bits of the rare columns to select."""
     return f"""
 SELECT
     {", ".join([_COMMON_COLUMNS, *_used_columns(uses)])}
-FROM all_spans
+FROM {table}
 PREWHERE {where}
 """
 
@@ -180,7 +180,9 @@ def _parse(parts: list[_Lines]) -> list[StoredSpan]:
 async def _read_lines(context: RequestContext, extent: TraceExtent, span_range: SpanRange | None, uses: int) -> _Lines:
     where, parameters = range_condition(extent, span_range)
     settings = SMALL_READ if extent.spans <= SMALL_TRACE else None
-    lines = await context.reader.json_lines(extent.with_copies(spans_sql(where, uses)), settings=settings, **parameters)
+    lines = await context.reader.json_lines(
+        extent.with_copies(spans_sql(extent.table, where, uses)), settings=settings, **parameters
+    )
     return _Lines(lines, uses)
 
 

@@ -121,7 +121,7 @@ SELECT
     status::Int8 AS status,
     toString({START}) AS start,
     duration AS duration_ns
-FROM all_spans
+FROM %s
 PREWHERE %s
 ORDER BY {START}, span_id
 """
@@ -148,7 +148,7 @@ COLUMNS_SCHEMA = {
 async def read_columns(reader: Reader, extent: TraceExtent, page: SpanRange | None = None) -> bytes:
     """Return the spans of a trace as JSON, with an array for each column such as `service`."""
     where, parameters = range_condition(extent, page)
-    sql = extent.with_copies(COLUMNS_SQL % where)
+    sql = extent.with_copies(COLUMNS_SQL % (extent.table, where))
     return await reader.raw(sql, output="JSONColumns", settings=_SETTINGS, **parameters)
 
 

@@ -99,6 +99,6 @@ def test_mutated_messages_neither_raise_nor_log_nor_leak(receive, caplog):
             with channel.received(context), channel.forwarded():
                 wrap(b"hello")
     gc.collect()
-    assert sys.getallocatedblocks() - blocks < 50_000
+    assert sys.getallocatedblocks() - blocks < MESSAGES // 2
     assert message_count // 20 < context_count
     assert not caplog.records

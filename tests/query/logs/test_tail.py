@@ -19,14 +19,13 @@ INSERT INTO log_arrivals (tenant, minute, arrived, records, stored)
 SELECT {tenant:String}, toStartOfMinute(fromUnixTimestamp64Nano({now:Int64})), fromUnixTimestamp64Nano({arrived:Int64}),
     {records:UInt32}, now64(3) - {age:UInt32}
 """
-OVERLAP_SECONDS = 600
 
 
 @pytest.fixture(autouse=True)
 def long_overlap(monkeypatch):
     """Raise the limits that the clock of the database measures, so that a slow test does not reach them."""
-    monkeypatch.setattr(tail_module, "_OVERLAP_MS", OVERLAP_SECONDS * 1000)
-    monkeypatch.setattr(tail_module, "_MAX_WAIT_MS", 2 * OVERLAP_SECONDS * 1000)
+    monkeypatch.setattr(tail_module, "_OVERLAP_MS", 60 * tail_module._OVERLAP_MS)
+    monkeypatch.setattr(tail_module, "_MAX_WAIT_MS", 60 * tail_module._MAX_WAIT_MS)
 
 
 class Tail:
@@ -118,7 +117,7 @@ def test_slower_collector_and_lagging_replica_lose_nothing(service, tenant):
 def test_first_request_omits_earlier_segments(service, tenant):
     tail = Tail(service, tenant)
     tail.run(ADD_RECORD, arrived=1, position=0, body="old")
-    tail.run(ANNOUNCE, arrived=1, records=1, age=OVERLAP_SECONDS + 1)
+    tail.run(ANNOUNCE, arrived=1, records=1, age=601)
     assert tail.read() == []
 
 

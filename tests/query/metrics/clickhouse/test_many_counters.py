@@ -89,7 +89,7 @@ def test_sums_from_rollups_equal_sums_of_points(service, tenant, monkeypatch):
     for case, from_points in zip(cases, expected, strict=True):
         assert query_range(service, tenant, *case) == (approx(from_points), True), case
     monkeypatch.setattr(strategies, "_MAX_SERIES", 7)
-    assert query_range(service, tenant, *in_batches)[0] == approx(expected_in_batches)
+    assert query_range(service, tenant, *in_batches) == (approx(expected_in_batches), True)
 
 
 def test_instants_from_rollups_equal_points_until_a_late_point_arrives(service, tenant):
