@@ -37,6 +37,16 @@ def test_orphan():
     program = "import subprocess as s; print(s.Popen(%r, stdout=s.DEVNULL, start_new_session=True).pid)" % {WAITING}
     Path(__file__).with_name("orphan").write_bytes(subprocess.check_output([sys.executable, "-c", program]))
 """
+CASES = """
+import pytest
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", [1, 2])
+def test_slow(number): ...
+
+@pytest.mark.parametrize("number", [1, 2])
+def test_fast(number): ...
+"""
 
 
 @pytest.fixture(scope="module")
@@ -82,3 +92,15 @@ def test_child_is_killed_with_its_descendants_if_its_block_fails():
         raise KeyError
     assert child.returncode == -signal.SIGKILL
     eventually(lambda: not is_alive(descendant.pid))
+
+
+@pytest.mark.slow
+def test_first_cases_include_every_function(tmp_path):
+    (tmp_path / "test_inner.py").write_text(CASES)
+    command = [sys.executable, "-m", "pytest", "-p", "tests.conftest", "--collect-only", "-q", tmp_path]
+
+    variables = {"TEST_CASES": "first", "TEST_CLUSTER": "", "PYTEST_ADDOPTS": ""}
+    output = subprocess.check_output(command, env=os.environ | variables, cwd=ROOT, text=True)
+
+    names = [line.partition("::")[2] for line in output.splitlines() if "::" in line]
+    assert names == ["test_slow[1]", "test_fast[1]", "test_fast[2]"]
