@@ -16,15 +16,16 @@ pytestmark = pytest.mark.slow
 
 def test_shortcuts_open_pages_and_focus_rows(session: BrowserSession) -> None:
     page = session.open()
-    expect(page.get_by_role("link", name="cart", exact=True)).to_be_visible()
+    services = page.get_by_role("table", name="Services")
+    expect(services.get_by_role("link", name="cart", exact=True)).to_be_visible()
     page.keyboard.press("j")
-    expect(page.get_by_role("table", name="Services").get_by_role("link").first).to_be_focused()
+    expect(services.get_by_role("link").first).to_be_focused()
 
     page.keyboard.type("gt")
-    expect(page.get_by_role("heading", name="Traces")).to_be_visible()
-    expect(page.get_by_label("Filter")).to_be_visible()
+    expect(page.get_by_role("heading", name="Traces", exact=True, level=1)).to_be_visible()
+    expect(page.get_by_label("Filter", exact=True)).to_be_visible()
     page.keyboard.press("/")
-    expect(page.get_by_label("Filter")).to_be_focused()
+    expect(page.get_by_label("Filter", exact=True)).to_be_focused()
 
 
 def test_row_navigation_skips_collapsed_tables(session: BrowserSession) -> None:
