@@ -147,7 +147,7 @@ $(ENGINE_STAMPS): $(VENV)/engines/%/.installed: tests/engines/requirements/%.txt
 .PHONY: test-engines
 test-engines: export PYTHONDONTWRITEBYTECODE :=
 test-engines: $(TOOLS) $(ENGINE_STAMPS) ## Test on ClickHouse 26.1, 26.3 and the newest release of chdb-core, as a restricted user
-	$(BIN)/python -m pytest tests/engines -n 2 $(ARGS)
+	$(BIN)/python -m pytest tests/engines -n $(or $(JOBS),2) $(ARGS)
 
 .PHONY: test-deploy
 test-deploy: $(TOOLS) ## Install the manifests and the chart at a Kubernetes API server, and check the Compose file; starts no pods

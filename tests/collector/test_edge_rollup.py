@@ -20,7 +20,7 @@ from tests.collector.minute_rollups import (
 )
 from tests.support.call_graphs import call_graph, segments
 from tests.support.edge_rollup_rows import MINUTE_ROWS
-from tests.support.effort import IS_RELEASE, combinations
+from tests.support.effort import combinations, examples
 from tests.support.spans import (
     CLIENT,
     CONSUMER,
@@ -221,7 +221,7 @@ async def test_interrupted_steps_lose_and_repeat_nothing(store, insert, monkeypa
     interrupt("raw")
     interrupt("execute", also_after=True)
     interrupt("insert", also_after=True)
-    while interruptions < (100 if IS_RELEASE else 30):
+    while interruptions < examples(120):
         if remaining_segments and rnd.random() < 0.5:
             insert("killed", *remaining_segments.pop())
         remaining_calls = rnd.randrange(14)

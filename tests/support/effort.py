@@ -14,8 +14,10 @@ IS_FUZZING = "FUZZ_SECONDS" in os.environ
 
 
 def examples(count: int) -> int:
-    """Return the number of examples that a test tries: `count` before a release, otherwise a quarter of it."""
-    return count if IS_RELEASE else max(2, count // 4)
+    """Return the number of examples that a test tries: `count` before a release, otherwise a part of it."""
+    if IS_RELEASE:
+        return count
+    return max(1, count // 10) if IS_BRIEF else max(2, count // 4)
 
 
 def some(values: Sequence[Any]) -> Sequence[Any]:

@@ -16,7 +16,7 @@ from tests.query.service_map.reference_map import check_map
 from tests.support.call_graphs import call_graph
 from tests.support.command import LONG_SEGMENT_AGE, running_server
 from tests.support.edge_rollup_rows import COARSE_TIERS, DAY_TIER
-from tests.support.effort import IS_RELEASE
+from tests.support.effort import IS_RELEASE, examples
 from tests.support.fork_server import start_program
 from tests.support.polling import eventually
 from tests.support.reference_requests import find_nested_servers
@@ -25,7 +25,7 @@ from tests.system.api import count_spans, wait_for_rollup
 
 pytestmark = pytest.mark.slow
 
-KILLS = 30 if IS_RELEASE else 8  # one to two seconds each
+KILLS = examples(32)  # one to two seconds each
 REMAINING_REQUESTS = (100, 80, 60, 40, 20) if IS_RELEASE else (80, 40)  # at each kill under load
 HOUR, DAY = 3600, 86_400
 AGES = (3 * HOUR, 50 * HOUR, 51 * HOUR)  # several hours of several days
