@@ -17,7 +17,7 @@ from typing import Any
 
 from spanhouse_client.client import Spanhouse
 
-_START_TIMEOUT = 60.0
+_START_TIMEOUT = 300.0  # the first start creates all tables, which can take a minute on a busy machine
 _POLL_INTERVAL = 0.1
 _ANY_PORT = "127.0.0.1:0"
 # The server ends with this process, even if this process is killed, because that closes the server's standard input.
