@@ -99,7 +99,7 @@ def content(response):
 
 
 # An example takes seconds, so most runs try one, and none is shrunk.
-@settings(max_examples=examples(12) // 3, deadline=None, phases=[Phase.explicit, Phase.generate])
+@settings(max_examples=max(1, examples(12) // 3), deadline=None, phases=[Phase.explicit, Phase.generate])
 @given(st.permutations([Scenario.insert, Scenario.roll_up, Scenario.delete, Scenario.expire]), st.integers(0, 2**32))
 def test_cached_answers_equal_uncached_ones_after_each_change(service, changes, seed):
     scenario = Scenario(service, random.Random(seed))
