@@ -19,7 +19,7 @@ from tests.web_page.browsing import CHROMIUM, QUIET, BrowserSession
 from tests.web_page.provider import Provider
 
 PROTOBUF = {"Content-Type": "application/x-protobuf"}
-# Animations and the emulated graphics card would take a third of the browser's time.
+# Tests need neither animations nor an emulated graphics card.
 LESS_CPU = ["--force-prefers-reduced-motion", "--disable-gpu", "--in-process-gpu", "--disable-smooth-scrolling"]
 
 

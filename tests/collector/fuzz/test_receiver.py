@@ -72,7 +72,7 @@ class Target:
 @pytest.fixture
 def target(start, monkeypatch):
     # The thread that generates inputs shares the interpreter, and blocks it during garbage collections.
-    monkeypatch.setattr(event_loop_monitor, "MAX_DELAY", 5.0)
+    monkeypatch.setattr(event_loop_monitor, "MAX_DELAY", 2.5)
     with (
         start_blocking_portal() as portal,
         portal.wrap_async_context_manager(start(segment_age=0.2)) as running,
