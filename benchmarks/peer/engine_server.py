@@ -13,9 +13,8 @@ import re
 import signal
 import sys
 import tempfile
-import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from importlib.resources import files
 from pathlib import Path
@@ -114,14 +113,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--path", type=Path, required=True, help="data directory of the engine")
     server = Server(parser.parse_args().path)
-    stopping = threading.Event()
-    signal.signal(signal.SIGTERM, lambda *_: stopping.set())
-    thread = threading.Thread(target=server.serve_forever)
-    thread.start()
-    print(f"http://127.0.0.1:{server.server_port}", flush=True)
-    stopping.wait()
-    server.shutdown()
-    thread.join()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    with suppress(KeyboardInterrupt):
+        print(f"http://127.0.0.1:{server.server_port}", flush=True)
+        server.serve_forever()
     server.close()
 
 

@@ -7,7 +7,7 @@ unused id.
 import os
 import signal
 import sys
-import threading
+import time
 
 from spanhouse_instrumentation.export.exporter import SpanhouseExporter
 from spanhouse_instrumentation.settings import Settings
@@ -18,11 +18,12 @@ BATCH_SIZE = 7
 
 
 def run(first, last):
-    stopping = threading.Event()
-    signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+    signals = []  # `Event.set` in a handler would block forever if it interrupted `Event.wait`
+    signal.signal(signal.SIGTERM, lambda number, _: signals.append(number))
     exporter = SpanhouseExporter(Settings.read(os.environ), os.environ)
     next_id = first
-    while next_id <= last and not stopping.wait(0.01):
+    while next_id <= last and not signals:
+        time.sleep(0.01)
         exporter.export(create_batch(*range(next_id, next_id + BATCH_SIZE)))
         next_id += BATCH_SIZE
     exporter.close(2)

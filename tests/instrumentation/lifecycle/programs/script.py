@@ -88,17 +88,17 @@ def handle_later():
 def stop_gracefully():
     """Install a handler that calls the previous one, as libraries do, and exit a bit later."""
     previous_handler = signal.getsignal(signal.SIGTERM)
-    stopping = threading.Event()
+    signals = []
 
     def stop(number, frame):
-        stopping.set()
+        signals.append(number)
         if callable(previous_handler):
             previous_handler(number, frame)
 
     signal.signal(signal.SIGTERM, stop)
     work()
-    while not stopping.wait(0.1):
-        pass
+    while not signals:
+        time.sleep(0.1)
     work("handled")
     sys.exit(4)
 
