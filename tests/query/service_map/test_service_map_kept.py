@@ -16,19 +16,11 @@ from tests.query.service_map.rollup_inputs import AGES, MAP, choose_late_spans, 
 from tests.support.call_graphs import call_graph, segments
 from tests.support.effort import examples
 from tests.support.spans import SECOND, SERVER, request, span
-from tests.support.stores import truncate_tables
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock")]
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("real_clock", "empty_tables")]
 
 MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
-
-
-@pytest.fixture(autouse=True)
-def empty_tables(service):
-    """Delete the data of earlier tests, whose minutes each new rollup would compute again."""
-    if service.store.is_embedded:
-        truncate_tables(service.store)
 
 
 def get_uncached(service, parameters, tenant):

@@ -15,9 +15,10 @@ from tests.query.service_map.reference_map import HOUR, check_map, check_percent
 from tests.query.service_map.rollup_inputs import choose_late_spans, feed, spans_of_days
 from tests.support.reference_requests import find_requests
 from tests.support.spans import SERVER, request, span
-from tests.support.stores import truncate_tables
 
 DAY = 24 * HOUR
+pytestmark = pytest.mark.usefixtures("empty_tables")
+
 MAP = "/api/v1/service-map"
 RETENTION = Retention(spans=6 * 86_400, minutes=6 * 86_400)
 
@@ -29,13 +30,6 @@ def service(tmp_path_factory, open_shared_store):
         app = create_app(store, registry=CollectorRegistry(), settings=QueryConfig(retention=RETENTION))
         with TestClient(app) as client:
             yield Service(store, client, folder)
-
-
-@pytest.fixture(autouse=True)
-def empty_tables(service):
-    """Delete the data of earlier tests, whose minutes each new rollup would compute again."""
-    if service.store.is_embedded:
-        truncate_tables(service.store)
 
 
 def last_days():

@@ -1,0 +1,10 @@
+import pytest
+
+from tests.support.stores import truncate_tables
+
+
+@pytest.fixture
+def empty_tables(service):
+    """Delete the data of earlier tests, whose minutes each new rollup would compute again."""
+    if service.store.is_embedded:
+        truncate_tables(service.store)
