@@ -4,17 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from spanhouse_query.databases.normalization import DOCUMENTS, MAX_LENGTH, normalize_sql
 from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
+from spanhouse_query.traces.normalization import (
+    COLLECTION_KEYS,
+    DOCUMENTS,
+    MAX_LENGTH,
+    SYSTEM_KEYS,
+    TEXT_KEYS,
+    normalize_sql,
+)
 
-TEXT_KEYS = ("db.query.text", "db.statement", "db.query.summary")
-"""Attributes with the statement. The first one that is set counts, and otherwise the name of the span."""
-SYSTEM_KEYS = ("db.system.name", "db.system")
 ADDRESS_KEYS = ("server.address", "net.peer.name")
-COLLECTION_KEYS = ("db.collection.name", "db.mongodb.collection")
 DATABASE_KEYS = (*SYSTEM_KEYS, "db.namespace", "db.name", "service.peer.name", "peer.service", *ADDRESS_KEYS)
 """Attributes that identify a database."""
 

@@ -6,9 +6,16 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from spanhouse_query.databases.normalization import KEY_PREFIX, KEY_VALUE, build_pattern, dialect_of
-from spanhouse_query.databases.statement_query import ADDRESS_KEYS, COLLECTION_KEYS, DATABASE_KEYS, TEXT_KEYS
+from spanhouse_query.databases.statement_query import ADDRESS_KEYS, DATABASE_KEYS
 from spanhouse_query.filters.formatting import format_value
+from spanhouse_query.traces.normalization import (
+    COLLECTION_KEYS,
+    KEY_PREFIX,
+    KEY_VALUE,
+    TEXT_KEYS,
+    build_pattern,
+    dialect_of,
+)
 
 _MAX_EXACT_LENGTH = 600
 

@@ -11,6 +11,11 @@ from dataclasses import dataclass
 
 from spanhouse_query.filters.values import Bindings
 
+TEXT_KEYS = ("db.query.text", "db.statement", "db.query.summary")
+"""Attributes with the statement. The first one that is set counts, and otherwise the name of the span."""
+SYSTEM_KEYS = ("db.system.name", "db.system")
+COLLECTION_KEYS = ("db.collection.name", "db.mongodb.collection")
+
 MAX_LENGTH = 4096
 """Statements are grouped by at most so many characters."""
 # Patterns are part of URLs. The start and the end of a statement tell it from others.
