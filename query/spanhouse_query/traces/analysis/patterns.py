@@ -6,7 +6,7 @@ docs/reference/api.md defines these patterns for users.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from spanhouse_query.traces.analysis.tree import Span, SpanTree
@@ -67,34 +67,40 @@ def find_failures(tree: SpanTree, limit: int) -> list[list[Span]]:
 
     limit: maximum number of paths.
     """
-    lengths = _failure_lengths(tree)
-    origins = [
-        index
-        for index, span in enumerate(tree.spans)
-        if span.is_error and not any(tree.spans[child].is_error for child in tree.children[index])
-    ]
-    longest = sorted(origins, key=lambda index: -lengths[index])[:limit]
-    return [_failed_ancestors(tree, index) for index in longest]
+    effects = _find_effects(tree)
+    lengths = {-1: 0}
+    for index, effect in effects.items():
+        lengths[index] = lengths[effect] + 1
+    origins = sorted(effects.keys() - effects.values(), key=lambda index: (-lengths[index], index))
+    return [[tree.spans[index] for index in _follow(effects, origin)] for origin in origins[:limit]]
 
 
-def _failure_lengths(tree: SpanTree) -> list[int]:
-    """Return for each span the number of consecutive failed spans, from the span itself up to its ancestors."""
-    lengths = [0] * len(tree.spans)
-    pending = list(tree.tops)
+def _find_effects(tree: SpanTree) -> dict[int, int]:
+    """Return for each failed span the next ancestor that failed with it, or -1. Ancestors come first."""
+    effects = {}
+    pending = [(index, -1) for index in tree.tops]
     while pending:
-        index = pending.pop()
-        parent_length = lengths[tree.parents[index]] if tree.parents[index] >= 0 else 0
-        lengths[index] = parent_length + 1 if tree.spans[index].is_error else 0
-        pending += tree.children[index]
-    return lengths
+        index, ancestor = pending.pop()
+        if tree.spans[index].is_error:
+            effects[index], ancestor = ancestor, index
+        elif ancestor >= 0 and not _may_pass_failure(tree.spans[index], tree.spans[tree.parents[index]]):
+            ancestor = -1
+        pending += [(child, ancestor) for child in tree.children[index]]
+    return effects
 
 
-def _failed_ancestors(tree: SpanTree, index: int) -> list[Span]:
-    path = []
-    while index >= 0 and tree.spans[index].is_error:
-        path.append(tree.spans[index])
-        index = tree.parents[index]
-    return path
+def _may_pass_failure(span: Span, parent: Span) -> bool:
+    """Return whether a failure may have spread through a span that has no error. Many libraries set no status."""
+    if span.is_ok or span.kind in ("producer", "consumer"):
+        return False
+    # A response such as 401 is an error only for the client. A client that ended sooner did not get the response.
+    return span.kind != "server" or (parent.is_error and span.duration <= parent.duration)
+
+
+def _follow(effects: Mapping[int, int], index: int) -> Iterator[int]:
+    while index >= 0:
+        yield index
+        index = effects[index]
 
 
 def find_queued_messages(tree: SpanTree) -> list[tuple[int, Span, Span]]:

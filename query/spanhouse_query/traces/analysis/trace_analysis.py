@@ -51,7 +51,7 @@ class CriticalSegment(SpanName):
 class FailurePath(BaseModel):
     """A failure with its origin, and the spans that failed because of it."""
 
-    origin: SpanName = Field(description="The failed span, none of whose children failed.")
+    origin: SpanName = Field(description="The failed span to which no other failure spread.")
     message: str = Field(description="Type and message of its exception, or the description of its status.")
     path: list[SpanName] = Field(description="Failed spans from the origin upwards; at most 1,000.")
     reached_root: bool

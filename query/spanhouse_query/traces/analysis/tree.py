@@ -25,7 +25,7 @@ MAX_SPANS = 100_000
 _DURATION = f"if(start < toUnixTimestamp64Nano(ts), duration, least(duration, {MAX_DURATION}))"
 TREE_SQL = f"""
 SELECT
-    hex(trace_id), hex(span_id), hex(parent_span_id), service, name, kind, status = 'error',
+    hex(trace_id), hex(span_id), hex(parent_span_id), service, name, kind, status,
     {START_NS} AS start, {_DURATION}, resource_id, status_message,
     (arrayFirst(e -> e.name = 'exception', events).attributes AS thrown)['exception.type'],
     thrown['exception.message'], toUnixTimestamp64Nano(ts) + clock_offset - start
@@ -59,7 +59,7 @@ class Span:
 
     clock_offset: the start that was sent, minus the stored one. hosts: names and ids of its machine. attributes: those
     that describe a call. follows_parent: its parent does not wait for it. The last three are only read for traces with
-    misplaced calls.
+    misplaced calls. is_ok: its status is `ok`, and not just unset.
     """
 
     id: str
@@ -76,6 +76,7 @@ class Span:
     hosts: tuple[str, ...] = ()
     attributes: tuple[tuple[str, str], ...] = ()
     follows_parent: bool = False
+    is_ok: bool = False
 
     @property
     def duration(self) -> int:
@@ -225,7 +226,7 @@ def _parse_span(
     service: str,
     operation: str,
     kind: str,
-    is_error: int,
+    status: str,
     start: int,
     duration: int,
     resource_id: int,
@@ -243,11 +244,12 @@ def _parse_span(
         service,
         operation,
         kind,
-        bool(is_error),
+        status == "error",
         start,
         end,
         resource_id,
         message,
         clock_offset,
+        is_ok=status == "ok",
     )
     return trace_id.lower(), span

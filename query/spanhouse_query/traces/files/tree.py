@@ -43,6 +43,7 @@ def _node(span: StoredSpan, hosts: SpanHosts) -> Span:
         hosts=hosts.find(span.trace_id, span.resource_id, span.span_id),
         attributes=tuple(span.attributes.pairs) if is_call else (),
         follows_parent=_follows_parent(span),
+        is_ok=STATUSES[span.status] == "ok",
     )
 
 

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import pytest
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.patterns import (
     find_failures,
@@ -37,6 +38,26 @@ def test_duplicate_spans_are_removed():
 def test_failure_path_ends_below_successful_parent():
     tree = make_tree(("root", "", 0, 100), ("call!", "root", 1, 90))
     assert [span_ids(path) for path in find_failures(tree, 9)] == [["call"]]
+
+
+@pytest.mark.parametrize(
+    ("call", "kind", "end", "paths"),
+    [
+        ("call", "internal", 80, [["query", "root"]]),
+        ("call!", "server", 80, [["query", "call", "root"]]),
+        ("call!", "server", 200, [["call", "root"], ["query"]]),
+        ("call", "server", 80, [["root"], ["query"]]),
+        ("call", "consumer", 80, [["root"], ["query"]]),
+    ],
+)
+def test_failure_spreads_through_spans_that_did_not_handle_it(call, kind, end, paths):
+    tree = make_tree(
+        ("root!", "", 0, 100),
+        (call, "root", 1, 90, "web", "client"),
+        ("between", "call", 2, end, "cart", kind),
+        ("query!", "between", 3, 70, "cart", "client"),
+    )
+    assert [span_ids(path) for path in find_failures(tree, 9)] == paths
 
 
 def test_sequential_and_concurrent_repetitions_are_distinguished():

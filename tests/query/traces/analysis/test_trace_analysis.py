@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 import pytest
-from opentelemetry.proto.trace.v1.trace_pb2 import Span
+from opentelemetry.proto.trace.v1.trace_pb2 import Span, Status
 
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, MILLISECOND, SERVER, key_values, request, span
@@ -37,6 +37,19 @@ def test_analysis_names_slow_service_and_first_failure(service, tenant):
         [],
         False,
     )
+
+
+@pytest.mark.parametrize(("status", "reached_root"), [(Status.STATUS_CODE_UNSET, True), (Status.STATUS_CODE_OK, False)])
+def test_failure_reaches_the_root_through_a_span_without_a_status(service, tenant, status, reached_root):
+    root = span("GET /", kind=SERVER, start=START, error=True)
+    handler = span("request handler", parent=root, start=START + 1)
+    handler.status.code = status
+    call = span("POST", parent=handler, kind=CLIENT, start=START + 2, error=True)
+    service.feed([request({"web": [root, handler, call]})], tenant=tenant)
+
+    failure = service.get(f"/api/v1/traces/{root.trace_id.hex()}/analysis", tenant=tenant)["failures"][-1]
+
+    assert (failure["origin"]["operation"], failure["reached_root"]) == ("POST", reached_root)
 
 
 def test_unknown_trace_is_not_found(service, tenant):
