@@ -7,12 +7,10 @@ import pytest
 from spanhouse_query.instrumentation import sample
 from spanhouse_query.traces import sample_plan as plan
 
-from tests.support.clock import NOW, current_time
-from tests.support.spans import CLIENT, INTERNAL, MILLISECOND, SECOND, SERVER, key_values, request, span
+from tests.query.traffic import RANGE, RESOURCE, START, Traffic
+from tests.support.clock import current_time
+from tests.support.spans import CLIENT, INTERNAL, MILLISECOND, SECOND, SERVER
 
-START = (NOW // (60 * SECOND) - 30) * 60 * SECOND
-RANGE = {"from": START, "to": START + 600 * SECOND}
-RESOURCE = {"service.version": "1", "deployment.environment": "test"}
 LOST = b"\1" * 8
 SQL = {"db.system": "postgresql", "db.statement": "SELECT 1"}
 RPC = {"rpc.service": "Cart", "rpc.method": "Get"}
@@ -21,26 +19,6 @@ REQUEST = {"http.request.method": "GET", "url.path": "/items", "server.port": 81
 
 def http(url="http://cart/items?page=2"):
     return {"http.method": "GET", "http.url": url}
-
-
-class Traffic:
-    """The spans of several runs of a scenario, ten seconds apart. Times are milliseconds since the start of a run."""
-
-    def __init__(self, scenario, runs=6):
-        self.requests = []
-        for number in range(runs):
-            self.number = number
-            scenario(self)
-
-    def add(self, service, kind, parent=b"", at=0, ms=100, *, scope="", resource=RESOURCE, state="", **fields):
-        start = START + self.number * 10 * SECOND + at * MILLISECOND
-        item = span(kind=kind, parent=parent, start=start, duration=ms * MILLISECOND, **fields)
-        item.trace_state = state
-        export = request({service: [item]})
-        export.resource_spans[0].resource.attributes.extend(key_values(resource))
-        export.resource_spans[0].scope_spans[0].scope.name = scope
-        self.requests.append(export)
-        return export.resource_spans[0].scope_spans[0].spans[0]
 
 
 def new_trace(t, sent=None, received=REQUEST, at=5, client="web", **fields):

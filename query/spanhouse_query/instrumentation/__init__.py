@@ -1,1 +1,1 @@
-"""Findings about the instrumentation of services, from a sample of their traces."""
+"""Findings about the instrumentation, the timeouts and the retries of services, from a sample of their traces."""

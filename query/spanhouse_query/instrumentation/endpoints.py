@@ -1,4 +1,4 @@
-"""The endpoint that lists faults in the instrumentation of services."""
+"""The endpoint that lists faults in the instrumentation, the timeouts and the retries of services."""
 
 from __future__ import annotations
 
@@ -10,11 +10,14 @@ from spanhouse_runtime.units import SECOND_NS
 from spanhouse_query.http_api.answers import Answer, Limit, ListMeta, list_meta
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
+from spanhouse_query.instrumentation.calls import list_calls
 from spanhouse_query.instrumentation.findings import InstrumentationFinding, summarize
 from spanhouse_query.instrumentation.naming import find_ids_in_names, find_missing_attributes
 from spanhouse_query.instrumentation.propagation import find_broken_propagation
+from spanhouse_query.instrumentation.retries import find_multiplied_retries
 from spanhouse_query.instrumentation.sample import OWN_SERVICES, read_sample
 from spanhouse_query.instrumentation.structure import find_duplicates, find_missing_parents, find_wrong_clocks
+from spanhouse_query.instrumentation.timeouts import audit_timeouts
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.sample_plan import plan_reading
 
@@ -47,6 +50,9 @@ async def list_findings(context: RequestContext, parameters: InstrumentationPara
     occurrences = await find_broken_propagation(reader, sample, plan, window)
     for rule in _RULES:
         await to_thread.run_sync(occurrences.extend, rule(sample))
+    calls = await to_thread.run_sync(list_calls, sample)
+    occurrences += await audit_timeouts(context, calls, window)
+    await to_thread.run_sync(occurrences.extend, find_multiplied_retries(calls))
     findings = [
         own
         for own in await to_thread.run_sync(summarize, occurrences)
@@ -62,5 +68,5 @@ async def list_findings(context: RequestContext, parameters: InstrumentationPara
 
 
 ENDPOINTS = [
-    Endpoint("GET /instrumentation", list_findings, "Faults in the instrumentation, with their remedies", Action.READ)
+    Endpoint("GET /instrumentation", list_findings, "Faults in instrumentation, timeouts and retries", Action.READ)
 ]

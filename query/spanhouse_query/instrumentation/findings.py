@@ -11,6 +11,9 @@ from pydantic import Field
 from spanhouse_query.http_api.answers import Answer
 
 FindingType = Literal[
+    "multiplied_retries",
+    "tight_timeout",
+    "abandoned_work",
     "missing_service_name",
     "broken_propagation",
     "missing_parent",
@@ -23,6 +26,21 @@ FindingType = Literal[
 
 # Titles and remedies, the most harmful type first.
 _ADVICE: dict[FindingType, tuple[str, str]] = {
+    "multiplied_retries": (
+        "Retries multiply",
+        "Retry in only one service of the path, usually the one next to the failure. Wait longer before each attempt, "
+        "and limit retries to a share of all calls.",
+    ),
+    "tight_timeout": (
+        "Timeout close to or below the p99",
+        "If this latency is usual, raise the timeout well above the p99, or make the operation faster. If it is new, "
+        "find its cause first: with a longer timeout, more requests wait.",
+    ),
+    "abandoned_work": (
+        "Work continues after a timeout",
+        "Pass the deadline to the callee, and stop its work when the deadline passes or the connection closes. If "
+        "the work must finish, make it idempotent, because the caller may repeat it.",
+    ),
     "missing_service_name": ("No service name", "Set `OTEL_SERVICE_NAME` for each program."),
     "broken_propagation": (
         "Broken context propagation",
@@ -53,7 +71,7 @@ _ADVICE: dict[FindingType, tuple[str, str]] = {
 
 
 class InstrumentationFinding(Answer):
-    """A fault in the instrumentation of a service."""
+    """A fault in the instrumentation, the timeouts or the retries of a service."""
 
     type: FindingType
     service: str

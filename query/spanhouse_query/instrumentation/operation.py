@@ -20,6 +20,8 @@ _KEYS = {
     "model": ("gen_ai.request.model", "gen_ai.provider.name", "gen_ai.system"),
     "broker": ("messaging.system",),
     "error": ("error.type",),
+    "rpc_status": ("rpc.response.status_code", "rpc.grpc.status_code", "rpc.status_code"),
+    "status": ("http.response.status_code", "http.status_code", "db.response.status_code"),
 }
 OPERATION_SQL = f"""mapApply((key, value) -> (key, substringUTF8(value, 1, 300)), mapFilter(
     (key, _) -> kind IN ('client', 'server') AND key IN {sum(_KEYS.values(), ())}, attributes))"""
@@ -30,14 +32,23 @@ _HOST_AND_PORT = re.compile(r"(\[.*\]|[^:]*):(\d+)")
 
 
 class Operation(NamedTuple):
-    """target: HTTP method and path, RPC method, statement or model. peer: the called service, or else the host."""
+    """target: HTTP method and path, RPC method, statement or model. peer: the called service, or else the host.
+
+    error: the type of its error. status: its HTTP, RPC or database status code. query: that of its URL.
+    """
 
     protocol: Literal["", "http", "rpc", "database", "model", "messaging"] = ""
     target: str = ""
     host: str = ""
     port: str = ""
     peer: str = ""
-    has_failed: bool = False
+    error: str = ""
+    status: str = ""
+    query: str = ""
+
+    @property
+    def has_failed(self) -> bool:
+        return bool(self.error)
 
 
 def parse_operation(attributes: Mapping[str, str]) -> Operation:
@@ -52,7 +63,8 @@ def parse_operation(attributes: Mapping[str, str]) -> Operation:
         host, path = url[1], url[2] or "/"
     if address := _HOST_AND_PORT.fullmatch(host):
         host, port = address.groups()
-    call = host, port, value("peer") or host, bool(value("error"))
+    path, _, query = path.partition("?")
+    call = host, port, value("peer") or host, value("error"), value("rpc_status") or value("status"), query
     if value("broker"):
         return Operation("messaging", "", *call)
     if value("model"):
@@ -62,5 +74,5 @@ def parse_operation(attributes: Mapping[str, str]) -> Operation:
     if value("rpc_method"):
         return Operation("rpc", f"{value('rpc_service')}/{value('rpc_method')}".lstrip("/"), *call)
     if value("method"):
-        return Operation("http", path and f"{value('method')} {path.partition('?')[0]}", *call)
+        return Operation("http", path and f"{value('method')} {path}", *call)
     return Operation("", "", *call)

@@ -27,15 +27,17 @@ OWN_SERVICES = (AGENT_SERVICE, "test-page", "test-service")
 _MAX_DISTANT_PERIODS = 10
 _OPERATIONS_PER_SPAN = 100_000
 
-# Each combination of services takes its turn, so that a busy service does not displace the others.
+# Each combination of services takes its turn, so that a busy service does not displace the others. So do
+# its traces with a failed call, which may be rare.
 _TRACES_SQL = """
 SELECT lower(hex(trace_id)) AS id, count() OVER () AS total FROM
 (
-    SELECT trace_id, sumDistinct(cityHash64(service)) AS combination
+    SELECT trace_id, sumDistinct(cityHash64(service)) AS combination,
+        max(kind = 'client' AND status = 'error') AS has_failed_call
     FROM all_spans WHERE tenant = {tenant:String} AND (%s) AND service NOT IN {own:Array(String)}
     GROUP BY trace_id HAVING max({service:String} = '' OR service = {service:String})
 )
-ORDER BY row_number() OVER (PARTITION BY combination ORDER BY cityHash64(trace_id)), cityHash64(trace_id)
+ORDER BY row_number() OVER (PARTITION BY combination, has_failed_call ORDER BY cityHash64(trace_id)), cityHash64(trace_id)
 LIMIT {most:UInt32}
 """
 # Spans that the views stored have no time of arrival.
