@@ -50,6 +50,7 @@ from spanhouse_query.services.totals import all_services, operations_of, totals_
 from spanhouse_query.services.versions import versions_sql as service_versions_sql
 from spanhouse_query.store_access.tiers import HOUR_TIER, TIERS, TierRange, conditions_by_tier
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
+from spanhouse_query.traces.analysis.calls import calls_sql
 from spanhouse_query.traces.analysis.selection import sizes_sql, values_sql
 from spanhouse_query.traces.analysis.tree import TREE_SQL
 from spanhouse_query.traces.attribute_sample import values_sql as attribute_values_sql
@@ -136,6 +137,7 @@ STATEMENTS = {
     "selection_sizes": sizes_sql(SpanFilter(SPANS_IN_RANGE, {}), FILTERED),
     "selection_values": values_sql(SpanFilter(SPANS_IN_RANGE, {}), FILTERED),
     "database_statements": statements_sql([TimeRange(0, MINUTE_NS), TimeRange(HOUR_NS, DAY_NS)], Bindings()),
+    "trace_calls": calls_sql(TRACE_ID_IN, Bindings()),
     "trace_tree": TREE_SQL % TRACE_ID_IN,
     "traces_latest": latest_sql(FILTERED, 42, reads_backwards=False),
     "traces_latest_backwards": latest_sql(FILTERED, 42, reads_backwards=True),

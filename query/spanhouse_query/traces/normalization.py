@@ -89,6 +89,17 @@ def dialect_of(system: str) -> Dialect:
     return next((dialect for dialect in _DIALECTS if system in dialect.systems), SQL)
 
 
+def normalize(text: str, system: str) -> str:
+    """Return the same as the expression of `normalize_sql`, without a query."""
+    if not text:
+        return ""
+    import re2  # takes time and memory at the start
+
+    for pattern, replacement in dialect_of(system).replacements:
+        text = re2.sub(pattern, replacement, text)
+    return text
+
+
 def normalize_sql(text: str, system: str, bind: Bindings) -> str:
     """Return an SQL expression for a statement without its values. text, system: SQL expressions."""
 

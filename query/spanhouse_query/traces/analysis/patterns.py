@@ -9,20 +9,21 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
+from spanhouse_query.traces.analysis.calls import NO_CALL, Calls
 from spanhouse_query.traces.analysis.tree import Span, SpanTree
 
 MIN_REPETITIONS = 5
 
 
-def find_repeated_calls(tree: SpanTree) -> list[tuple[Span, list[Span]]]:
+def find_repeated_calls(tree: SpanTree, calls: Calls) -> list[tuple[Span, list[Span]]]:
     """Return groups of at least MIN_REPETITIONS equal calls with their parent, sorted by total duration.
 
     A group that only consists of retries is left out.
     """
     groups = [
-        (parent, calls)
-        for parent, calls in _equal_siblings(tree)
-        if len(calls) >= MIN_REPETITIONS and calls not in _find_retries(calls)
+        (parent, spans)
+        for parent, spans in _equal_siblings(tree, calls)
+        if len(spans) >= MIN_REPETITIONS and spans not in _find_retries(spans)
     ]
     return sorted(groups, key=lambda group: -sum(call.duration for call in group[1]))
 
@@ -31,9 +32,9 @@ def is_sequential(calls: Sequence[Span]) -> bool:
     return all(first.end <= second.start for first, second in pairwise(calls))
 
 
-def find_retries(tree: SpanTree) -> list[list[Span]]:
+def find_retries(tree: SpanTree, calls: Calls) -> list[list[Span]]:
     """Return series of equal calls, each of which began after the previous one had failed. The last may succeed."""
-    return [series for _, calls in _equal_siblings(tree) for series in _find_retries(calls)]
+    return [series for _, spans in _equal_siblings(tree, calls) for series in _find_retries(spans)]
 
 
 def _find_retries(calls: Sequence[Span]) -> list[list[Span]]:
@@ -47,13 +48,14 @@ def _find_retries(calls: Sequence[Span]) -> list[list[Span]]:
     return [attempts for attempts in series if len(attempts) > 1]
 
 
-def _equal_siblings(tree: SpanTree) -> Iterator[tuple[Span, list[Span]]]:
-    """Yield each parent span with two or more of its children that have the same service, operation and kind."""
+def _equal_siblings(tree: SpanTree, calls: Calls) -> Iterator[tuple[Span, list[Span]]]:
+    """Yield each parent with two or more children that have the same service, operation, kind, peer and statement."""
     for parent, children in zip(tree.spans, tree.children, strict=True):
-        groups: dict[tuple[str, str, str], list[Span]] = defaultdict(list)
+        groups: dict[tuple[str, ...], list[Span]] = defaultdict(list)
         for child in children:
             span = tree.spans[child]
-            groups[span.service, span.operation, span.kind].append(span)
+            call = calls.get(span.id, NO_CALL)
+            groups[span.service, span.operation, span.kind, call.peer, call.statement].append(span)
         for group in groups.values():
             if len(group) > 1:
                 yield parent, group

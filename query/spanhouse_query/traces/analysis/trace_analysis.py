@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Any
+from typing import Any, Literal
 
 from anyio import to_thread
 from pydantic import BaseModel, Field
+from spanhouse_runtime.concurrently import run_both
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters, TraceIdPrefix
 from spanhouse_query.store_access.reader import Meta
+from spanhouse_query.traces.analysis.calls import NO_CALL, Call, Calls, read_calls
 from spanhouse_query.traces.analysis.clock_skew import ClockCorrection, ClockSkew, correct_clocks, list_corrections
 from spanhouse_query.traces.analysis.critical_path import find_critical_path
 from spanhouse_query.traces.analysis.path_analysis import OperationShare, ServiceShare, compute_shares, sum_by_service
@@ -31,6 +33,9 @@ _MAX_PATH_LENGTH = 1_000
 
 class AnalysisParameters(Parameters):
     trace_id: TraceIdPrefix
+    calls: Literal["true", "false"] = Field(
+        "false", description="true: add the status code, peer and statement of each span."
+    )
 
 
 class SpanName(BaseModel):
@@ -57,7 +62,21 @@ class FailurePath(BaseModel):
     reached_root: bool
 
 
-class RepeatedCalls(BaseModel):
+class CallTarget(BaseModel):
+    """What a span called."""
+
+    peer: str = Field(description="The service, host, database or queue, or an empty text.")
+    statement: str = Field(description="The statement without its values, or an empty text.")
+
+
+class CallGroup(CallTarget):
+    """Spans with the same peer, statement and status code."""
+
+    status_code: str = Field(description="Such as `HTTP 429` or `gRPC 14`, or an empty text.")
+    spans: list[str] = Field(description="Span ids.")
+
+
+class RepeatedCalls(CallTarget):
     """Five or more equal calls of one parent."""
 
     parent: SpanName
@@ -68,7 +87,7 @@ class RepeatedCalls(BaseModel):
     in_turn: bool = Field(description="true: one after the other (N+1 queries). false: at the same time (fan-out).")
 
 
-class RetriedCall(BaseModel):
+class RetriedCall(CallTarget):
     """A call that was repeated after it had failed."""
 
     service: str
@@ -114,19 +133,22 @@ class TraceFindings(BaseModel):
 class TraceAnalysis(TraceFindings):
     """What explains the duration and the failures of a stored trace."""
 
+    calls: list[CallGroup] | None = Field(description="Null without the parameter `calls`.")
     meta: Meta
 
 
 async def trace_analysis(context: RequestContext, parameters: AnalysisParameters) -> TraceAnalysis:
     """Analyse the spans that have arrived so far, but at most MAX_SPANS."""
     extent = await locate_trace(context.reader, parameters.trace_id)
-    analysis = await to_thread.run_sync(analyse_tree, await read_tree(context.reader, extent))
+    tree, calls = await run_both(read_tree(context.reader, extent), read_calls(context, extent))
+    analysis = await to_thread.run_sync(analyse_tree, tree, calls)
+    groups = await to_thread.run_sync(_group_calls, tree, calls) if parameters.calls == "true" else None
     meta = await context.reader.meta(truncated=extent.spans > MAX_SPANS)
-    return TraceAnalysis(trace_id=extent.trace_ids[0], **analysis, meta=meta)
+    return TraceAnalysis(trace_id=extent.trace_ids[0], **analysis, calls=groups, meta=meta)
 
 
-def analyse_tree(original: SpanTree) -> dict[str, Any]:
-    """Analyse a trace. Return the fields of the response TraceAnalysis except `trace_id` and `meta`."""
+def analyse_tree(original: SpanTree, calls: Calls) -> dict[str, Any]:
+    """Analyse a trace. Return the fields of the model TraceFindings except `trace_id`."""
     tree, clock_skew = correct_clocks(original)
     operations = compute_shares([tree])
     longest_segments = sorted(find_critical_path(tree), key=lambda segment: segment.start - segment.end)
@@ -152,22 +174,20 @@ def analyse_tree(original: SpanTree) -> dict[str, Any]:
         "repeated": [
             RepeatedCalls(
                 parent=SpanName(**_names(parent)),
-                service=calls[0].service,
-                operation=calls[0].operation,
-                calls=len(calls),
-                duration_ns=sum(call.duration for call in calls),
-                in_turn=is_sequential(calls),
+                **_call_names(spans[0], calls),
+                calls=len(spans),
+                duration_ns=sum(span.duration for span in spans),
+                in_turn=is_sequential(spans),
             )
-            for parent, calls in find_repeated_calls(tree)[:MAX_ITEMS]
+            for parent, spans in find_repeated_calls(tree, calls)[:MAX_ITEMS]
         ],
         "retries": [
             RetriedCall(
-                service=attempts[0].service,
-                operation=attempts[0].operation,
+                **_call_names(attempts[0], calls),
                 spans=[attempt.id for attempt in attempts],
                 succeeded=not attempts[-1].is_error,
             )
-            for attempts in find_retries(tree)[:MAX_ITEMS]
+            for attempts in find_retries(tree, calls)[:MAX_ITEMS]
         ],
         "queued": [
             QueuedMessage(producer=SpanName(**_names(producer)), consumer=SpanName(**_names(consumer)), waited_ns=delay)
@@ -181,6 +201,18 @@ def analyse_tree(original: SpanTree) -> dict[str, Any]:
 
 def _names(span: Span) -> dict[str, str]:
     return {"span_id": span.id, "service": span.service, "operation": span.operation}
+
+
+def _call_names(span: Span, calls: Calls) -> dict[str, str]:
+    call = calls.get(span.id, NO_CALL)
+    return {"service": span.service, "operation": span.operation, "peer": call.peer, "statement": call.statement}
+
+
+def _group_calls(tree: SpanTree, calls: Calls) -> list[CallGroup]:
+    span_ids: dict[Call, list[str]] = defaultdict(list)
+    for span in tree.spans:
+        span_ids[calls.get(span.id, NO_CALL)].append(span.id)
+    return [CallGroup(**call._asdict(), spans=ids) for call, ids in span_ids.items() if call != NO_CALL]
 
 
 def _missing_parents(tree: SpanTree) -> list[MissingParent]:

@@ -9,6 +9,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, Status
 from pydantic import BaseModel, Field
 
 from spanhouse_query.http_api.problems import body_too_large, not_found
+from spanhouse_query.traces.analysis.calls import calls_of
 from spanhouse_query.traces.analysis.trace_analysis import TraceFindings, analyse_tree
 from spanhouse_query.traces.files.spans import FileSpan, group_by_trace
 from spanhouse_query.traces.files.tree import tree_of
@@ -81,6 +82,6 @@ def _describe_trace(trace: Sequence[FileSpan], resources: Mapping[int, StoredRes
     if sum(item.span.ByteSize() for item in trace) > _MAX_TRACE_MIB << 20:
         raise body_too_large(f"the trace has more than {_MAX_TRACE_MIB} MiB as protobuf; import it at /v1/traces")
     spans = merge_traces([span.complete() for span in trace])
-    analysis = TraceFindings(trace_id=spans[0].trace_id, **analyse_tree(tree_of(spans, resources)))
+    analysis = TraceFindings(trace_id=spans[0].trace_id, **analyse_tree(tree_of(spans, resources), calls_of(spans)))
     otlp = encode_json(group_by_resource(spans, resources))
     return FileTrace(columns=to_columns(spans), otlp={}, analysis=analysis), otlp

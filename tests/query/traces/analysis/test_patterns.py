@@ -66,7 +66,7 @@ def test_sequential_and_concurrent_repetitions_are_distinguished():
     tree = make_tree(
         ("a", "", 0, 100), *sequential, *concurrent, *[(f"few#{number}", "a", 1, 2) for number in range(4)]
     )
-    groups = [(calls[0].operation, len(calls), is_sequential(calls)) for _, calls in find_repeated_calls(tree)]
+    groups = [(calls[0].operation, len(calls), is_sequential(calls)) for _, calls in find_repeated_calls(tree, {})]
     assert groups == [("fetch", 6, False), ("select", 5, True)]
 
 
@@ -78,8 +78,8 @@ def test_call_after_failed_equal_call_is_a_retry():
         ("get#3", "a", 40, 50),
         ("get#4", "a", 60, 70),
     )
-    assert [span_ids(calls) for calls in find_retries(tree)] == [["get#1", "get#2", "get#3"]]
-    assert find_repeated_calls(tree) == []
+    assert [span_ids(calls) for calls in find_retries(tree, {})] == [["get#1", "get#2", "get#3"]]
+    assert find_repeated_calls(tree, {}) == []
 
 
 def test_queue_delay_begins_at_end_of_producer():
