@@ -43,6 +43,13 @@ def after_closing(t, kind):
     t.add("cart", kind, t.add("cart", PRODUCER, server, 10, 1), 20, 2000)
 
 
+def slow_database(t):
+    root, attributes = t.add("web", SERVER), {"db.system": "redis", "server.address": "cache"}
+    t.add("web", CLIENT, ms=1000, attributes=attributes | {"error.type": "TimeoutError"}, error=True)
+    for _ in range(20):
+        t.add("web", CLIENT, root, ms=900, attributes=attributes)
+
+
 def passed_on_deadline(t):
     server = failure(t, DEADLINE, server_ms=995, server_error=True)
     t.add("cart", CLIENT, server, 5, 990, attributes=DEADLINE, error=True)
@@ -67,9 +74,11 @@ FAULTS = {
     "callee stops": (stopping_callee, "tight_timeout"),
     "grpc deadline": (partial(stopping_callee, attributes=DEADLINE), "tight_timeout"),
     "untraced callee": (partial(untraced_callee, ms=900), "tight_timeout"),
+    "database": (slow_database, "tight_timeout"),
     "no reason": (partial(failure, attributes=HTTP), "abandoned_work"),
     "clock ahead": (partial(failure, skew=5000), "abandoned_work"),
     "handler outlasts its span": (partial(after_closing, kind=INTERNAL), "abandoned_work"),
+    "rate limit": (partial(retries, status=429), "multiplied_retries"),
     "attempts in other spans": (partial(retries, is_wrapped=True), "multiplied_retries"),
 }
 HARMLESS = {
@@ -108,16 +117,33 @@ def audit(service, tenant):
     return ask
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("scenario", "expected"), FAULTS.values(), ids=FAULTS)
-def test_fault_has_one_finding(audit, scenario, expected):
-    assert [(finding["type"], finding["service"]) for finding in audit(scenario)] == [(expected, "web")]
+@pytest.fixture(scope="module")
+def findings_by_scenario(service, shared_tenant):
+    """Examine all scenarios at once. The names of their services begin with the name of the scenario."""
+    scenarios, exports = {name: scenario for name, (scenario, _) in FAULTS.items()} | HARMLESS, []
+    for name, scenario in scenarios.items():
+        for export in Traffic(scenario).requests:
+            service_name = export.resource_spans[0].resource.attributes[0].value
+            service_name.string_value = f"{name}:{service_name.string_value}"
+            exports.append(export)
+    service.feed(exports, tenant=shared_tenant, received_at=START + 500 * SECOND)
+    answer = service.get("/api/v1/instrumentation", RANGE, tenant=shared_tenant)
+    assert not answer["is_sample"]
+    findings = {name: [] for name in scenarios}
+    for finding in answer["findings"]:
+        name, caller = finding["service"].split(":")
+        findings[name].append((finding["type"], caller))
+    return findings
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("scenario", HARMLESS.values(), ids=HARMLESS)
-def test_similar_traces_have_no_finding(audit, scenario):
-    assert audit(scenario) == []
+@pytest.mark.parametrize("name", FAULTS)
+def test_fault_has_one_finding(findings_by_scenario, name):
+    assert findings_by_scenario[name] == [(FAULTS[name][1], "web")]
+
+
+@pytest.mark.parametrize("name", HARMLESS)
+def test_similar_traces_have_no_finding(findings_by_scenario, name):
+    assert findings_by_scenario[name] == []
 
 
 def test_timeout_findings_have_figures_and_an_example_for_both_services(audit, service, tenant):

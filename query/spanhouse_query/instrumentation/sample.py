@@ -37,7 +37,8 @@ SELECT lower(hex(trace_id)) AS id, count() OVER () AS total FROM
     FROM all_spans WHERE tenant = {tenant:String} AND (%s) AND service NOT IN {own:Array(String)}
     GROUP BY trace_id HAVING max({service:String} = '' OR service = {service:String})
 )
-ORDER BY row_number() OVER (PARTITION BY combination, has_failed_call ORDER BY cityHash64(trace_id)), cityHash64(trace_id)
+ORDER BY row_number() OVER (PARTITION BY combination, has_failed_call ORDER BY cityHash64(trace_id)),
+    cityHash64(trace_id)
 LIMIT {most:UInt32}
 """
 # Spans that the views stored have no time of arrival.
