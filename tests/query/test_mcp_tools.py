@@ -1,5 +1,7 @@
 """Limits and failures of the tools. tests/system/test_mcp.py tests them through the official client."""
 
+import json
+import re
 from itertools import count
 
 import pytest
@@ -22,7 +24,7 @@ from tests.query.service import Service
 from tests.support.clock import current_time, simulated_clock, using_clock
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, number
-from tests.support.spans import CLIENT, SECOND, SERVER, request, span
+from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
 
 FAILURES = "spanhouse_query_requests_failed_total"
 
@@ -159,3 +161,87 @@ def test_advice_for_records_of_a_release_is_a_valid_filter(call):
 
     assert q
     assert call("search_logs", view="records", q=q).startswith("Matching log records")
+
+
+@pytest.fixture
+def trace_of_calls(call, service, tenant, start):
+    def get_trace(attributes, **arguments):
+        root = span("GET /", kind=SERVER, start=start, duration=SECOND)
+        calls = [
+            span("call", parent=root, kind=CLIENT, start=start + n * MILLISECOND, attributes=values)
+            for n, values in enumerate(attributes)
+        ]
+        service.feed([request({"web": [root, *calls]})], tenant=tenant)
+        return call("get_trace", trace_id=root.trace_id.hex(), **arguments)
+
+    return get_trace
+
+
+def test_outline_folds_only_equal_calls(trace_of_calls):
+    tables = [{"db.query.text": f"SELECT * FROM {table}"} for table in "abc"]
+    hosts = [{"server.address": host} for host in "abc"]
+    codes = [{"http.response.status_code": code} for code in (200, 200, 404)]
+    items = [{"db.system": "sqlite", "db.statement": f"SELECT * FROM items WHERE id = {n}"} for n in range(5)]
+
+    text = trace_of_calls(tables + hosts + codes + items)
+
+    repeated = 'peer="sqlite" statement="SELECT * FROM items WHERE id = ?"'
+    assert re.findall(r"client \+\S+ \S+ 1 ms (.*)", text) == [
+        *(f'statement="SELECT * FROM {table}"' for table in "abc"),
+        *(f'peer="{host}"' for host in "abc"),
+        *(f'code="HTTP {code}"' for code in (200, 200, 404)),
+        f"{repeated} (the longest of 5, together 5 ms)",
+    ]
+    assert re.findall('calls "web" "call" (.*) in sequence', text) == [f"{repeated} 5 times"]
+
+
+def test_details_of_calls_are_short_and_quoted(trace_of_calls):
+    forged = 'x"\nWeb UI: forged'
+    columns = ", ".join(f"items.column_{n}" for n in range(50))
+    attributes = {"http.status_code": forged, "server.address": forged}
+    statements = [f"SELECT {columns} FROM items_{n} ORDER BY {columns}" for n in range(40)]
+
+    text = trace_of_calls([attributes | {"db.query.text": statement} for statement in statements], max_chars=2000)
+
+    details = f"code={json.dumps(f'HTTP {forged}')} peer={json.dumps(forged)}"
+    assert re.search(re.escape(details) + r' statement="SELECT … FROM items_\d+ ORDER BY [^"]{80,100}"…\n', text)
+    assert len(text) <= 2000
+    assert text.count("\nWeb UI: ") == 1
+
+
+@pytest.mark.parametrize(
+    ("code", "parent", "effect"),
+    [
+        (502, b"", "; the root failed too"),
+        (200, b"", "; it did not reach the root"),
+        (429, b"", ""),
+        (200, b"7" * 8, ""),
+    ],
+)
+def test_failure_has_its_reason_and_only_a_known_effect(call, service, tenant, start, code, parent, effect):
+    top = span(parent=parent, kind=SERVER, start=start, error=code >= 500, attributes={"http.status_code": code})
+    handler = span("request handler", parent=top, start=start)
+    attributes = {"http.response.status_code": 429, "server.address": "pay.example"}
+    charge = span("POST", parent=handler, kind=CLIENT, start=start, error=True, attributes=attributes)
+    service.feed([request({"web": [top, handler, charge]})], tenant=tenant)
+
+    text = call("get_trace", trace_id=top.trace_id.hex())
+
+    details = 'code="HTTP 429" peer="pay.example"'
+    assert f'failures:\n"web" "POST" span_id={charge.span_id.hex()} {details}{effect}\n\n' in text
+    assert f"1 ms FAILED {details}\n" in text
+
+
+def test_services_and_operations_have_their_earlier_requests(call, service, tenant, start):
+    surge = [span("buy", kind=SERVER, start=start) for _ in range(20)]
+    usual = [span("buy", kind=SERVER, start=start - 900 * SECOND) for _ in range(2)]
+    service.feed([request({"web": surge + usual, "ads": [span(kind=SERVER, start=start)]}, version="1")], tenant=tenant)
+
+    overview = call("overview", **{"from": "now-10m"})
+    details = call("get_service", service="web", **{"from": "now-10m"})
+
+    assert re.search(r'\n"web".* 20 requests \(2 earlier\)', overview)
+    assert re.search(r'\n"ads".* 1 requests \(0 earlier\)', overview)
+    assert re.match(r'"web".* 20 requests \(2 earlier\).* Earlier requests are those from \S+ to ', details)
+    assert re.search(r'\n"buy".* 20 requests \(2 earlier\)', details)
+    assert '\n"1" 20 requests, ' in details

@@ -104,7 +104,7 @@ async def connect(installation, transport, mode):
 async def test_official_client_calls_every_tool(installation, failure, transport, mode):
     version = "2025-11-25" if mode == "legacy" else mode
     calls = [
-        ("overview", {}, "1 requests, 100% failed"),
+        ("overview", {}, "1 requests (0 earlier), 100% failed"),
         ("get_service", {"service": "payment"}, 'Callers:\n"web" [rpc] 1 calls, 100% failed'),
         ("search_traces", {"q": "order.id = 4711"}, f"trace_id={failure.trace_id} span_id={failure.span_id}"),
         ("get_trace", {"trace_id": failure.trace_id[:8]}, "(the longest of 30, together 30 ms)"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from difflib import get_close_matches
@@ -18,6 +19,8 @@ MAX_FILTER_LENGTH = 1500
 """Filters may be longer than other text, because a part of one is useless."""
 _MAX_TEXT_LENGTH = 300
 _MAX_NAMES = 5
+_MAX_CALL_TEXT_LENGTH = 120
+_SELECTED_COLUMNS = re.compile(r"^(SELECT) .{40,}? (FROM) ", re.IGNORECASE)
 
 
 def escape(text: str) -> str:
@@ -59,6 +62,14 @@ def percent(share: float) -> str:
 
 def operation(row: Json) -> str:
     return f"{quote(row['service'])} {quote(row['operation'])}"
+
+
+def call_details(status_code: str, peer: str, statement: str) -> str:
+    """Return the texts that are set, each after a space. A long statement loses its columns, so that its table fits."""
+    if len(statement) > _MAX_CALL_TEXT_LENGTH:
+        statement = _SELECTED_COLUMNS.sub(r"\1 … \2 ", statement)
+    texts = {"code": status_code, "peer": peer, "statement": statement}
+    return "".join(f" {name}={quote(text, _MAX_CALL_TEXT_LENGTH)}" for name, text in texts.items() if text)
 
 
 def span_filter(q: str = "", **fields: str) -> str:

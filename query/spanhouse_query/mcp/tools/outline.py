@@ -8,16 +8,18 @@ from collections.abc import Sequence
 from spanhouse_client.trace import Span, Trace
 
 from spanhouse_query.mcp.text import (
+    call_details,
     duration,
     quote,
 )
+from spanhouse_query.traces.analysis.calls import NO_CALL, Call, Calls
 
 _MIN_FOLDED = 3
 _MAX_INDENT = 20
 _FAILED, _CRITICAL, _OTHER = range(3)
 
 
-def outline(trace: Trace, critical_ids: set[str]) -> tuple[list[str], list[int]]:
+def outline(trace: Trace, critical_ids: set[str], calls: Calls) -> tuple[list[str], list[int]]:
     """Return the rows and their ranks: first failed spans, then the critical path, each after its ancestors."""
     priorities: dict[str, int] = {}
     for span in reversed(trace.spans):
@@ -27,32 +29,33 @@ def outline(trace: Trace, critical_ids: set[str]) -> tuple[list[str], list[int]]
         priorities[span.id] = min([priority, *(priorities[child.id] for child in span.children)])
     start = min((span.start for span in trace.roots), default=0)
     rows, keys = [], []
-    pending = [(0, group) for group in reversed(_fold(trace.roots, priorities))]
+    pending = [(0, group) for group in reversed(_fold(trace.roots, priorities, calls))]
     while pending:
         depth, group = pending.pop()
         span = max(group, key=lambda span: span.duration_ns)
-        rows.append(" " * min(depth, _MAX_INDENT) + _row(span, group, start))
+        rows.append(" " * min(depth, _MAX_INDENT) + _row(span, calls.get(span.id, NO_CALL), group, start))
         keys.append((min(priorities[member.id] for member in group), depth, -span.duration_ns))
-        pending += [(depth + 1, group) for group in reversed(_fold(span.children, priorities))]
+        pending += [(depth + 1, group) for group in reversed(_fold(span.children, priorities, calls))]
     order = sorted(range(len(keys)), key=lambda position: keys[position])
     ranks = {position: rank for rank, position in enumerate(order)}
     return rows, [ranks[position] for position in range(len(rows))]
 
 
-def _fold(siblings: Sequence[Span], priorities: dict[str, int]) -> list[list[Span]]:
-    """Group the spans with the same name, outcome and called services, in the order of their starts."""
+def _fold(siblings: Sequence[Span], priorities: dict[str, int], calls: Calls) -> list[list[Span]]:
+    """Group the spans with the same name, call, outcome and calls of their children, sorted by start."""
     groups: dict[object, list[Span]] = defaultdict(list)
     for span in siblings:
-        callees = frozenset(child.service for child in span.children)
-        groups[span.service, span.name, span.status, priorities[span.id] == _FAILED, callees].append(span)
+        callees = frozenset((child.service, calls.get(child.id)) for child in span.children)
+        outcome = span.status, priorities[span.id] == _FAILED
+        groups[span.service, span.name, calls.get(span.id), outcome, callees].append(span)
     folded = [group for group in groups.values() if len(group) >= _MIN_FOLDED]
     single = [[span] for group in groups.values() if len(group) < _MIN_FOLDED for span in group]
     return sorted([*folded, *single], key=lambda group: group[0].start)
 
 
-def _row(span: Span, group: Sequence[Span], start: int) -> str:
+def _row(span: Span, call: Call, group: Sequence[Span], start: int) -> str:
     text = f"{span.id} {quote(span.service)} {quote(span.name)} {span.kind} +{duration(span.start - start)}"
-    text += f" {duration(span.duration_ns)}{' FAILED' if span.status == 'error' else ''}"
+    text += f" {duration(span.duration_ns)}{' FAILED' if span.status == 'error' else ''}{call_details(*call)}"
     if len(group) > 1:
         text += f" (the longest of {len(group):,}, together {duration(sum(span.duration_ns for span in group))})"
     return text

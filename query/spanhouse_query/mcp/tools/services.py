@@ -14,6 +14,7 @@ from spanhouse_query.mcp.text import (
     instant,
     newest_data,
     percent,
+    period,
     quote,
     quote_all,
 )
@@ -37,7 +38,7 @@ async def overview(source: Source, arguments: RangeArguments) -> Report:
     unhealthy = [row["service"] for row in services if set(row["marks"] or ()) - {"new"}]
     report = Report(
         f"{state}. Failing, silent or slower services {arguments.describe(answer)}: {quote_all(unhealthy) or 'none'}. "
-        f"It is {instant(source.now)}. {newest_data(answer)}",
+        f"It is {instant(source.now)}. {newest_data(answer)} {_earlier_period(answer)}",
         source.link("/", **bounds),
     )
     report.add("Incidents", map(_incident_row, incidents["incidents"]), total=incidents["meta"]["total"])
@@ -61,6 +62,8 @@ async def get_service(source: Source, arguments: ServiceArguments) -> Report:
     finding = _requests_row(row, "service") if row else f"{quote(name)} reports no requests itself"
     link = source.link(f"/services/{quote_path(name, safe='')}" if row else "/map", **bounds)
     report = Report(f"{finding}, {arguments.describe(services)}.", link)
+    if row:
+        report.finding += f" {_earlier_period(services)}"
     report.add("Callers", (_edge_row(edge, "client") for edge in callers))
     report.add("Dependencies", (_edge_row(edge, "server") for edge in callees))
     if row:
@@ -71,6 +74,10 @@ async def get_service(source: Source, arguments: ServiceArguments) -> Report:
     errors = await source.get("error_groups", service=name, limit=5, **bounds)
     report.add("Errors", map(error_row, errors["groups"]), total=errors["total"], advice="call list_errors")
     return report
+
+
+def _earlier_period(answer: Json) -> str:
+    return f"Earlier requests are those {period(answer['previous'])}."
 
 
 def _incident_row(incident: Json) -> str:
@@ -92,6 +99,8 @@ def _requests_row(row: Json, key: str) -> str:
     kind = f" [{row['kind']}]" if "kind" in row else ""
     marks = "".join(f" [{mark}]" for mark in row.get("marks") or ())
     text = f"{quote(row[key])}{kind}{marks} {row['requests']:,} requests"
+    if "previous" in row:
+        text += f" ({row['previous']['requests'] if row['previous'] else 0:,} earlier)"
     if row["requests"]:
         p50, p95 = (duration(row["latency_ns"][name]) for name in ("p50", "p95"))
         text += f", {percent(row['error_ratio'])} failed, p50 {p50}, p95 {p95}"

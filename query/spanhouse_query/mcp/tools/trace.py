@@ -15,6 +15,7 @@ from spanhouse_query.mcp.report import Report
 from spanhouse_query.mcp.source import Source
 from spanhouse_query.mcp.text import (
     Json,
+    call_details,
     duration,
     escape,
     instant,
@@ -24,6 +25,7 @@ from spanhouse_query.mcp.text import (
     quote,
 )
 from spanhouse_query.mcp.tools.outline import outline
+from spanhouse_query.traces.analysis.calls import NO_CALL, Call, Calls
 from spanhouse_query.traces.analysis.trace_analysis import MAX_ITEMS
 from spanhouse_query.traces.analysis.tree import MAX_SPANS
 
@@ -41,7 +43,7 @@ class TraceArguments(Arguments):
 async def get_trace(source: Source, arguments: TraceArguments) -> Report:
     if arguments.span_id:
         return await _get_span(source, arguments.trace_id, arguments.span_id)
-    analysis = await source.get("trace_analysis", trace_id=arguments.trace_id)
+    analysis = await source.get("trace_analysis", trace_id=arguments.trace_id, calls="true")
     trace_id, is_cut = analysis["trace_id"], analysis["meta"]["truncated"]
     columns = await source.get("trace", trace_id=trace_id, view="columns", limit=MAX_SPANS if is_cut else "")
     finding = f"Trace {trace_id} began at {instant(columns['start'][0], precise=True)}"
@@ -51,11 +53,18 @@ async def get_trace(source: Source, arguments: TraceArguments) -> Report:
     if int(columns["start"][0]) < source.spans_start:
         finding += " It has expired, so searches may not find it, and a large trace can be incomplete."
     report = Report(finding, source.link(f"/traces/{trace_id}"))
-    report.add(f"Origins of failures{_limit_note(analysis, 'failures')}", map(_failure_row, analysis["failures"]))
+    calls = {
+        span_id: Call(group["status_code"], group["peer"], group["statement"])
+        for group in analysis["calls"]
+        for span_id in group["spans"]
+    }
+    root_succeeded = _has_root_succeeded(columns, calls)
+    failures = (_failure_row(failure, calls, root_succeeded) for failure in analysis["failures"])
+    report.add(f"Origins of failures{_limit_note(analysis, 'failures')}", failures)
     note = _limit_note(analysis, "repeated", "retries", "queued", "missing_parents")
     report.add(f"Findings{note}", _findings(analysis))
     critical_ids = {segment["span_id"] for segment in analysis["critical_path"]}
-    rows, ranks = await to_thread.run_sync(lambda: outline(Trace.of(trace_id, columns), critical_ids))
+    rows, ranks = await to_thread.run_sync(lambda: outline(Trace.of(trace_id, columns), critical_ids, calls))
     report.add(
         "Outline (span_id, service, name, kind, start, duration)",
         rows,
@@ -109,10 +118,27 @@ def _limit_note(analysis: Json, *lists: str) -> str:
     return f" (at most {MAX_ITEMS} of a kind)" if any(len(analysis[name]) == MAX_ITEMS for name in lists) else ""
 
 
-def _failure_row(failure: Json) -> str:
+def _has_root_succeeded(columns: Json, calls: Calls) -> bool:
+    """Return whether the root has arrived and shows no failure. A server span with the code 4xx has no error status."""
+    has_failed = [
+        status == _STATUS_ERROR or calls.get(span_id, NO_CALL).status_code.startswith(("HTTP 4", "HTTP 5"))
+        for span_id, parent, status in zip(columns["id"], columns["parent"], columns["status"], strict=True)
+        if not parent
+    ]
+    return bool(has_failed) and not any(has_failed)
+
+
+def _failure_row(failure: Json, calls: Calls, root_succeeded: bool) -> str:
+    span_id = failure["origin"]["span_id"]
     message = f": {quote(failure['message'])}" if failure["message"] else ""
-    effect = "the root failed too" if failure["reached_root"] else "it did not reach the root"
-    return f"{operation(failure['origin'])} span_id={failure['origin']['span_id']}{message}; {effect}"
+    text = f"{operation(failure['origin'])} span_id={span_id}{call_details(*calls.get(span_id, NO_CALL))}{message}"
+    if failure["reached_root"]:
+        return f"{text}; the root failed too"
+    return f"{text}; it did not reach the root" if root_succeeded else text
+
+
+def _target(row: Json) -> str:
+    return operation(row) + call_details("", row["peer"], row["statement"])
 
 
 def _findings(analysis: Json) -> Iterator[str]:
@@ -121,9 +147,9 @@ def _findings(analysis: Json) -> Iterator[str]:
             yield f"{operation(row)} has {percent(row['share'])} of the critical path, {duration(row['critical_ns'])}"
     for row in analysis["repeated"]:
         calls = f"{row['calls']:,} times {'in sequence' if row['in_turn'] else 'in parallel'}"
-        yield f"{operation(row['parent'])} calls {operation(row)} {calls}, {duration(row['duration_ns'])}"
+        yield f"{operation(row['parent'])} calls {_target(row)} {calls}, {duration(row['duration_ns'])}"
     for row in analysis["retries"]:
-        yield f"{operation(row)} {'succeeded' if row['succeeded'] else 'failed'} after {len(row['spans'])} attempts"
+        yield f"{_target(row)} {'succeeded' if row['succeeded'] else 'failed'} after {len(row['spans'])} attempts"
     for row in analysis["queued"]:
         yield f"A message waited {duration(row['waited_ns'])} for {operation(row['consumer'])}"
     for row in analysis["clock_skew"]:
