@@ -97,6 +97,17 @@ def test_service_says_that_sampled_calls_are_estimates(call, service, tenant, st
 
 
 @pytest.mark.slow
+def test_service_has_its_findings(call, service, tenant, start):
+    root = span(kind=SERVER, start=start)
+    service.feed([request({"unknown_service:python": [root]})], tenant=tenant)
+
+    text = call("get_service", service="unknown_service:python")
+
+    (finding,) = (line for line in text.splitlines() if line.startswith("No service name: "))
+    assert finding.endswith(f"Set `OTEL_SERVICE_NAME` for each program. trace_id={root.trace_id.hex()}")
+
+
+@pytest.mark.slow
 def test_expiry_is_noted_once(call, service, tenant, start):
     service.feed([request({"web": [span(start=start, error=True)]})], tenant=tenant)
 

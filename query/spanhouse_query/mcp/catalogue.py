@@ -60,7 +60,7 @@ TOOLS = {
     tool.handler.__name__: tool
     for tool in (
         Tool(services.overview, "Show what is wrong: incidents with their cause, the worst services, and releases."),
-        Tool(services.get_service, "Show the operations, callers, dependencies, versions and errors of a service."),
+        Tool(services.get_service, "Show a service's operations, callers, dependencies, versions, findings and errors."),
         Tool(searches.search_traces, "Find traces that have a span which matches a filter."),
         Tool(trace.get_trace, "Show the findings, outline and warning logs of a trace, or all details of one span."),
         Tool(

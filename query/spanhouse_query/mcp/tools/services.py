@@ -71,6 +71,8 @@ async def get_service(source: Source, arguments: ServiceArguments) -> Report:
         report.add("Operations", (_requests_row(row, "operation") for row in operations["operations"]))
         versions = await source.get("versions", service=name, limit=1000, **bounds)
         report.add("Versions", (_requests_row(row, "version") for row in versions["versions"] if row["version"]))
+        audit = await source.get("list_findings", service=name, limit=10, **bounds)
+        report.add("Findings", map(_finding_row, audit["findings"]), total=audit["meta"]["total"])
     errors = await source.get("error_groups", service=name, limit=5, **bounds)
     report.add("Errors", map(error_row, errors["groups"]), total=errors["total"], advice="call list_errors")
     return report
@@ -89,6 +91,10 @@ def _incident_row(incident: Json) -> str:
         text += f"; {verdict} cause {quote(cause['node'])}: {quote(cause['text'] or cause['summary'])}"
         text += "".join(f" trace_id={trace_id}" for trace_id in cause["traces"][:1])
     return text
+
+
+def _finding_row(row: Json) -> str:
+    return f"{row['title']}: {quote(row['text'])} {row['remedy']} trace_id={row['example_trace']}"
 
 
 def _release_row(row: Json) -> str:
