@@ -6,10 +6,12 @@ import os
 from typing import Any
 
 from opentelemetry.propagate import set_global_textmap
+from opentelemetry.trace import get_tracer_provider
 
 from spanhouse_instrumentation.conformance import fix_propagators
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.resource.build import build_resource
+from spanhouse_instrumentation.resource.instance_id import keep_instance_id
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.environment import prepare_environment
 from spanhouse_instrumentation.startup.propagation import MultiFormatPropagator
@@ -36,6 +38,8 @@ class SpanhouseConfigurator:
             from opentelemetry.sdk._configuration import _OTelSDKConfigurator
 
             _OTelSDKConfigurator().configure()  # type: ignore[no-untyped-call]
-            return
-        settings = Settings.read(os.environ)
-        install_providers(settings, os.environ, build_resource(settings, os.environ))
+        else:
+            settings = Settings.read(os.environ)
+            install_providers(settings, os.environ, build_resource(settings, os.environ))
+        if resource := getattr(get_tracer_provider(), "resource", None):
+            keep_instance_id(resource)
