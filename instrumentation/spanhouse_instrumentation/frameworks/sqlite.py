@@ -52,12 +52,18 @@ def trace_connection_queries() -> None:
 
 def propagate_context_to_aiosqlite(core: ModuleType) -> None:
     """Patch aiosqlite, which has a thread for each connection, to run queries in the trace context of their caller."""
-    execute = core.Connection._execute
+    connect, execute = core.Connection._connect, core.Connection._execute
+
+    @wraps(connect)
+    async def connect_with_context(self: Any) -> Any:
+        self._connector = partial(call_in, _query_context(), self._connector)
+        return await connect(self)
 
     @wraps(execute)
     async def execute_with_context(self: Any, function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
         return await execute(self, partial(call_in, _query_context(), function), *args, **kwargs)
 
+    core.Connection._connect = connect_with_context
     core.Connection._execute = execute_with_context
 
 

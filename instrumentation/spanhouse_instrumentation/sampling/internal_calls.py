@@ -22,6 +22,8 @@ _INSTRUMENTATION = "opentelemetry.instrumentation."
 _DESCRIBING_PACKAGES = {"sqlalchemy": "sqlalchemy", "tortoiseorm": "tortoise"}
 # Packages that also make calls while there is nothing to do. Their messages have spans of kind PRODUCER and CONSUMER.
 _POLLING_PACKAGES = {"celery", "kombu", "psycopg_pool"}
+# Modules that create spans on behalf of such packages.
+_OWN_MODULES = {f"spanhouse_instrumentation.connections.{name}": name for name in ("psycopg_pool", "sqlalchemy")}
 # Packages in the call stack between a span and the library that causes it.
 _INTERMEDIATE_PACKAGES = {module.partition(".")[0] for module in MODULES.values()}
 _INTERMEDIATE_PACKAGES -= {*_DESCRIBING_PACKAGES.values(), *_POLLING_PACKAGES}
@@ -87,6 +89,8 @@ def _find_caller() -> str:
         package = module.partition(".")[0]
         if module.startswith(_INSTRUMENTATION):
             own_package = _DESCRIBING_PACKAGES.get(module.split(".")[2], own_package)
+        elif module in _OWN_MODULES:
+            own_package = _OWN_MODULES[module]
         elif package not in _INTERMEDIATE_PACKAGES and package != own_package:
             return package
         frame = frame.f_back

@@ -12,6 +12,7 @@ from opentelemetry.instrumentation.dependencies import DependencyConflictError
 from opentelemetry.util._importlib_metadata import EntryPoint
 from wrapt import register_post_import_hook, wrap_function_wrapper  # type: ignore[import-untyped]
 
+from spanhouse_instrumentation.connections.psycopg_pool import trace_pool_waits
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.settings import Settings
@@ -30,6 +31,9 @@ def instrument_when_imported(entry_point: EntryPoint, settings: Settings) -> Non
     name = entry_point.name
     if default_exclusion(name, settings, os.environ):
         return
+    if name == "psycopg":
+        # Not in `adjust`, which runs in the middle of the pool's import if that is the first to import psycopg.
+        when_imported("psycopg_pool", trace_pool_waits)
     if name in AT_START or name not in MODULES:
         instrument(entry_point)
     elif name == "django":

@@ -68,6 +68,6 @@ def test_query_in_connection_thread_is_child_of_request(program, tmp_path):
 
     assert process.returncode == 0, process.stderr
     requests = [entry.span for entry in sink.spans if entry.span.name == "request"]
-    queries = [entry.span for entry in sink.spans if entry.span.name != "request"]
+    queries = [entry.span for entry in sink.spans if entry.span.name not in ("request", "connect")]
     assert len(requests) == 3
     assert sorted(span.parent_span_id for span in queries) == sorted(span.span_id for span in requests)

@@ -41,7 +41,7 @@ def test_sqlalchemy_query_has_one_span(disabled, tmp_path):
     queries = [span for span in sink.spans if span.attributes.get("db.query.text") == "select 1"]
     assert len(queries) == 6
     if disabled != "sqlalchemy":
-        assert Counter(span.span.kind for span in sink.spans)[Span.SPAN_KIND_CLIENT] == 6
+        assert Counter(span.span.kind for span in sink.spans if span.span.name != "connect")[Span.SPAN_KIND_CLIENT] == 6
 
 
 @pytest.mark.slow

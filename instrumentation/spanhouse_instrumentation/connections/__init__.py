@@ -1,0 +1,1 @@
+"""Spans for slow and failed waits for a database connection."""

@@ -1,0 +1,49 @@
+"""Waits for a connection of a SQLAlchemy engine, which asynchronous engines use too."""
+
+from __future__ import annotations
+
+from functools import partial, wraps
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from opentelemetry.instrumentation.sqlalchemy.engine import _normalize_vendor
+from opentelemetry.instrumentation.utils import unwrap
+from sqlalchemy.engine import Engine
+
+from spanhouse_instrumentation.connections.database import Database, describe_psycopg
+from spanhouse_instrumentation.connections.wait import ConnectionWait
+from spanhouse_instrumentation.errors import suppress_errors
+
+# If the URL has no host, the spans of statements take it from a synchronous connection of psycopg. The key is the
+# dialect, which an engine shares with its copies.
+_connected_databases: WeakKeyDictionary[Any, Database] = WeakKeyDictionary()
+
+
+def trace_engine_waits() -> None:
+    """Replace OpenTelemetry's span for every connection that an engine provides by one for slow and failed waits."""
+    unwrap(Engine, "connect")
+    engine_class: Any = Engine
+    original = engine_class.raw_connection
+
+    @wraps(original)
+    def raw_connection(self: Any, *args: Any, **kwargs: Any) -> Any:
+        with ConnectionWait(partial(_describe, self)):
+            connection = original(self, *args, **kwargs)
+            if not self.url.host and self.name == "postgresql" and self.dialect not in _connected_databases:
+                _remember_database(self, connection)
+            return connection
+
+    engine_class.raw_connection = raw_connection
+
+
+@suppress_errors(default=None)
+def _remember_database(engine: Any, connection: Any) -> None:
+    driver_connection = getattr(connection, "driver_connection", None)
+    has_info = hasattr(driver_connection, "info") and not engine.dialect.is_async
+    _connected_databases[engine.dialect] = describe_psycopg(driver_connection) if has_info else _describe(engine, None)
+
+
+def _describe(engine: Any, _connection: None) -> Database:
+    system = _normalize_vendor(engine.name)  # type: ignore[no-untyped-call]
+    url = engine.url
+    return _connected_databases.get(engine.dialect) or Database(system, url.database, url.host, url.port)
