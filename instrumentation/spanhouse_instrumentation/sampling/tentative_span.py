@@ -28,9 +28,13 @@ class TentativeSpan(NonRecordingSpan):
         self.name = name
         self.kind = kind
         self.attributes: dict[str, Any] = {}
-        self.status = Status()
+        self._status = Status()
         self._on_end: Callable[[TentativeSpan, int], None] | None = on_end
         self._calls: deque[Callable[[Span], None]] = deque(maxlen=_MAX_CALLS)
+
+    @property
+    def status(self) -> Status:
+        return self._status
 
     def is_recording(self) -> bool:
         return self._on_end is not None
@@ -47,7 +51,7 @@ class TentativeSpan(NonRecordingSpan):
     def set_status(self, status: Status | StatusCode, description: str | None = None) -> None:
         status = status if isinstance(status, Status) else Status(status, description)
         if self.status.status_code is not StatusCode.OK and status.status_code is not StatusCode.UNSET:
-            self.status = status
+            self._status = status
 
     def add_event(self, name: str, attributes: Attributes = None, timestamp: int | None = None) -> None:
         time_ns = timestamp or time.time_ns()

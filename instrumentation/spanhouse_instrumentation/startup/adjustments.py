@@ -14,6 +14,7 @@ from spanhouse_instrumentation.concurrency.threads import separate_thread_jobs
 from spanhouse_instrumentation.connections.asyncpg import trace_asyncpg_waits
 from spanhouse_instrumentation.connections.dbapi import trace_driver_waits
 from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.frameworks import handled_errors
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.sampling.internal_calls import replace_driver_spans
 
@@ -41,14 +42,20 @@ def _adjust_framework(instrumentation: str, upstream: ModuleType) -> None:
             from spanhouse_instrumentation.frameworks.django import trace_django_streams
 
             trace_django_streams()
+            handled_errors.correct_django_status()
+        case "falcon":
+            handled_errors.correct_falcon_status(upstream)
         case "fastapi" | "starlette":
             from spanhouse_instrumentation.frameworks.mounts import trace_mounted_applications
 
             trace_mounted_applications(upstream)
+            if instrumentation == "fastapi":
+                handled_errors.correct_fastapi_status()
         case "flask":
             from spanhouse_instrumentation.frameworks.flask import trace_flask_streams
 
             trace_flask_streams()
+            handled_errors.correct_flask_status(upstream)
 
 
 def _adjust_database(instrumentation: str, upstream: ModuleType) -> None:

@@ -1,0 +1,96 @@
+"""No error status for a request whose exception is answered with a status code below 500.
+
+An exception that the framework treats as a crash remains an event of the span.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from contextlib import ExitStack
+from types import ModuleType
+from typing import Any
+
+from opentelemetry.trace import Status
+from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+
+from spanhouse_instrumentation.errors import suppress_errors
+
+_SERVER_ERROR = 500
+
+
+def correct_django_status() -> None:
+    """Patch OpenTelemetry's middleware, which takes every exception of a view for an error, even `Http404`."""
+    from django.core import exceptions  # type: ignore[import-untyped]
+    from django.http import Http404  # type: ignore[import-untyped]
+    from django.http.multipartparser import MultiPartParserError  # type: ignore[import-untyped]
+
+    rejections = (exceptions.BadRequest, exceptions.PermissionDenied, exceptions.SuspiciousOperation)
+    client_errors = (*rejections, Http404, MultiPartParserError)
+
+    def remove_exception(middleware: Any, request: Any, response: Any) -> None:
+        if middleware._environ_exception_key in request.META and response.status_code < _SERVER_ERROR:
+            error = request.META.pop(middleware._environ_exception_key)
+            if not isinstance(error, client_errors):
+                request.META[middleware._environ_span_key].record_exception(error)
+
+    module = "opentelemetry.instrumentation.django.middleware.otel_middleware"
+    _call_before(module, "_DjangoMiddleware.process_response", remove_exception)
+
+
+def correct_falcon_status(upstream: ModuleType) -> None:
+    """Patch OpenTelemetry's middleware, which reports 500 whatever the program's error handler has answered."""
+
+    def remove_exception(_middleware: Any, request: Any, response: Any, *_: Any, **__: Any) -> None:
+        if isinstance(response.status, int):
+            # OpenTelemetry raises an exception unless the status is text. Falcon would convert it next.
+            response.status = upstream.falcon.code_to_http_status(response.status)
+        if int(response.status[:3]) < _SERVER_ERROR:
+            request.env.pop(upstream._ENVIRON_EXC, None)
+
+    _call_before(upstream, "_TraceMiddleware.process_response", remove_exception)
+
+
+def correct_fastapi_status() -> None:
+    """Patch OpenTelemetry, which sets the error status before FastAPI calls the program's handler for `Exception`."""
+
+    def reset_status(_instance: None, span: Any, status_code: Any, *_: Any, **__: Any) -> None:
+        error = sys.exc_info()[1]
+        if error is None or not span.is_recording() or int(status_code) >= _SERVER_ERROR:
+            return
+        # A status with another description is the program's own. The API cannot take a status back.
+        if span.status.description == f"{type(error).__name__}: {error}":
+            span._status = Status()
+
+    _call_before("opentelemetry.instrumentation.asgi", "set_status_code", reset_status)
+
+
+def correct_flask_status(upstream: ModuleType) -> None:
+    """Patch OpenTelemetry's Flask class, which sets the error status whatever the program's handler for 500 answers."""
+    import flask
+
+    @suppress_errors(default=None)
+    def remove_exception(response: Any, error: Exception) -> None:
+        environment = flask.request.environ
+        activation = environment.get(upstream._ENVIRON_ACTIVATION_KEY)
+        if activation and response.status_code < _SERVER_ERROR:
+            environment[upstream._ENVIRON_SPAN_KEY].record_exception(error)
+            new_activation = environment[upstream._ENVIRON_ACTIVATION_KEY] = ExitStack()
+            new_activation.callback(activation.__exit__, None, None, None)
+
+    def handle_exception(handle: Callable[..., Any], _application: Any, args: Any, kwargs: Any) -> Any:
+        response = handle(*args, **kwargs)
+        remove_exception(response, args[-1])
+        return response
+
+    wrap_function_wrapper(upstream, "_InstrumentedFlask.handle_exception", handle_exception)
+
+
+def _call_before(module: ModuleType | str, name: str, hook: Callable[..., None]) -> None:
+    safe_hook = suppress_errors(default=None)(hook)
+
+    def call(function: Callable[..., Any], instance: Any, args: Any, kwargs: Any) -> Any:
+        safe_hook(instance, *args, **kwargs)
+        return function(*args, **kwargs)
+
+    wrap_function_wrapper(module, name, call)
