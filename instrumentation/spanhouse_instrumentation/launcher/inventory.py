@@ -15,6 +15,7 @@ from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.begin import disabled_names
 from spanhouse_instrumentation.startup.lazy import default_exclusion
 from spanhouse_instrumentation.startup.libraries import MODULES
+from spanhouse_instrumentation.startup.newer_versions import has_newer_version
 
 # Upstream lists these packages because other instrumentations use them, or for a part of another library.
 _EXCLUDED_LIBRARIES = ("asgiref", "pydantic")
@@ -53,7 +54,7 @@ def _check_instrumentation(
     if reason := default_exclusion(name, settings, environment):
         return InstrumentationStatus(name, "off", reason)
     conflict = get_dist_dependency_conflicts(entry_point.dist) if entry_point.dist else None
-    if conflict is None:
+    if conflict is None or has_newer_version(name):
         return InstrumentationStatus(name, "on")
     if conflict.found or conflict.found_any:
         version = conflict.found or ", ".join(conflict.found_any)
@@ -73,7 +74,8 @@ def _find_missing() -> list[InstrumentationStatus]:
     ]
     for row in libraries:
         library = row["library"].partition(" ")[0]
-        if library not in _EXCLUDED_LIBRARIES and not get_dependency_conflicts([row["library"]]):
+        is_supported = has_newer_version(library) or not get_dependency_conflicts([row["library"]])
+        if is_supported and library not in _EXCLUDED_LIBRARIES:
             requirements.append((library, row["instrumentation"]))
     return [
         InstrumentationStatus(name, "off", f"pip install {requirement!r}")

@@ -19,6 +19,7 @@ from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.adjustments import adjust
 from spanhouse_instrumentation.startup.exporters import exporter_names
 from spanhouse_instrumentation.startup.libraries import AT_START, MODULES
+from spanhouse_instrumentation.startup.newer_versions import allow_sqlalchemy_without_greenlet, has_newer_version
 
 _is_stopped = False
 # The modules of instrumentations that are being loaded, with further entry points in the same module whose libraries
@@ -82,7 +83,9 @@ def instrument(entry_point: EntryPoint) -> None:
 def _load(entry_point: EntryPoint) -> None:
     name = entry_point.name
     try:
-        entry_point.load()().instrument(raise_exception_on_conflict=True, **_arguments(name))
+        if is_newer := has_newer_version(name):
+            allow_sqlalchemy_without_greenlet()
+        entry_point.load()().instrument(raise_exception_on_conflict=True, skip_dep_check=is_newer, **_arguments(name))
     except DependencyConflictError as error:
         # An unknown instrumentation is loaded at the start, even if its library is not installed.
         if name in MODULES or error.conflict.found or error.conflict.found_any:
