@@ -23,6 +23,12 @@ _BASES: Mapping[EvidenceType, Basis] = {
     "path": "path",
     "usage": "usage",
     "logs": "path",
+    "status": "failures",
+    "timeout": "failures",
+    "pool": "latency",
+    "workers": "latency",
+    "loop": "latency",
+    "overlap": "latency",
 }
 
 
@@ -36,6 +42,7 @@ def summarize(explanation: Explanation, services: Iterable[str]) -> Cause | None
     if explanation.verdict == "likely":
         shares = {node: share for node, share in shares.items() if share or node == first.service}
     examples = [*first.examples, *(trace for item in first.evidence for trace in item.examples)]
+    triggers = [trigger.text for trigger in explanation.triggers if trigger.type != "release"]  # those are `changes`
     window, baseline = explanation.window, explanation.baseline
     comparison = Comparison(
         start=int(window.from_) // MILLISECOND_NS,
@@ -53,7 +60,7 @@ def summarize(explanation: Explanation, services: Iterable[str]) -> Cause | None
         added_ms=round(_added_ns(first.evidence) / MILLISECOND_NS, 3) if basis == "latency" else 0.0,
         traces=tuple(dict.fromkeys(examples))[:MAX_ITEMS],
         candidates=tuple(Candidate(node=node, share=round(share, 3)) for node, share in shares.items()),
-        text=shorten(" ".join(first.text.split()), _MAX_TEXT),
+        text=shorten(" ".join(" ".join([first.text, *triggers[:1]]).split()), _MAX_TEXT),
         q=_limit_filter(first.q),
         evidence=tuple(map(_limit_evidence, first.evidence[:MAX_ITEMS])),
         attributes=tuple(item for item in first.attributes if len(item.attribute) <= _MAX_TEXT)[:MAX_ITEMS],

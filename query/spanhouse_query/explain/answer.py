@@ -11,7 +11,10 @@ from spanhouse_query.store_access.reader import Meta, RangeAnswer
 from spanhouse_query.traces.analysis.selection import AttributeDifference
 
 Verdict: TypeAlias = Literal["likely", "unclear", "no_change", "no_data"]
-EvidenceType: TypeAlias = Literal["self", "gap", "peer", "calls", "errors", "path", "usage", "logs"]
+EvidenceType: TypeAlias = Literal[
+    "self", "gap", "peer", "calls", "errors", "path", "usage", "logs", "status", "timeout", "pool", "workers", "loop",
+    "overlap",
+]  # fmt: skip
 
 
 class Evidence(Answer):
@@ -22,7 +25,9 @@ class Evidence(Answer):
         "services, or messages in a queue. peer: calls to a database or another peer without spans take longer. "
         "calls: an operation repeats a step more often. errors: more failures begin here. path: an operation leaves "
         "out steps or takes new ones. usage: a pod nears its limit of CPU or memory. logs: an operation logs a "
-        "pattern more often, or no longer logs a usual one."
+        "pattern more often, or no longer logs a usual one. status: a service rejects more requests, as with 401. "
+        "timeout: a caller gives up sooner than before. pool: a service waits for connections. workers: a slow node "
+        "occupies the workers of its caller. loop: an event loop is blocked. overlap: fewer calls run in parallel."
     )
     text: str = Field(description="The change in one sentence.")
     z: float = Field(description="Size of the change in standard deviations.")
@@ -32,6 +37,10 @@ class Evidence(Answer):
     callee: str | None = None
     peer: str | None = Field(default=None, description="The database, queue or host that was called.")
     metric: str | None = None
+    detail: str | None = Field(
+        default=None,
+        description="For the first two causes: the reason of failures, or the slow statement, as in `text`.",
+    )
     before_ns: int | None = Field(default=None, description="Time of each call in the baseline.")
     after_ns: int | None = None
     added_ns: int | None = Field(default=None, description="Additional time of each request that has these calls.")
@@ -63,6 +72,17 @@ class ExplainedCause(Answer):
         default=[],
         description="For the first three causes: values that most affected spans have, and most others lack.",
     )
+
+
+class Trigger(Answer):
+    """A change of state that may have set off the first cause."""
+
+    type: Literal["release", "attribute", "traffic"] = Field(
+        description="release: a service runs a new version. attribute: the affected traces have a feature flag, a "
+        "tenant or a client in common. traffic: there are more requests."
+    )
+    text: str = Field(description="The change in one sentence.")
+    service: str
 
 
 class LatencyChange(Answer):
@@ -110,8 +130,12 @@ class Explanation(Answer):
         description="likely: one cause clearly leads. unclear: there are changes, but no such lead. no_change: no "
         "service has changed. no_data: a range has too few requests."
     )
-    summary: str = Field(description="The answer in one or two sentences.")
+    summary: str = Field(description="The effect, its start, its place and its trigger, in at most three sentences.")
+    onset: str | None = Field(
+        description="With onset=auto: when the change began, in nanoseconds since 1970. Null if no start stands out."
+    )
     causes: list[ExplainedCause] = Field(description="Each node once, the most probable first.")
+    triggers: list[Trigger] = Field(description="The most probable first.")
     latency: LatencyChange | None = Field(description="Null without enough traces in both ranges.")
     mix: MixChange | None = Field(description="Set if the mix of traffic explains much of the latency's change.")
     errors: ErrorChange | None = Field(description="Null without enough traces in both ranges.")

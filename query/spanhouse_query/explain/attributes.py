@@ -7,19 +7,18 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
-from spanhouse_calls.groups import Integers
 
 from spanhouse_query.explain.finding import Finding, shown
 from spanhouse_query.explain.forest import Forest
+from spanhouse_query.explain.span_choice import KEY, choose_spans, select_spans, stored_keys
 from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.traces.analysis.selection import AttributeDifference, compare_attributes
-from spanhouse_query.traces.extent import TRACE_ID_IN
 from spanhouse_query.traces.sample_plan import Plan
 
-# ClickHouse reads the attributes of a whole granule for each span, so a large store affords few spans.
-_SMALL_STORE = 300_000
-_SPANS_IN_SMALL_STORE, _SPANS = 200, 30
+CLIENT_KEYS = r"tenant|customer|account|organization|workspace|user|client[._](id|name|address)|flag|experiment"
+"""Parts of the names of attributes that say who sent a request, or with which features."""
+
 _MIN_UNAFFECTED = 10
 _MIN_DIFFERENCE = 0.4
 _MIN_SHARE_IN_SENTENCE = 0.75
@@ -32,8 +31,10 @@ _PREFERRED = [
     f'resource."{key}"'
     for key in ("service.version", "service.instance.id", "k8s.pod.name", "host.name", "cloud.availability_zone")
 ]
-_OF_RELEASES = {_PREFERRED[0], "db.query.text", "db.statement"}
-_KEY = "cityHash64(trace_id, span_id)"
+# The sentence already names the call, and triggers name the client.
+_SAID_ELSEWHERE = re.compile(
+    rf"^(db|url|server|net|network|http|rpc)\.|^(?!resource\.).*({CLIENT_KEYS})", re.IGNORECASE
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,30 +53,17 @@ async def separate(context: RequestContext, forest: Forest, finding: Finding, pl
         unaffected = finding.unaffected
     if not len(finding.affected) or not len(unaffected):
         return Separation([])
-    limit = _SPANS_IN_SMALL_STORE if sum(plan.rows for plan in plans) <= _SMALL_STORE else _SPANS
-    affected = _choose(forest, finding.affected, limit)
-    unaffected = _choose(forest, unaffected, limit)
-    spans = np.concatenate([affected, unaffected])
-    keys = np.where(forest.in_window[spans], ~forest.spans.key[spans], forest.spans.key[spans]).tolist()
-    periods = " OR ".join(plan.reach_sql for plan in plans if plan.slices)
-    compared = SpanFilter(
-        f"tenant = {{tenant:String}} AND ({periods}) AND {TRACE_ID_IN} AND {_KEY} IN {{keys:Array(UInt64)}}",
-        {"trace_ids": [trace_id.tobytes() for trace_id in forest.spans.trace_id[spans]], "keys": keys},
-    )
-    selected = SpanFilter(f"{_KEY} IN {{affected:Array(UInt64)}}", {"affected": keys[: len(affected)]})
+    affected, unaffected = (choose_spans(forest, spans, plans) for spans in (finding.affected, unaffected))
+    compared = select_spans(forest, np.concatenate([affected, unaffected]), plans)
+    selected = SpanFilter(f"{KEY} IN {{affected:Array(UInt64)}}", {"affected": stored_keys(forest, affected)})
     comparison = await compare_attributes(context, compared, selected, (len(affected), len(unaffected)), _FIELDS)
     attributes = sorted(filter(_separates, comparison.attributes), key=_rank)[:_MAX_ATTRIBUTES]
     for difference in attributes:
         # Ids of instances and clients change with any restart between the ranges.
-        is_comparable = is_within_window or difference.attribute in _OF_RELEASES
-        if is_comparable and difference.selected_share >= _MIN_SHARE_IN_SENTENCE:
+        is_useful = is_within_window and not _SAID_ELSEWHERE.search(difference.attribute)
+        if is_useful and difference.selected_share >= _MIN_SHARE_IN_SENTENCE:
             return Separation(attributes, _write_phrase(difference, forest.service_of(affected[0]), finding.node))
     return Separation(attributes)
-
-
-def _choose(forest: Forest, spans: Integers, limit: int) -> Integers:
-    """Return random spans, one of each trace."""
-    return spans[np.unique(forest.trace[spans], return_index=True)[1]][:limit]
 
 
 def _separates(difference: AttributeDifference) -> bool:

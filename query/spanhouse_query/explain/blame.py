@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 
 from spanhouse_query.explain.finding import MIN_FACTOR
 from spanhouse_query.explain.parts import Part
@@ -24,21 +24,27 @@ class Blame:
         """Return the node that a slow part belongs to, and the other end of the call, if there is one.
 
         It is the called node, unless most other edges of the caller are slow too, and a greater share than of the
-        called node. One slow statement among others that are as fast as before belongs to the service that sends it.
+        called node. The edges to the caller do not count if its other calls are fast, because its requests may queue
+        behind this call. One slow statement among others that are as fast as before belongs to its sender.
         """
         caller, target = part.service, part.target
         if not target or target == caller:
             return caller, ""
-        edges = (other for other in self._calls[caller] if {other.service, other.target} != {caller, target})
-        of_caller = self._vote(part, (other for other in edges if other.type == "gap"))
-        of_target = self._vote(part, (other for other in self._calls[target] if other != part))
+        edges = [other for other in self._calls[caller] if {other.service, other.target} != {caller, target}]
+        of_caller = self._vote(part, [other for other in edges if other.type == "gap"])
+        outgoing = [other for other in edges if other.service == caller]
+        if outgoing and not self._count_slow(part, outgoing):
+            of_caller = 0
+        of_target = self._vote(part, [other for other in self._calls[target] if other != part])
         if of_caller > max(0.5, of_target) or (part.is_database and of_target < 0.5):
             return caller, target
         return target, caller
 
-    def _vote(self, part: Part, others: Iterable[Part]) -> float:
+    def _vote(self, part: Part, others: Sequence[Part]) -> float:
         """Return the share of the other parts that are slow too. It is a half if there are none."""
+        return (self._count_slow(part, others) + 0.5) / (len(others) + 1)
+
+    def _count_slow(self, part: Part, others: Sequence[Part]) -> int:
         growth = self._times[part][1] - self._times[part][0]
         times = [self._times[other] for other in others]
-        slow = sum(after - before >= growth / 10 and after >= MIN_FACTOR * before for before, after in times)
-        return (slow + 0.5) / (len(times) + 1)
+        return sum(after - before >= growth / 10 and after >= MIN_FACTOR * before for before, after in times)

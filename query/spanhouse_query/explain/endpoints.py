@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from pydantic import Field, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_access.roles import Action
@@ -10,6 +12,7 @@ from spanhouse_runtime.units import HOUR_NS, MINUTE_NS
 from spanhouse_query.explain.answer import Explanation
 from spanhouse_query.explain.explanation import explain
 from spanhouse_query.explain.first_data import explain_with_any_baseline
+from spanhouse_query.explain.onset import begin_at_onset
 from spanhouse_query.explain.question import Question
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Instant, RangeParameters
@@ -34,6 +37,11 @@ class ExplainParameters(RangeParameters):
     operation: str | None = Field(None, description="Explain only the spans with this name. It needs `service`.")
     percentile: float | None = Field(
         None, ge=50, le=99.9, examples=[95], description="Explain this percentile of the latency instead of the mean."
+    )
+    onset: Literal["auto"] | None = Field(
+        None,
+        description="auto: find when the change began after `from`. Without `from` and a baseline, the last hour is "
+        "searched. The window then begins there, and the default baseline ends there.",
     )
     limit: int = Field(10, ge=1, le=100, description="Maximum number of causes.")
 
@@ -71,8 +79,13 @@ async def explain_change(context: RequestContext, parameters: ExplainParameters)
         percentile=parameters.percentile,
         limit=parameters.limit,
     )
-    answer = explain_with_any_baseline if parameters.baseline_from is None else explain
-    return await within_deadline(answer(context, question))
+    has_baseline = parameters.baseline_from is not None
+    if parameters.onset:
+        searched = question.window
+        if not has_baseline and "from_" not in parameters.model_fields_set:
+            searched = TimeRange(min(searched.start, max(0, searched.end - HOUR_NS)), searched.end)
+        question = await within_deadline(begin_at_onset(context, question, searched, keeps_baseline=has_baseline))
+    return await within_deadline((explain if has_baseline else explain_with_any_baseline)(context, question))
 
 
 ENDPOINTS = [

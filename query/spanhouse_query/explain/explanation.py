@@ -9,8 +9,10 @@ from itertools import chain
 from anyio import to_thread
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
-from spanhouse_query.explain.answer import ExaminedRange, ExplainedCause, Explanation, Verdict
+from spanhouse_query.explain.answer import ExaminedRange, ExplainedCause, Explanation, Trigger, Verdict
 from spanhouse_query.explain.attributes import Separation, separate
+from spanhouse_query.explain.consequences import weigh_findings
+from spanhouse_query.explain.details import add_details
 from spanhouse_query.explain.edge_changes import find_edge_changes, select_below
 from spanhouse_query.explain.edge_totals import Edges, summarize_edges
 from spanhouse_query.explain.failures import select_causes_of_failures
@@ -20,9 +22,11 @@ from spanhouse_query.explain.log_changes import find_log_changes
 from spanhouse_query.explain.log_sample import read_logged_spans
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.queues import find_lagging_queues
-from spanhouse_query.explain.ranking import Suspect, describe_causes, judge, rank
+from spanhouse_query.explain.ranking import Suspect, describe_causes, has_two_faults, judge, rank
+from spanhouse_query.explain.releases import find_releases
 from spanhouse_query.explain.summary import describe_lack, summarize, summarize_rollups
-from spanhouse_query.explain.trace_comparison import Changes, compare_traces
+from spanhouse_query.explain.trace_comparison import Changes, Examined, compare_traces
+from spanhouse_query.explain.triggers import list_triggers
 from spanhouse_query.explain.usage import find_usage
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.queues.flows import read_totals
@@ -55,25 +59,26 @@ async def explain(context: RequestContext, question: Question) -> Explanation:
     before, after, changes = await compare_traces(context, question, settled)
     suspects: list[Suspect] = []
     causes: list[ExplainedCause] = []
+    triggers: list[Trigger] = []
     verdict: Verdict = "no_data"
-    summary = describe_lack(question, before.traces, after.traces)
     if changes:
-        findings = changes.findings + await find_usage(reader, question, changes.forest.nodes)
-        if logged := await read_logged_spans(reader, changes.forest, [before.plan, after.plan]):
-            findings += await to_thread.run_sync(find_log_changes, changes.forest, logged, changes.findings)
-        if before.totals.has_consumers:
-            is_heavy = after.totals.spans > _MAX_LIVE_SPANS_PER_SECOND * window.align(MINUTE_NS).seconds
-            findings += await _find_queues(context, question, changes, is_heavy=is_heavy)
-        suspects = rank(select_causes_of_failures(changes.forest, findings) if question.only_failures else findings)
+        forest, plans = changes.forest, [before.plan, after.plan]
+        releases = await find_releases(context, forest)
+        findings = await _collect_findings(context, question, changes, before, after)
+        findings = await to_thread.run_sync(weigh_findings, changes, findings, releases)
+        suspects = rank(select_causes_of_failures(forest, findings) if question.only_failures else findings)
+        await add_details(context.reader, forest, suspects, plans)
         causes = describe_causes(suspects, question.limit)
-        await _add_attributes(context, changes.forest, suspects, causes, [before.plan, after.plan])
+        await _add_attributes(context, forest, suspects, causes, plans)
+        triggers = await list_triggers(context, changes, suspects, releases, plans)
         if suspects or min(before.traces, after.traces) >= TRACES_FOR_NO_CHANGE:
             verdict = "unclear" if changes.is_worse and not suspects else judge(suspects)
-            summary = summarize(verdict, causes, changes)
-    return Explanation(
+    explanation = Explanation(
         verdict=verdict,
-        summary=summary,
+        summary=describe_lack(question, before.traces, after.traces),
+        onset=str(window.start) if question.is_from_onset else None,
         causes=causes,
+        triggers=triggers,
         latency=changes.latency if changes else None,
         mix=changes.mix if changes else None,
         errors=changes.errors if changes else None,
@@ -81,6 +86,22 @@ async def explain(context: RequestContext, question: Question) -> Explanation:
         window=_describe_range(window, after.traces, after.share),
         meta=await reader.meta(truncated=len(suspects) > question.limit, kept_from=kept_from),
     )
+    if changes and verdict != "no_data":
+        explanation.summary = summarize(explanation, changes, has_two_faults=has_two_faults(changes.forest, suspects))
+    return explanation
+
+
+async def _collect_findings(
+    context: RequestContext, question: Question, changes: Changes, before: Examined, after: Examined
+) -> list[Finding]:
+    """Return the changes of the spans, and those of metrics, logs and queues."""
+    findings = changes.findings + await find_usage(context.reader, question, changes.forest.nodes)
+    if logged := await read_logged_spans(context.reader, changes.forest, [before.plan, after.plan]):
+        findings += await to_thread.run_sync(find_log_changes, changes.forest, logged, changes.findings)
+    if before.totals.has_consumers:
+        is_heavy = after.totals.spans > _MAX_LIVE_SPANS_PER_SECOND * question.window.align(MINUTE_NS).seconds
+        findings += await _find_queues(context, question, changes, is_heavy=is_heavy)
+    return findings
 
 
 async def _explain_rollups(context: RequestContext, question: Question, kept_from: int) -> Explanation:
@@ -102,7 +123,9 @@ async def _explain_rollups(context: RequestContext, question: Question, kept_fro
     return Explanation(
         verdict=verdict,
         summary=summarize_rollups(verdict, causes),
+        onset=str(question.window.start) if question.is_from_onset else None,
         causes=causes,
+        triggers=[],
         latency=None,
         mix=None,
         errors=None,

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Hashable, Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 from spanhouse_calls.groups import Integers
+from spanhouse_runtime.units import SECOND_NS, humanize_duration
 
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.forest import Forest
@@ -27,7 +31,7 @@ _MAX_NAME_LENGTH = 100
 _MAX_FILTER_VALUES = 20
 
 
-def _no_spans() -> Integers:
+def no_spans() -> Integers:
     return np.zeros(0, np.int64)
 
 
@@ -36,7 +40,7 @@ class Finding:
     """is_strong: whether it can make a cause likely. other: a node that is the cause if `node` is not.
 
     affected, unaffected: indexes of spans in the forest whose attributes may show what they have in common.
-    subject: what was measured, if several searches can find it.
+    subject: what was measured, if several searches can find it. calls: those whose statement shows what takes the time.
     """
 
     node: str
@@ -44,9 +48,14 @@ class Finding:
     score: float
     is_strong: bool
     other: str = ""
-    affected: Integers = field(default_factory=_no_spans)
-    unaffected: Integers = field(default_factory=_no_spans)
+    affected: Integers = field(default_factory=no_spans)
+    unaffected: Integers = field(default_factory=no_spans)
     subject: Hashable = None
+    calls: Integers = field(default_factory=no_spans)
+
+    def weakened(self) -> Finding:
+        """Return this finding as the consequence of another change."""
+        return replace(self, score=CONSEQUENCE * self.score, is_strong=False)
 
 
 def rate_slowdown(z: float, share: float) -> tuple[float, bool]:
@@ -62,6 +71,23 @@ def shown(name: str) -> str:
 
 def format_share(share: float) -> str:
     return f"{100 * share:.0f} %" if share >= 0.0995 or not share else f"{100 * share:.2g} %"
+
+
+def format_number(number: float) -> str:
+    return f"{number:,.0f}" if number >= 10 else f"{number:.2g}"
+
+
+def describe_change(before_ns: float, after_ns: float) -> str:
+    return f"{humanize_duration(round(after_ns))} instead of {humanize_duration(round(before_ns))}"
+
+
+def format_clock(instant: int) -> str:
+    return time.strftime("%H:%M:%S UTC", time.gmtime(instant // SECOND_NS))
+
+
+def most_frequent(values: NDArray[np.integer[Any]]) -> int:
+    distinct, counts = np.unique(values, return_counts=True)
+    return int(distinct[counts.argmax()])
 
 
 def filter_of(forest: Forest, spans: Integers, *conditions: str) -> str:

@@ -37,5 +37,8 @@ async def explain_with_any_baseline(context: RequestContext, question: Question)
     if not first < split < window.end:
         return explanation
     rest = TimeRange(max(split, window.start), window.end)
-    other = await explain(context, replace(question, baseline=TimeRange(first, split), window=rest))
+    is_from_onset = question.is_from_onset and rest == window
+    other = await explain(
+        context, replace(question, baseline=TimeRange(first, split), window=rest, is_from_onset=is_from_onset)
+    )
     return explanation if other.verdict == "no_data" else other

@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
 import numpy as np
+from numpy.typing import NDArray
 from spanhouse_calls.groups import Integers, group_rows
-from spanhouse_calls.spans import Kind
+from spanhouse_calls.spans import DATABASE, Kind
 from spanhouse_storage.columns import Flags
 
 from spanhouse_query.explain.own_time import measure_own_times
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.sample import Sample, Spans
 from spanhouse_query.explain.statistics import Floats
+from spanhouse_query.explain.status_codes import is_rejection
 
 _MAX_EXAMPLES = 3
+# Libraries for Python, Node.js, Go and Java give such names to the span that takes a connection.
+_CONNECT = re.compile(r"(.*[.:])?(connect|getConnection|pool\.acquire)")
 
 
 @dataclass(frozen=True)
@@ -38,7 +43,6 @@ class Forest:
     request: Integers
     is_main: Flags
     has_orphan: Flags
-    is_leaf: Flags
     own_time: Floats
     weight: Floats
 
@@ -71,8 +75,24 @@ class Forest:
 
     @cached_property
     def calls_peer(self) -> Flags:
-        """Whether a span calls a database, queue or host that answered without a span."""
-        return np.asarray(self.is_leaf & np.isin(self.spans.kind, (Kind.CLIENT, Kind.PRODUCER)))
+        """Whether a span calls a database, queue or host that answered without a span, or did not answer.
+
+        The call may have internal spans, such as one that opens the connection.
+        """
+        spans = self.spans
+        is_call = (spans.kind >= Kind.SERVER) | (spans.service != spans.service[self.parent])
+        return np.asarray(np.isin(spans.kind, (Kind.CLIENT, Kind.PRODUCER)) & ~self.is_above(is_call))
+
+    @cached_property
+    def takes_connection(self) -> Flags:
+        is_database_call = self.calls_peer & (self.spans.peer_type == DATABASE)
+        return np.asarray(is_database_call & self._test_names(self.spans.name, _CONNECT.fullmatch))
+
+    @cached_property
+    def called(self) -> Integers:
+        """The name of the node that a span calls, or else of its own service."""
+        has_peer = self.calls_peer & (self.spans.peer_type > 0)
+        return np.where(has_peer, self.spans.peer, self.spans.service[self.step]).astype(np.int64)
 
     @cached_property
     def step(self) -> Integers:
@@ -80,14 +100,36 @@ class Forest:
         return np.where(self.callee >= 0, self.callee, np.arange(len(self.callee)))
 
     @cached_property
+    def kind_of_step(self) -> Integers:
+        """A number for each operation and peer of a span's step. Calls to all hosts may have the name GET."""
+        return group_rows(self.spans.service, self.common_name, self.called)[0][self.step]
+
+    @cached_property
+    def entry(self) -> Integers:
+        """The nearest server span at or above a span, or else its request."""
+        return _climb(np.where(self.spans.kind == Kind.SERVER, -1, self.parent), np.ones(len(self.parent)))[0]
+
+    @cached_property
+    def rejects(self) -> Flags:
+        """Whether a server span has a status that blames the request, such as 401. This is no error of the server."""
+        return np.asarray((self.spans.kind == Kind.SERVER) & self._test_names(self.spans.code, is_rejection))
+
+    @cached_property
     def fails(self) -> Flags:
-        """Whether a span has failed. This leaves out operations that fail harmlessly in most traces of the baseline."""
-        error, operations = self.spans.error, int(self.operation.max()) + 1
+        """Whether a span has failed or rejects its request.
+
+        This leaves out operations that fail harmlessly in most traces of the baseline, and internal spans whose error
+        only repeats that of a call or a rejection.
+        """
+        spans = self.spans
+        is_repeated = self.is_below(self.calls_peer) | (self.rejects[self.entry] & (spans.kind < Kind.SERVER))
+        error = (spans.error & ~is_repeated) | self.rejects
         is_harmless = error & ~error[self.request]
-        harmless, _ = self.count_by_range(self.operation, is_harmless, operations)
-        traces, _ = self.count_by_range(self.operation, ~self.in_window, operations)
+        group, first = group_rows(self.operation, self.called)
+        harmless, _ = self.count_by_range(group, is_harmless, len(first))
+        traces, _ = self.count_by_range(group, ~self.in_window, len(first))
         is_unusual = 2 * harmless[:, 0] <= traces[:, 0]
-        return np.asarray(error & is_unusual[self.operation])
+        return np.asarray(error & is_unusual[group])
 
     @cached_property
     def has_failure(self) -> Flags:
@@ -111,7 +153,12 @@ class Forest:
     @cached_property
     def holes(self) -> Integers:
         """The signs of lost spans in a span's trace: an orphan, and successful calls without their server span."""
-        is_answered = np.bincount(self.operation, (self.callee >= 0) & ~self.in_window)[self.operation] > 0
+        was_answered = (self.callee >= 0) & ~self.in_window
+        is_answered = np.where(
+            self.spans.peer_type > 0,
+            np.isin(self.called, self.called[was_answered]),
+            np.isin(self.operation, self.operation[was_answered]),
+        )
         is_unanswered = self.calls_peer & is_answered & ~self.spans.error
         return np.asarray(np.bincount(self.trace, is_unanswered)[self.trace].astype(np.int64) + self.has_orphan)
 
@@ -133,6 +180,10 @@ class Forest:
 
     def peer_of(self, span: int) -> str:
         return self.names[int(self.spans.peer[span])]
+
+    def _test_names(self, indexes: NDArray[np.uint32], test: Callable[[str], object]) -> Flags:
+        distinct, inverse = np.unique(indexes, return_inverse=True)
+        return np.array([bool(test(self.names[index])) for index in distinct.tolist()])[inverse]
 
     def is_above(self, flags: Flags) -> Flags:
         """Return for each span whether a span below it has the flag."""
@@ -212,8 +263,9 @@ def build_forest(before: Sample, after: Sample, names: Sequence[str], question: 
     own_time, factor = measure_own_times(spans, parent, is_leaf)
     request, weight = _climb(parent, factor)
     trace = np.unique(spans.trace, return_inverse=True)[1]
-    flags = is_main[rows], has_orphan[rows], is_leaf
-    return Forest(spans, names, in_window[rows], trace, parent, request, *flags, own_time, weight)
+    return Forest(
+        spans, names, in_window[rows], trace, parent, request, is_main[rows], has_orphan[rows], own_time, weight
+    )
 
 
 def _starts_in_reach(sample: Sample) -> Flags:

@@ -9,14 +9,17 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 from spanhouse_calls.groups import Integers, group_rows
+from spanhouse_runtime.units import humanize_duration
 
 from spanhouse_query.explain.answer import Evidence
-from spanhouse_query.explain.finding import CONSEQUENCE, Finding, filter_of, format_share, shown
+from spanhouse_query.explain.finding import CONSEQUENCE, MIN_ADDED_SHARE, Finding, filter_of, format_share, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.slow_parts import describe_step
 from spanhouse_query.explain.statistics import LIKELY_Z, Members, select_significant, share_z
 
 _MIN_TRACES = 5
+# A single client can take an unusual path several times in a row.
+_MIN_TRACES_OF_STRONG = 10
 _MIN_FACTOR = 2
 _MAX_CHANGES = 100
 _MAX_USUAL_SHAPES = 20
@@ -39,9 +42,9 @@ class _Shapes:
     def __init__(self, forest: Forest) -> None:
         self._forest = forest
         rows = np.flatnonzero((forest.callee < 0) & ~forest.calls_peer & ~forest.has_failure & forest.is_sampled)
-        child = np.flatnonzero(forest.parent >= 0)
+        child = np.flatnonzero((forest.parent >= 0) & ~forest.takes_connection)
         self._children = Members(child, forest.parent[child])
-        step = group_rows(forest.spans.service, forest.common_name)[0][forest.step]
+        step = forest.kind_of_step
         child = child[group_rows(forest.parent[child], step[child])[1]]
         hashes = np.zeros(len(step), np.int64)
         step_hashes = np.random.default_rng(0).integers(1 << 62, size=len(step))
@@ -68,7 +71,7 @@ class _Shapes:
         forest, span = self._forest, self.spans[shape][0]
         service, events = forest.service_of(span), forest.names[forest.spans.events[span]]
         steps = forest.step[self._children[span]]
-        steps = steps[np.unique(forest.operation[steps], return_index=True)[1]]
+        steps = steps[np.unique(forest.kind_of_step[steps], return_index=True)[1]]
         names = {describe_step(forest, step, service) for step in steps.tolist()}
         return names | {f"the event {shown(event)}" for event in events.split("\n") if event}
 
@@ -86,15 +89,23 @@ def find_paths(forest: Forest) -> Iterator[Finding]:
         is_origin = 2 * np.isin(affected, first_origins).sum() >= shapes.traces[change.shape, 1]
         unaffected = shapes.spans[change.replaced]
         evidence = _describe(forest, shapes, change, affected, unaffected)
+        steps = np.flatnonzero(np.isin(forest.parent, affected) & ~forest.takes_connection)
+        usual_steps = forest.kind_of_step[np.isin(forest.parent, unaffected)]
+        new_steps = steps[~np.isin(forest.kind_of_step[steps], usual_steps)]
+        added = round((forest.weight * forest.spans.duration)[new_steps].sum() / len(affected))
+        if added > MIN_ADDED_SHARE * forest.spans.duration[forest.request[unaffected]].mean():
+            evidence.text = f"{evidence.text[:-1]}, which adds {humanize_duration(added)}."
+            evidence.added_ns = added
         yield Finding(
             forest.service_of(affected[0]),
             evidence,
             change.z * (1 if is_origin else CONSEQUENCE),
-            change.z >= LIKELY_Z,
+            change.z >= LIKELY_Z and (evidence.traces >= _MIN_TRACES_OF_STRONG or bool(evidence.added_ns)),
             # A bad answer often ends a request.
             _find_last_callee(forest, affected) if evidence.missing else "",
             affected,
             unaffected,
+            calls=new_steps,
         )
 
 

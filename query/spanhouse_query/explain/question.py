@@ -16,6 +16,7 @@ class Question:
     needs_baseline: if False, a baseline without traces counts as one without failures, as after an installation.
     only_failures: leave out the changes that do not explain why requests fail.
     queues_of: if set, a lag counts only for these queues and consumers, because no sender waits for it.
+    is_from_onset: whether the window begins with the change.
     """
 
     window: TimeRange
@@ -27,3 +28,4 @@ class Question:
     needs_baseline: bool = True
     only_failures: bool = False
     queues_of: frozenset[str] | None = None
+    is_from_onset: bool = False

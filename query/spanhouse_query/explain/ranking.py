@@ -6,11 +6,15 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
+import numpy as np
+
 from spanhouse_query.explain.answer import ExplainedCause, Verdict
 from spanhouse_query.explain.finding import Finding, shown
+from spanhouse_query.explain.forest import Forest
 
 _MAX_EVIDENCE = 5
 _LIKELY_LEAD = 2
+_MAX_LEAD_OF_TWO = 4
 _OTHER_END = 1 / 3
 
 
@@ -43,6 +47,23 @@ def judge(suspects: Sequence[Suspect]) -> Verdict:
         return "no_change"
     has_lead = len(suspects) == 1 or suspects[0].score >= _LIKELY_LEAD * suspects[1].score
     return "likely" if has_lead and any(finding.is_strong for finding in suspects[0].findings) else "unclear"
+
+
+def has_two_faults(forest: Forest, suspects: Sequence[Suspect]) -> bool:
+    """Return whether the first two suspects have strong findings, unless a clear first one explains the other."""
+    if len(suspects) < 2 or suspects[0].score > _MAX_LEAD_OF_TWO * suspects[1].score:
+        return False
+    first, second = (
+        [finding for finding in suspect.findings if finding.is_strong and finding.node == suspect.node]
+        for suspect in suspects[:2]
+    )
+    if not first or not second:
+        return False
+    is_first, is_second = np.zeros((2, len(forest.spans)), bool)
+    for flags, findings in ((is_first, first), (is_second, second)):
+        flags[np.concatenate([finding.affected for finding in findings])] = True
+    is_related = is_first | forest.is_above(is_first) | forest.is_below(is_first)
+    return judge(suspects) == "unclear" or 2 * (is_second & is_related).sum() <= is_second.sum()
 
 
 def describe_causes(suspects: Sequence[Suspect], limit: int) -> list[ExplainedCause]:

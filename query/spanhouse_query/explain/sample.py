@@ -15,6 +15,7 @@ from spanhouse_storage.columns import Flags, Names, Table, columns_of
 from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_query.explain.question import Question
+from spanhouse_query.explain.status_codes import GRPC_CODES
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.service_map.node_names import display_names
 from spanhouse_query.service_map.peer_services import Peer, find_callees
@@ -44,13 +45,22 @@ _TRACES = f"""cityHash64(trace_id) IN (
     WHERE total <= {{most:UInt64}})"""
 # An event whose name contains a number probably contains data.
 _EVENTS = "arraySort(arrayDistinct(arrayFilter(name -> NOT match(name, '[0-9\\\\n]'), events.name::Array(String))))"
+_HTTP_CODE = "if(http_status != '', http_status, attributes['http.status_code'])"
+_RPC_CODE = (
+    "arrayFirst(code -> code != '', "
+    "[attributes['rpc.response.status_code'], attributes['rpc.grpc.status_code'], attributes['rpc.status_code']])"
+)
+_GRPC_NAMES = {code: name for number, name in enumerate(GRPC_CODES, 1) for code in (str(number), name)}
 _SPANS_SQL = f"""
 SELECT
     trace_id, cityHash64(trace_id) AS trace, cityHash64(trace_id, span_id) AS key,
     if(parent_span_id = toFixedString('', 8), 0, cityHash64(trace_id, parent_span_id)) AS parent_key,
     service, name, toUInt8(kind) AS role, toBool(status = 'error') AS error,
     {START_NS} AS start, toInt64(least(duration, {MAX_DURATION})) AS length, toUInt8(peer_type) AS node_type, peer,
-    toLowCardinality(substringUTF8(arrayStringConcat({_EVENTS}, '\\n'), 1, 1000)) AS steps,
+    toLowCardinality(substringUTF8(arrayStringConcat({_EVENTS}, '\\n'), 1, 1000)) AS steps, resource_id,
+    toLowCardinality(multiIf(kind NOT IN ('server', 'client'), '',
+        toUInt16OrZero({_HTTP_CODE}) BETWEEN 400 AND 599, toString(toUInt16OrZero({_HTTP_CODE})),
+        transform(upper({_RPC_CODE}), {list(_GRPC_NAMES)}, {list(_GRPC_NAMES.values())}, ''))) AS code,
     toBool((%(requests)s) AND %(selected)s) AS is_selected, toBool(sides = 0) AS lacks_peer,
     adjusted_count, {_RANDOM} AS random, {_BOOST} AS boost
 FROM all_spans WHERE tenant = {{tenant:String}} AND (%(reach)s) AND {_TRACES}
@@ -65,11 +75,12 @@ WHERE tenant = {{tenant:String}} AND side = 'caller' AND peer != '' AND (%(minut
 
 @dataclass(frozen=True, slots=True)
 class Spans(Table):
-    """Sampled spans. service, name, peer, events: indexes of names. events: their names, one in each line.
+    """Sampled spans. service, name, peer, events, code: indexes of names. events: their names, one in each line.
 
     trace, key, parent_key: hashes of the ids; parent_key is 0 without a parent. is_selected: whether the span is in
     the range, and has the service and operation of the question. count: the spans that it represents. It is 0 for a
-    span that is only in the sample because another span of its trace was preferred.
+    span that is only in the sample because another span of its trace was preferred. code: an HTTP status from 400
+    on, or the name of a gRPC status other than OK.
     """
 
     trace_id: NDArray[np.void]
@@ -85,12 +96,14 @@ class Spans(Table):
     peer_type: NDArray[np.uint8]
     peer: NDArray[np.uint32]
     events: NDArray[np.uint32]
+    code: NDArray[np.uint32]
+    resource_id: NDArray[np.uint64]
     is_selected: Flags
     count: NDArray[np.float64]
 
 
-_TYPES = ("V16", "<u8", "<u8", "<u8", "<u4", "<u4", "u1", "?", "<i8", "<i8", "u1", "<u4", "<u4", "?", "<f8")
-_NO_SPANS = Spans(*(np.zeros(0, type_) for type_ in _TYPES))
+_TYPES = "V16 <u8 <u8 <u8 <u4 <u4 u1 ? <i8 <i8 u1 <u4 <u4 <u4 <u8 ? <f8"
+_NO_SPANS = Spans(*(np.zeros(0, type_) for type_ in _TYPES.split()))
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,8 +149,8 @@ async def read_sample(
 
 
 async def _name_peers(reader: Reader, spans: Spans, time_range: TimeRange, names: Names) -> Spans:
-    """Replace the peers of spans without children by the names of their nodes on the service map."""
-    calls = np.flatnonzero((spans.peer_type > 0) & ~np.isin(spans.key, spans.parent_key))
+    """Replace the peers of unanswered calls by the names of their nodes on the service map."""
+    calls = np.flatnonzero((spans.peer_type > 0) & ~np.isin(spans.key, spans.parent_key[spans.kind >= Kind.SERVER]))
     if not len(calls):
         return spans
     group, first = group_rows(spans.service[calls], spans.peer[calls], spans.peer_type[calls])

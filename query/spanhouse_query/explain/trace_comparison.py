@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from anyio import to_thread
@@ -18,8 +18,9 @@ from spanhouse_query.explain.breakdown import (
     select_requests,
     select_tails,
 )
-from spanhouse_query.explain.failures import find_failures
-from spanhouse_query.explain.finding import CONSEQUENCE, Finding
+from spanhouse_query.explain.effect import describe_effect
+from spanhouse_query.explain.failures import FAILURE_TYPES, find_failures, find_rejections, select_origins
+from spanhouse_query.explain.finding import Finding
 from spanhouse_query.explain.forest import Forest, build_forest
 from spanhouse_query.explain.operations import OperationTotals, choose_boosts, read_totals
 from spanhouse_query.explain.parts import Parts
@@ -27,6 +28,9 @@ from spanhouse_query.explain.paths import find_paths
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.sample import Sample, read_sample
 from spanhouse_query.explain.slow_parts import find_repeated_steps, find_slow_parts, measure_common_slowdown
+from spanhouse_query.explain.timeouts import find_shorter_timeouts
+from spanhouse_query.explain.traffic import Surge, find_surge, measure_seconds
+from spanhouse_query.explain.waits import find_lost_parallelism, find_pool_waits, locate_own_time
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.compute_budget import charge, check_deadline
 from spanhouse_query.traces.sample_plan import Plan, plan_reading
@@ -37,7 +41,10 @@ _OPERATIONS_PER_SPAN = 10_000
 
 @dataclass(frozen=True, slots=True)
 class Changes:
-    """common_factor: by which most services have become slower. is_worse: whether the requests have."""
+    """common_factor: by which most services have become slower. is_worse: whether the requests have.
+
+    seconds: the times that the sampled requests of baseline and window stand for. effect: what clients notice.
+    """
 
     forest: Forest
     findings: list[Finding]
@@ -46,6 +53,9 @@ class Changes:
     mix: MixChange | None = None
     common_factor: float = 1.0
     is_worse: bool = False
+    seconds: tuple[float, ...] = ()
+    surge: Surge | None = None
+    effect: str = ""
 
 
 class Examined(NamedTuple):
@@ -89,7 +99,8 @@ def _compare(
     if not has_window or (question.needs_baseline and not has_baseline):
         return traces, None
     if not has_baseline:
-        findings = list(find_failures(forest, has_baseline=False))
+        findings = list(find_failures(forest, select_origins(forest), has_baseline=False))
+        findings += find_rejections(forest, has_baseline=False)
         return traces, Changes(forest, findings, compare_errors(forest, requests)) if findings else None
     parts = Parts.divide(forest)
     scopes = [forest.is_sampled]
@@ -99,25 +110,43 @@ def _compare(
     findings = _keep_strongest(
         finding
         for scope in scopes
-        for finding in (*find_slow_parts(parts, scope, common_factor), *find_repeated_steps(forest, scope))
+        for finding in (
+            *find_slow_parts(parts, scope, common_factor),
+            *find_repeated_steps(forest, scope),
+            *find_pool_waits(forest, scope),
+            *find_lost_parallelism(forest, scope),
+        )
     )
+    locate_own_time(forest, findings)
     check_deadline()
-    findings += [*find_failures(forest), *find_paths(forest)]
+    findings += [*_find_new_failures(forest), *find_paths(forest)]
     findings = [_doubt_if_spans_are_lost(forest, finding) for finding in findings]
     latency = divide_latency(parts, requests, question.percentile)
     mix = find_mix_change(forest, requests, latency)
     errors = compare_errors(forest, requests)
     is_worse = has_worsened(forest, requests, latency, mix)
-    return traces, Changes(forest, findings, errors, latency, mix, common_factor, is_worse)
+    seconds = tuple(measure_seconds(forest, rows, sample.plan) for rows, sample in zip(requests, samples, strict=True))
+    surge = find_surge(forest, requests, seconds)
+    effect = describe_effect(forest, requests, latency)
+    return traces, Changes(forest, findings, errors, latency, mix, common_factor, is_worse, seconds, surge, effect)
+
+
+def _find_new_failures(forest: Forest) -> list[Finding]:
+    """Return the shorter timeouts, the other failures, and the rejections."""
+    is_origin = select_origins(forest)
+    timeouts = list(find_shorter_timeouts(forest, is_origin))
+    for finding in timeouts:
+        is_origin[finding.affected] = False
+    return [*timeouts, *find_failures(forest, is_origin), *find_rejections(forest)]
 
 
 def _doubt_if_spans_are_lost(forest: Forest, finding: Finding) -> Finding:
     """Return a weaker finding if its traces lack more spans than others. That changes own times and paths too."""
     affected, others = forest.holes[finding.affected], forest.holes[finding.unaffected]
-    if finding.evidence.type == "errors" or not len(others) or affected.mean() < others.mean() + 0.5:
+    if finding.evidence.type in FAILURE_TYPES or not len(others) or affected.mean() < others.mean() + 0.5:
         return finding
     finding.evidence.text = f"{finding.evidence.text[:-1]}, but spans of these traces seem to be lost."
-    return replace(finding, score=CONSEQUENCE * finding.score, is_strong=False)
+    return finding.weakened()
 
 
 def _keep_strongest(findings: Iterable[Finding]) -> list[Finding]:

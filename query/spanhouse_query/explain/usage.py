@@ -1,13 +1,14 @@
-"""The search for pods that near their limit of CPU or memory."""
+"""The search for pods that near their limit of CPU or memory, for blocked event loops, and full pools."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection
 
-from spanhouse_runtime.units import HOUR_NS
+from spanhouse_runtime.units import HOUR_NS, SECOND_NS
 
 from spanhouse_query.explain.answer import Evidence
-from spanhouse_query.explain.finding import Finding, format_share, shown
+from spanhouse_query.explain.finding import Finding, describe_change, format_number, format_share, shown
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.statistics import LIKELY_Z
 from spanhouse_query.store_access.reader import Reader
@@ -17,13 +18,18 @@ _RESOURCES = {"k8s.pod.cpu_limit_utilization": "CPU", "k8s.pod.memory_limit_util
 _MIN_USAGE = 0.5
 _MIN_RISE = 0.25
 _SCORE = 10
+_LOOP_DELAY = "nodejs.eventloop.delay.p99"
+_PENDING = ("db.client.connection.pending_requests", "db.client.connections.pending_requests")
+# The mean of these counts, from these values on.
+_MIN_MEANS = {_LOOP_DELAY: 0.1, **dict.fromkeys(_PENDING, 1.0)}
+_MIN_FACTOR = 4
 
 _OF_METRICS = "tenant = {tenant:String} AND metric IN {metrics:Array(String)}"
 _USAGE_SQL = f"""
 SELECT service, metric, max(usage) AS peak
 FROM
 (
-    SELECT metric, series, max(value) AS usage FROM metric_numbers
+    SELECT metric, series, if(metric IN {tuple(_MIN_MEANS)}, avg(value), max(value)) AS usage FROM metric_numbers
     WHERE {_OF_METRICS} AND isFinite(value) AND NOT bitTest(flags, 0)
         AND ts >= fromUnixTimestamp64Nano({{start:Int64}}, 'UTC') AND ts < fromUnixTimestamp64Nano({{end:Int64}}, 'UTC')
     GROUP BY metric, series
@@ -35,24 +41,52 @@ GROUP BY service, metric
 
 
 async def find_usage(reader: Reader, question: Question, services: Collection[str]) -> list[Finding]:
-    """Return the services with a pod that uses half of a limit, and 25 points more than any did in the baseline."""
-    after = await _read_peaks(reader, question.window)
-    after = {key: peak for key, peak in after.items() if key[0] in services and peak >= _MIN_USAGE}
+    """Return the services with an instance that is much more loaded than any was in the baseline."""
+    after = {
+        (service, metric): peak
+        for (service, metric), peak in (await _read_peaks(reader, question.window)).items()
+        if service in services and peak >= _MIN_MEANS.get(metric, _MIN_USAGE)
+    }
     before = await _read_peaks(reader, question.baseline) if after else {}
     findings = []
     for (service, metric), peak in after.items():
-        if (usual := before.get((service, metric))) is not None and peak >= usual + _MIN_RISE:
-            text = (
-                f"A pod of {shown(service)} uses {format_share(peak)} of its {_RESOURCES[metric]} limit, "
-                f"instead of at most {format_share(usual)}."
-            )
-            evidence = Evidence(type="usage", text=text, z=LIKELY_Z, metric=metric, before=usual, after=peak)
-            findings.append(Finding(service, evidence, _SCORE * (peak - usual), is_strong=True))
+        usual = before.get((service, metric), math.inf)
+        if metric in _RESOURCES and peak >= usual + _MIN_RISE:
+            findings.append(_describe_pod(service, metric, usual, peak))
+        elif metric == _LOOP_DELAY and peak >= _MIN_FACTOR * usual:
+            findings.append(_describe_loop(service, round(usual * SECOND_NS), round(peak * SECOND_NS)))
+        elif metric in _PENDING and peak >= _MIN_FACTOR * usual:
+            findings.append(_describe_pool(service, metric, usual, peak))
     return findings
+
+
+def _describe_pod(service: str, metric: str, usual: float, peak: float) -> Finding:
+    text = (
+        f"A pod of {shown(service)} uses {format_share(peak)} of its {_RESOURCES[metric]} limit, "
+        f"instead of at most {format_share(usual)}."
+    )
+    evidence = Evidence(type="usage", text=text, z=LIKELY_Z, metric=metric, before=usual, after=peak)
+    return Finding(service, evidence, _SCORE * (peak - usual), is_strong=True)
+
+
+def _describe_loop(service: str, before_ns: int, after_ns: int) -> Finding:
+    """Return a weak finding. It becomes strong if it explains slower calls."""
+    text = f"The event loop of {shown(service)} is blocked: its p99 delay is {describe_change(before_ns, after_ns)}."
+    evidence = Evidence(type="loop", text=text, z=LIKELY_Z, metric=_LOOP_DELAY, before_ns=before_ns, after_ns=after_ns)
+    return Finding(service, evidence, LIKELY_Z / 2, is_strong=False)
+
+
+def _describe_pool(service: str, metric: str, usual: float, peak: float) -> Finding:
+    text = (
+        f"On average {format_number(peak)} requests of {shown(service)} wait for a connection of its pool "
+        f"instead of {format_number(usual)}."
+    )
+    evidence = Evidence(type="pool", text=text, z=LIKELY_Z, metric=metric, before=usual, after=peak)
+    return Finding(service, evidence, LIKELY_Z, is_strong=True)
 
 
 async def _read_peaks(reader: Reader, time_range: TimeRange) -> dict[tuple[str, str], float]:
     """Return the peak of each service and metric. Only the last hour of a range is read, which limits the cost."""
     start = max(time_range.start, time_range.end - HOUR_NS)
-    rows = await reader.rows(_USAGE_SQL, metrics=list(_RESOURCES), start=start, end=time_range.end)
+    rows = await reader.rows(_USAGE_SQL, metrics=[*_RESOURCES, *_MIN_MEANS], start=start, end=time_range.end)
     return {(row["service"], row["metric"]): row["peak"] for row in rows}

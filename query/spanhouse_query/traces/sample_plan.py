@@ -49,11 +49,15 @@ class Slice(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The periods to read. share: their part of the range's spans. rows: the estimated spans in their reach."""
+    """The periods to read. share: their part of the range's spans. rows: the estimated spans in their reach.
+
+    id_share: the part of the traces that is read within the periods.
+    """
 
     slices: Sequence[Slice]
     share: float
     rows: float
+    id_share: float = 1.0
 
     @property
     def reach_sql(self) -> str:
@@ -103,7 +107,7 @@ async def plan_reading(context: RequestContext, time_range: TimeRange, longest: 
     if id_share < 1:
         slices = [await _limit_ids(context, slice_, counts, id_share) for slice_ in slices]
     share = id_share * _count_spans(counts, [slice_.requests for slice_ in slices]) / total
-    return Plan(slices, share, id_share * rows)
+    return Plan(slices, share, id_share * rows, id_share)
 
 
 async def _read_counts(context: RequestContext, source: str, unit: str, parameters: Mapping[str, Any]) -> list[_Count]:

@@ -1,6 +1,8 @@
 import pytest
 
 from tests.query.explain.shop import BASELINE, RANGES, WINDOW, Shop
+from tests.query.explain.traces import Trace
+from tests.support.spans import group_by_service, request
 
 
 @pytest.fixture
@@ -17,3 +19,26 @@ def explain(service, tenant):
         return answer
 
     return ask
+
+
+@pytest.fixture
+def compare(service, tenant, explain):
+    """Return a function that lets `write` fill 80 traces of each range, and explains them.
+
+    intervals: the seconds between the traces of each range. released: a service with the version 2 in the window.
+    """
+
+    def run(write, *, intervals=(2, 2), released=None, **parameters):
+        exports = []
+        for is_window, interval in zip((False, True), intervals, strict=True):
+            spans = []
+            for number in range(80):
+                write(Trace(spans, number, is_window, interval))
+            exports += [
+                request({name: own}, version="2" if is_window and name == released else "1")
+                for name, own in group_by_service(spans).items()
+            ]
+        service.feed(exports, tenant=tenant)
+        return explain(**parameters)
+
+    return run

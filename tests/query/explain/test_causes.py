@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 
 def likely_cause(answer):
     assert answer["verdict"] == "likely", answer["summary"]
-    assert answer["summary"] == answer["causes"][0]["text"]
+    assert answer["causes"][0]["text"] in answer["summary"]
     return answer["causes"][0]
 
 
@@ -26,7 +26,7 @@ def test_network_delay_belongs_to_the_called_service(explain):
     cause = likely_cause(answer)
     (evidence,) = cause["evidence"]
     assert (cause["service"], evidence["type"], evidence["caller"]) == ("cart", "gap", "web")
-    assert cause["text"].startswith("Calls from web to cart spend on average 2")
+    assert cause["text"].startswith("Calls from web wait on average 2")
     assert [answer["latency"][f"{part}_ns"] for part in ("gap", "self", "peer", "calls")] == [
         about(200),
         *[about(0)] * 3,
@@ -48,6 +48,8 @@ def test_bad_release_is_named_with_its_version(explain):
     cause = likely_cause(answer)
     assert [own["service"] for own in answer["causes"]] == ["cart"]
     assert cause["text"].endswith("instead of 0 %; all affected spans have service.version = 1.1.")
+    assert answer["summary"].endswith(cause["text"])
+    assert [trigger["text"] for trigger in answer["triggers"]] == ["cart runs the new version 1.1."]
     assert (answer["errors"]["before"], answer["errors"]["after"]) == (0, pytest.approx(0.5, abs=0.12))
 
 
@@ -56,7 +58,7 @@ def test_slow_statement_is_named_with_its_text(explain):
 
     cause = likely_cause(answer)
     assert (cause["service"], cause["evidence"][0]["type"]) == ("postgresql", "peer")
-    assert cause["text"].endswith(f"db.query.text = {OTHER_STATEMENT}.")
+    assert cause["text"].endswith(f'; the statement is "{OTHER_STATEMENT}".')
     assert answer["latency"]["peer_ns"] == pytest.approx(100 * MILLISECOND, rel=0.3)
 
 
@@ -94,7 +96,9 @@ def test_call_without_an_answer_is_a_failure_of_the_peer(explain):
     cause = likely_cause(explain(Shop(refused=True)))
 
     assert cause["service"] == "cart"
-    assert cause["text"] == "Calls from web to cart fail in 100 % of their traces instead of 0 %."
+    assert (
+        cause["text"] == "cart sends no spans, and calls to it from web fail in 100 % of their traces instead of 0 %."
+    )
 
 
 def test_timeout_belongs_to_the_service_that_was_still_working(explain):
@@ -108,7 +112,9 @@ def test_repeated_statement_belongs_to_the_service_that_repeats_it(explain):
     answer = explain(Shop(queries=12))
 
     cause = likely_cause(answer)
-    assert cause["text"].startswith("GET /products in catalog calls SELECT products 12 times instead of 1,")
+    assert cause["text"].startswith(
+        "GET /products in catalog calls SELECT products at postgresql 12 times instead of 1,"
+    )
     assert answer["latency"]["calls_ns"] == about(55)
 
 
@@ -141,7 +147,7 @@ def test_slowdown_of_all_services_has_no_likely_cause(explain):
     answer = explain(Shop(factor=3))
 
     assert answer["verdict"] == "unclear"
-    assert answer["summary"].startswith("Most services take at least")
+    assert ". Most services take at least" in answer["summary"]
 
 
 def test_pod_near_its_limit_is_a_cause(service, tenant, explain):

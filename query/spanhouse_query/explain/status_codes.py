@@ -1,0 +1,37 @@
+"""The status codes of HTTP and gRPC, and whom they blame."""
+
+from __future__ import annotations
+
+GRPC_CODES = (
+    "CANCELLED",
+    "UNKNOWN",
+    "INVALID_ARGUMENT",
+    "DEADLINE_EXCEEDED",
+    "NOT_FOUND",
+    "ALREADY_EXISTS",
+    "PERMISSION_DENIED",
+    "RESOURCE_EXHAUSTED",
+    "FAILED_PRECONDITION",
+    "ABORTED",
+    "OUT_OF_RANGE",
+    "UNIMPLEMENTED",
+    "INTERNAL",
+    "UNAVAILABLE",
+    "DATA_LOSS",
+    "UNAUTHENTICATED",
+)
+"""The names of the codes from 1 on."""
+
+# The client or its library sets these, or a server whose client has left.
+_WITHOUT_RESPONSE = {"", "499", "CANCELLED", "DEADLINE_EXCEEDED", "UNAVAILABLE"}
+_GRPC_SERVER_ERRORS = {"UNKNOWN", "UNIMPLEMENTED", "INTERNAL", "DATA_LOSS"}
+
+
+def is_response(code: str) -> bool:
+    """Return whether the code of a failed call comes from the other end."""
+    return code not in _WITHOUT_RESPONSE
+
+
+def is_rejection(code: str) -> bool:
+    """Return whether a code says that the request was wrong or not allowed."""
+    return is_response(code) and not code.startswith("5") and code not in _GRPC_SERVER_ERRORS

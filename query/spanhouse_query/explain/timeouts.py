@@ -1,0 +1,76 @@
+"""The search for callers that give up sooner than before, while the called node is as fast as it was."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+from spanhouse_calls.groups import Integers, group_rows
+from spanhouse_runtime.units import MILLISECOND_NS, humanize_duration
+from spanhouse_storage.columns import Flags
+
+from spanhouse_query.explain.answer import Evidence
+from spanhouse_query.explain.failures import Rise, find_rises
+from spanhouse_query.explain.finding import MIN_FACTOR, Finding, filter_of, format_share, shown
+from spanhouse_query.explain.forest import Forest
+from spanhouse_query.explain.statistics import LIKELY_Z
+from spanhouse_query.explain.status_codes import is_response
+
+# A refused connection fails faster than this, and after scattered times.
+_MIN_TIMEOUT = 20 * MILLISECOND_NS
+_MAX_SPREAD = 0.3
+_MIN_CALLS = 5
+_MIN_ATTEMPTS = 1.5
+
+
+def find_shorter_timeouts(forest: Forest, is_origin: Flags) -> Iterator[Finding]:
+    """Yield the calls that fail after a fixed time, which about as many successful calls exceeded in the baseline."""
+    spans = forest.spans
+    responses = [code for code in np.unique(spans.code).tolist() if is_response(forest.names[code])]
+    is_call = (forest.called != spans.service) & (forest.parent >= 0) & ~forest.takes_connection
+    is_given_up = is_origin & is_call & ~np.isin(spans.code, responses)
+    if not is_given_up.any():
+        return
+    group = group_rows(forest.operation, forest.called, forest.operation[forest.entry])[0]
+    for rise in find_rises(forest, group, is_given_up):
+        failed = rise.origins
+        usual = np.flatnonzero((group == group[failed[0]]) & ~forest.in_window & ~forest.has_failure)
+        low, timeout, high = np.quantile(spans.duration[failed], (0.25, 0.5, 0.75)).tolist()
+        if min(len(failed), len(usual)) < _MIN_CALLS or timeout < _MIN_TIMEOUT or high - low > _MAX_SPREAD * timeout:
+            continue
+        longer = float((spans.duration[usual] > timeout).mean())
+        if 2 * longer >= rise.after and not _is_callee_slower(forest, failed, usual[spans.duration[usual] > timeout]):
+            evidence = _describe(forest, rise, usual, timeout, longer)
+            yield Finding(forest.service_of(failed[0]), evidence, rise.score, rise.z >= LIKELY_Z, "", failed, usual)
+
+
+def _is_callee_slower(forest: Forest, failed: Integers, long_calls: Integers) -> bool:
+    now, before = (forest.callee[calls][forest.callee[calls] >= 0] for calls in (failed, long_calls))
+    if not len(now) or not len(before):
+        return bool(len(before))  # a service that no longer answers
+    return bool(np.median(forest.spans.duration[now]) > 2 * MIN_FACTOR * np.median(forest.spans.duration[before]))
+
+
+def _describe(forest: Forest, rise: Rise, usual: Integers, timeout: float, longer: float) -> Evidence:
+    failed = rise.origins
+    service, target = forest.service_of(failed[0]), forest.names[forest.called[failed[0]]]
+    attempts = len(failed) / len(np.unique(forest.entry[failed]))
+    retries = f" and tries {attempts:.0f} times" if attempts >= _MIN_ATTEMPTS else ""
+    is_answered = (forest.callee[usual] >= 0).any()
+    return Evidence(
+        type="timeout",
+        text=f"{shown(service)} gives up on {shown(target)} after {humanize_duration(round(timeout))}{retries}, "
+        f"although {format_share(longer)} of these calls used to take longer.",
+        z=rise.z,
+        traces=forest.count_traces(failed),
+        operation=forest.name_of(failed[0]),
+        caller=service,
+        callee=target if is_answered else None,
+        peer=None if is_answered else target,
+        after_ns=round(timeout),
+        before=rise.before,
+        after=rise.after,
+        q=filter_of(forest, failed, "status = error"),
+        examples=forest.trace_ids(failed),
+        baseline_examples=forest.trace_ids(usual),
+    )

@@ -1,0 +1,103 @@
+"""The changes of state that may have set off the first cause: a release, a flag, a client, or more traffic."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+from spanhouse_calls.groups import Integers
+
+from spanhouse_query.explain.answer import Trigger
+from spanhouse_query.explain.attributes import CLIENT_KEYS
+from spanhouse_query.explain.finding import format_share, most_frequent, shown
+from spanhouse_query.explain.forest import Forest
+from spanhouse_query.explain.ranking import Suspect
+from spanhouse_query.explain.span_choice import choose_spans, select_traces
+from spanhouse_query.explain.statistics import LIKELY_Z, share_z
+from spanhouse_query.explain.trace_comparison import Changes
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.traces.sample_plan import Plan
+
+_MIN_LEAD = 0.2
+_MIN_FACTOR = 4
+_MAX_RELEASES = 5
+_FLAG = "the flag "
+
+# The conventions have had three names for the result of a flag.
+_SHARED_SQL = f"""
+SELECT pair.1 AS name, pair.2 AS value, any(service) AS sender,
+    uniqExactIf(trace_id, role = 0) AS affected,
+    [uniqExactIf(trace_id, role = 1), uniqExactIf(trace_id, role = 2)] AS others
+FROM
+(
+    SELECT trace_id, service, {{roles:Array(UInt8)}}[indexOf({{trace_ids:Array(FixedString(16))}}, trace_id)] AS role,
+        arrayConcat(
+            arrayFilter(pair -> match(pair.1, {{keys:String}}),
+                arrayZip(mapKeys(attributes)::Array(String), mapValues(attributes))),
+            arrayMap(
+                event -> (concat('{_FLAG}', event.attributes['feature_flag.key']), arrayFirst(result -> result != '', [
+                    event.attributes['feature_flag.result.variant'], event.attributes['feature_flag.variant'],
+                    event.attributes['feature_flag.result.value']])),
+                arrayFilter(event -> event.attributes['feature_flag.key'] != '', events))) AS pairs
+    FROM all_spans WHERE %s
+)
+ARRAY JOIN pairs AS pair
+GROUP BY pair HAVING affected > 1 AND value != ''
+ORDER BY affected DESC, name, value LIMIT 1000
+"""
+
+
+async def list_triggers(
+    context: RequestContext,
+    changes: Changes,
+    suspects: Sequence[Suspect],
+    releases: Sequence[Trigger],
+    plans: Sequence[Plan],
+) -> list[Trigger]:
+    """Return the release of the first suspect, a surge, what the affected traces share, and other releases."""
+    forest, surge = changes.forest, changes.surge
+    node = suspects[0].node if suspects else ""
+    triggers = [release for release in releases if release.service == node]
+    shared = None
+    if surge:
+        triggers.append(surge.trigger)
+        shared = await _find_shared(context, forest, surge.requests, surge.usual_requests, plans, "these")
+    finding = next((own for suspect in suspects[:1] for own in suspect.findings if len(own.affected)), None)
+    if finding and not shared:
+        shared = await _find_shared(context, forest, finding.affected, finding.unaffected, plans, "the affected")
+    others = [release for release in releases if release.service != node]
+    return [*triggers, *filter(None, [shared]), *others[:_MAX_RELEASES]]
+
+
+async def _find_shared(
+    context: RequestContext, forest: Forest, affected: Integers, others: Integers, plans: Sequence[Plan], which: str
+) -> Trigger | None:
+    """Return the flag, tenant or client that is much more common in some traces, on any of their spans.
+
+    They are compared with the others of the window, and with those of the baseline.
+    """
+    others = others[~np.isin(forest.trace[others], forest.trace[affected])]
+    # Other operations have other clients and flags.
+    operation = forest.operation[forest.request]
+    main = most_frequent(operation[affected])
+    affected, others = (spans[operation[spans] == main] for spans in (affected, others))
+    in_window = forest.in_window[others]
+    groups = [choose_spans(forest, spans, plans) for spans in (affected, others[in_window], others[~in_window])]
+    if not len(others):
+        return None
+    sizes = [len(spans) for spans in groups]
+    where = select_traces(forest, np.concatenate(groups), plans)
+    roles = np.repeat(range(len(groups)), sizes).tolist()
+    rows = await context.reader.rows(_SHARED_SQL % where.sql, where.parameters, roles=roles, keys=f"(?i){CLIENT_KEYS}")
+    best, trigger = LIKELY_Z, None
+    for row in rows:
+        share = row["affected"] / sizes[0]
+        for hits, size, label in zip(row["others"], sizes[1:], ("of the others", "before"), strict=True):
+            usual, z = hits / max(size, 1), share_z(hits, size, row["affected"], sizes[0])
+            if z > best and share >= max(usual + _MIN_LEAD, _MIN_FACTOR * usual):
+                text = (
+                    f"{format_share(share)} of {which} traces have {shown(row['name'])} = {shown(row['value'])}, "
+                    f"against {format_share(usual)} {label}."
+                )
+                best, trigger = z, Trigger(type="attribute", text=text, service=row["sender"])
+    return trigger
