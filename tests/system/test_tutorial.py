@@ -23,7 +23,7 @@ TUTORIAL = (Path(__file__).parents[2] / "docs/start/tutorial.md").read_text("utf
 PORTS = ("4317", "4318", "8080", "8001", "8002", "8003")
 # The services export at different times, so one alert can fire first. The search for the cause ignores the last ten
 # seconds: without the pauses in customer.py, it would sometimes find no traces.
-NOTIFICATION = re.compile(r"firing: catalog fails(, and with it storefront)?\nLikely cause: catalog \(\d+ of \d+ ")
+NOTIFICATION = re.compile(r"firing: catalog fails(, and with it storefront)?\nLikely cause: catalog\. .* fails in ")
 # On a busy machine, the notification can leave before the analysis ends. The incident must still get its evidence.
 EARLY_NOTIFICATION = re.compile(r"firing: .*\n\w+ cause: (catalog|storefront) \(judging by the alerts")
 

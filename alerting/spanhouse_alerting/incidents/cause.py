@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
 
 from anyio import to_thread
-from spanhouse_query.interface.explanations import Question, explain, explain_with_any_baseline
+from spanhouse_query.interface.explanations import Question, begin_at_onset, explain, explain_with_any_baseline
 from spanhouse_query.interface.services import read_releases
 from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
-from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS
+from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, Period, Reachability
@@ -21,6 +21,7 @@ from spanhouse_alerting.incidents.incident import Candidate, Cause, NewEdge, New
 _LIKELY_SHARE = 0.6
 _LIKELY_LEAD = 3
 _MAX_CALLERS = 200
+_MAX_WINDOW = 15 * MINUTE_NS
 _NEW_FOR = 30 * 60_000
 
 
@@ -80,6 +81,11 @@ async def _explain_alerts(
         only_failures=types == {"errors"},
         queues_of=frozenset(nodes_of_alerts(alerts)),
     )
+    end = period.recent.end
+    from_onset = await begin_at_onset(context, question, TimeRange(end - _MAX_WINDOW, end))
+    # A change after the first alert did not cause it, and its baseline would have the problem.
+    if from_onset.window.start <= min(alert.active_at for alert in alerts) * MILLISECOND_NS:
+        question = from_onset
     explanation = await explain_with_any_baseline(context, question)
     if types & {"errors", "slo"} and not explanation.causes and explanation.errors and explanation.errors.after:
         # Failures that are older than their alerts are in the baseline too.

@@ -12,6 +12,12 @@ from spanhouse_alerting.incidents.incident import Cause, nodes_of
 _MANY_ALERTS = 3
 _MAX_TITLE_LENGTH = 200
 _CONDITIONS = {"failures": "fails", "latency": "is slow", "usage": "nears its limits"}
+_MECHANISMS = {
+    "status": "rejects requests",
+    "timeout": "gives up on its calls too early",
+    "pool": "waits for connections",
+    "loop": "has a blocked event loop",
+}
 _ONSETS = {"errors": "began to fail", "high-latency": "became slow"}
 
 
@@ -34,7 +40,8 @@ def write_title(alerts: Sequence[Alert], cause: Cause | None) -> str:
         callers = [node for node in nodes if node in cause.callers]
         others = [node for node in nodes if node != cause.node and node not in cause.callers]
         title = _describe_cause(cause, alerts)
-        title += f", and with it {enumerate_names(callers)}" if callers else ""
+        link = "which affects" if _name_mechanism(cause) else "and with it"
+        title += f", {link} {enumerate_names(callers)}" if callers else ""
         title += f"; alerts also on {enumerate_names(others)}" if others else ""
     elif len(alerts) == 1 and alerts[0].annotations.get("summary", "").strip():
         title = alerts[0].annotations["summary"]
@@ -54,7 +61,11 @@ def _describe_cause(cause: Cause, alerts: Sequence[Alert]) -> str:
         if cause.basis == "failures" and alert.labels["service"] == cause.node:
             return _describe_exception(alert)
     versions = [new.version for new in cause.changes if new.service == cause.node]
-    return " ".join([cause.node, *versions[:1], _CONDITIONS[cause.basis]])
+    return " ".join([cause.node, *versions[:1], _name_mechanism(cause) or _CONDITIONS[cause.basis]])
+
+
+def _name_mechanism(cause: Cause) -> str:
+    return _MECHANISMS.get(cause.evidence[0].type, "") if cause.evidence else ""
 
 
 def _names_exception(alert: Alert) -> bool:

@@ -138,10 +138,10 @@ class Cause:
     def _reason(self) -> str:
         if not self.has_evidence:
             return " (judging by the alerts, without evidence from traces)."
-        if self.basis == "failures" and self.began_here:
-            return f" ({self.began_here} of {self.failed_traces} failed traces began to fail at {self.node})."
         if self.text:
             return f". {self.text}"
+        if self.basis == "failures" and self.began_here:
+            return f" ({self.began_here} of {self.failed_traces} failed traces began to fail at {self.node})."
         return f" (requests spend {self.added_ms:,.0f} ms more in {self.node} than before)."
 
 

@@ -33,9 +33,8 @@ def test_thirty_alerts_of_ten_services_are_one_incident_with_its_cause(system):
     assert (cause.node, cause.verdict, cause.basis, len(cause.traces)) == ("ledger", "likely", "failures", 3)
     assert cause.began_here == cause.failed_traces >= 20
     assert cause.changes == (NewVersion(service="ledger", version="2.4.1", since=NOW - 50 * SECOND),)
-    count = cause.began_here
     assert cause.summary == (
-        f"Likely cause: ledger ({count} of {count} failed traces began to fail at ledger). "
+        "Likely cause: ledger. operation in ledger fails in 96 % of its traces instead of 0 %. "
         "Version 2.4.1 of ledger is new."
     )
 
@@ -263,6 +262,25 @@ def test_service_that_is_down_is_the_cause_instead_of_its_address(system):
 
     (incident,) = system.incidents
     assert (incident.cause.node, incident.cause.began_here) == ("search", 25)
+
+
+@pytest.mark.slow
+def test_title_names_rejections_as_such(system):
+    def visit(start, *, rejects):
+        entry = span(kind=SERVER, start=start * MILLISECOND, error=rejects)
+        call = span(kind=CLIENT, parent=entry, start=start * MILLISECOND, error=rejects)
+        attributes = {"http.response.status_code": 401 if rejects else 200}
+        answer = span(kind=SERVER, parent=call, start=start * MILLISECOND, attributes=attributes)
+        return [("web", entry), ("web", call), ("auth", answer)]
+
+    for start, rejects in ((NOW - 40 * MINUTE, False), (NOW - 50 * SECOND, True)):
+        system.send([item for _ in range(25) for item in visit(start, rejects=rejects)], start)
+
+    system.correlate(firing("Errors", "web", type="errors"))
+
+    (incident,) = system.incidents
+    assert incident.title == "auth rejects requests, which affects web"
+    assert incident.cause.summary == "Likely cause: auth. auth answers 100 % of its requests with 401 instead of 0 %."
 
 
 @pytest.mark.slow

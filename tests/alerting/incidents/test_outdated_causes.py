@@ -39,11 +39,8 @@ def test_cause_is_outdated_from_a_new_alert_until_an_analysis_succeeds(system):
     system.correlate(CHECKOUT)
     (first,) = system.incidents
     assert (first.title, first.cause.determined_at, first.cause.is_outdated) == ("checkout fails", NOW, False)
-    count = first.cause.began_here
-    outdated = (
-        "Cause from 12:00 UTC, before payments began to fail: "
-        f"checkout ({count} of {count} failed traces began to fail at checkout)."
-    )
+    assert first.cause.text == "operation in checkout fails in 75 % of its traces instead of 0 %."
+    outdated = f"Cause from 12:00 UTC, before payments began to fail: checkout. {first.cause.text}"
 
     system.run_round(PAYMENTS, now=LATER)
     (joined,) = system.incidents
@@ -92,11 +89,11 @@ def test_failed_analysis_alone_removes_likely_and_a_user_can_ask_for_another(sys
     system.correlate(CHECKOUT)
     system.correlate(now=NOW + MINUTE, query_seconds=0)
     (incident,) = system.incidents
-    assert incident.cause.summary.startswith("Cause from 12:00 UTC: checkout (")
+    assert incident.cause.summary.startswith("Cause from 12:00 UTC: checkout. ")
 
     system.correlate(IncidentRequest(id="1", action="analyze", incident=incident.id, at=NOW), now=NOW + MINUTE + 1)
 
-    assert system.incidents[0].cause.summary.startswith("Likely cause: checkout (")
+    assert system.incidents[0].cause.summary.startswith("Likely cause: checkout. ")
 
 
 @pytest.mark.slow
@@ -149,7 +146,8 @@ def test_evidence_is_stored_with_the_compared_ranges(system):
     assert "catalog" in cause.q
     comparison = cause.comparison
     assert comparison.services == ("catalog",)
-    assert comparison.baseline_start < NOW - 40 * MINUTE < comparison.baseline_end < comparison.start < comparison.end
+    assert comparison.baseline_start < NOW - 40 * MINUTE < comparison.start < comparison.end
+    assert comparison.baseline_end == comparison.start == NOW - 50 * SECOND  # the first request with the fault
 
 
 def test_title_says_and_with_it_only_of_callers():
