@@ -135,7 +135,10 @@ class Spanhouse:
         return Rows(response["groups"], {**response["meta"], "total": response["total"], "times": response["times"]})
 
     def explain(self, **parameters: Any) -> dict[str, Any]:
-        """Return what changed between a window and a baseline, with `verdict`, `summary`, `causes` and `latency`."""
+        """Return what changed between a window and a baseline, with `verdict`, `summary`, `causes` and `triggers`.
+
+        With `onset="auto"`, the window begins when the change began, and the result has that time as `onset`.
+        """
         explanation: dict[str, Any] = self.get("/api/v1/explain", **parameters)
         return explanation
 

@@ -14,12 +14,16 @@ from tests.support.command import invoke_command, running_server
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     with running_server("up", tmp_path_factory.mktemp("explain") / "data", "--no-self-tracing") as server:
-        store_changed_traffic(server, "delay", "odd", "zone", "mix", "steady")
         yield server
 
 
+@pytest.fixture(scope="module")
+def stored_at(server):
+    return store_changed_traffic(server, "delay", "odd", "zone", "mix", "steady", "release")
+
+
 @pytest.fixture
-def explain(server):
+def explain(server, stored_at):
     def run(tenant, *arguments):
         result = invoke_command("explain", f"--data-dir={server.data_dir}", f"--tenant={tenant}", *arguments)
         assert (result.returncode, result.stderr) == (0, "")
@@ -53,13 +57,31 @@ def test_text_has_the_answer_of_the_api(server, explain):
         "0 databases and other peers",
         "0 more, fewer or other calls",
         "",
-        f"1. cart ({answer['causes'][0]['share'] * 100:.3g} % of the score)",
+        "1. cart",
         answer["causes"][0]["text"],
-        f"evidence gap, z = {evidence['z']:.1f}, 60 traces",
+        "evidence gap, 60 traces",
         f"filter {evidence['q']}",
         f"examples {' '.join(evidence['examples'])}",
         f"baseline {' '.join(evidence['baseline_examples'])}",
     ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flags", [[], ["--from=now-2h", "--onset=auto"]])
+def test_start_and_trigger_are_shown(explain, stored_at, flags):
+    start = format_time((stored_at - 25 * 60) * 10**9)
+
+    lines = lines_of(explain("release", *flags))
+
+    assert lines[2:5] == ["verdict likely", f"start {start}", "trigger cart runs the new version 2.0."]
+    assert lines[5].startswith(f"window {start} to ")
+
+
+@pytest.mark.slow
+def test_scores_are_shown_on_request(explain):
+    text = explain("delay", "--scores")
+    assert re.search(r"^1\. cart \(score [\d.]+, [\d.]+ % of all scores\)$", text, re.MULTILINE)
+    assert re.search(r"gap, z = [\d.]+, 60 traces", text)
 
 
 @pytest.mark.slow
@@ -86,7 +108,9 @@ def test_separating_attribute_is_shown(explain):
 def test_log_evidence_has_its_filter_with_escaped_text():
     evidence = Evidence(type="logs", text="cart logs an error.", z=6, logs_q='pattern = "a\x9b2J *"').model_dump()
 
-    assert lines_of(_format_evidence(evidence))[1:] == ["evidence logs, z = 6.0", 'logs pattern = "a\\u009b2J *"']
+    lines = lines_of(_format_evidence(evidence, with_scores=True))
+
+    assert lines[1:] == ["evidence logs, z = 6.0", 'logs pattern = "a\\u009b2J *"']
 
 
 @pytest.mark.slow
@@ -98,7 +122,7 @@ def test_changed_mix_is_shown(explain):
 @pytest.mark.parametrize(("tenant", "verdict"), [("steady", "no_change"), ("empty", "no_data")])
 def test_answer_without_causes_has_its_verdict(explain, tenant, verdict):
     lines = lines_of(explain(tenant))
-    assert lines[2] == f"verdict {verdict}"
+    assert lines[2:4] == [f"verdict {verdict}", "start none stands out"]
     assert lines.count("") == 1
 
 

@@ -85,13 +85,15 @@ def test_trace_is_a_tree(spanhouse, trace_id):
 
 @pytest.mark.slow
 def test_explain_names_the_cause(running):
-    store_changed_traffic(running, "delay")
+    now = store_changed_traffic(running, "delay")
     spanhouse = Spanhouse(running.url, tenant="delay")
 
     explanation = spanhouse.explain(from_=datetime.now(UTC) - timedelta(minutes=10), service=["web", "absent"])
 
     assert (explanation["verdict"], explanation["causes"][0]["service"]) == ("likely", "cart")
     assert explanation["latency"]["gap_ns"] == 200_000_000
+    assert explanation["onset"] is None
+    assert spanhouse.explain(onset="auto")["onset"] == str((now - 300) * 10**9)
 
 
 def test_rejected_parameter_raises_api_error(spanhouse):

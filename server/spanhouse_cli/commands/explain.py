@@ -17,6 +17,7 @@ from spanhouse_cli.output import format_json, format_table, format_time
 EXAMPLES = """
 spanhouse explain
 spanhouse explain --from now-5m --service checkout --percentile 99
+spanhouse explain --from now-6h --onset auto --scores
 spanhouse explain --baseline-from now-25h --baseline-to now-24h --json
 """
 _LATENCY_PARTS = {
@@ -29,12 +30,22 @@ _LATENCY_PARTS = {
 
 @click.command(cls=GroupedCommand, epilog=EXAMPLES)
 @with_api
-@click.option("--from", "from_", metavar="TIME", help="Start of the window.  [default: now-15m]")
+@click.option(
+    "--from",
+    "from_",
+    metavar="TIME",
+    help="Start of the window.  [default: the start of a change in the last hour, or else now-15m]",
+)
 @click.option("--to", metavar="TIME", help="End of the window.  [default: now]")
+@click.option(
+    "--onset",
+    type=click.Choice(["auto"]),
+    help="Find when the change began after --from, and begin the window there.  [default: auto without --from]",
+)
 @click.option(
     "--baseline-from",
     metavar="TIME",
-    help="Start of the baseline.  [default: the hour that ends five minutes before the window]",
+    help="Start of the baseline.  [default: the hour before the change, or that ends five minutes before --from]",
 )
 @click.option("--baseline-to", metavar="TIME", help="End of the baseline. Use it with --baseline-from.")
 @click.option(
@@ -43,8 +54,9 @@ _LATENCY_PARTS = {
 @click.option("--operation", metavar="NAME", help="Only this operation of --service.")
 @click.option("--percentile", metavar="NUMBER", help="Percentile of the latency, from 50 to 99.9.  [default: the mean]")
 @click.option("--limit", metavar="NUMBER", help="Greatest number of causes.  [default: 10]")
+@click.option("--scores", is_flag=True, help="Show the score of each cause, and the z of its evidence.")
 @JSON_FLAG
-def explain(api: Api, as_json: bool, **options: str | Sequence[str] | None) -> None:
+def explain(api: Api, as_json: bool, scores: bool, **options: str | Sequence[str] | None) -> None:
     """Explain what changed, and at which service.
 
     Compares the traces of a window and their logs with those of a baseline. The verdict is `likely` if one cause
@@ -52,17 +64,25 @@ def explain(api: Api, as_json: bool, **options: str | Sequence[str] | None) -> N
     for each.
     """
     parameters = {name.rstrip("_"): value for name, value in options.items() if value is not None}
+    if "from" not in parameters:
+        parameters["onset"] = "auto"
     answer = api.request("/api/v1/explain", None, **parameters)
-    click.echo(format_json(answer) if as_json else _format_explanation(answer))
+    has_searched = "onset" in parameters
+    click.echo(format_json(answer) if as_json else _format_explanation(answer, has_searched, scores))
 
 
-def _format_explanation(answer: Mapping[str, Any]) -> str:
-    causes = [_format_cause(rank, cause) for rank, cause in enumerate(answer["causes"], 1)]
-    return "\n\n".join([escape_control_characters(answer["summary"]), format_table(list(_overview(answer))), *causes])
+def _format_explanation(answer: Mapping[str, Any], has_searched: bool, with_scores: bool) -> str:
+    overview = format_table(list(_overview(answer, has_searched)))
+    causes = [_format_cause(rank, cause, with_scores) for rank, cause in enumerate(answer["causes"], 1)]
+    return "\n\n".join([escape_control_characters(answer["summary"]), overview, *causes])
 
 
-def _overview(answer: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+def _overview(answer: Mapping[str, Any], has_searched: bool) -> Iterator[tuple[str, str]]:
     yield "verdict", answer["verdict"]
+    if has_searched:
+        yield "start", format_time(answer["onset"]) if answer["onset"] else "none stands out"
+    for trigger in answer.get("triggers", []):
+        yield "trigger", trigger["text"]
     yield "window", _format_range(answer["window"])
     yield "baseline", _format_range(answer["baseline"])
     if errors := answer["errors"]:
@@ -87,17 +107,20 @@ def _format_range(examined: Mapping[str, Any]) -> str:
     return text
 
 
-def _format_cause(rank: int, cause: Mapping[str, Any]) -> str:
-    heading = f"{rank}. {cause['service']} ({_format_share(cause['share'])} of the score)"
+def _format_cause(rank: int, cause: Mapping[str, Any], with_scores: bool) -> str:
+    heading = f"{rank}. {cause['service']}"
+    if with_scores:
+        heading += f" (score {cause['score']:.1f}, {_format_share(cause['share'])} of all scores)"
     # The sentence of a cause is that of its strongest evidence, with what the attributes add.
     evidence = [item if index else {**item, "text": cause["text"]} for index, item in enumerate(cause["evidence"])]
-    details = [*map(_format_evidence, evidence), *map(_format_attribute, cause["attributes"])]
+    details = [_format_evidence(item, with_scores) for item in evidence]
+    details += map(_format_attribute, cause["attributes"])
     return "\n".join([escape_control_characters(heading), *(indent(text, "   ") for text in details)])
 
 
-def _format_evidence(evidence: Mapping[str, Any]) -> str:
+def _format_evidence(evidence: Mapping[str, Any], with_scores: bool) -> str:
     strength = [evidence["type"]]
-    if evidence["z"]:
+    if with_scores and evidence["z"]:
         strength.append(f"z = {evidence['z']:.1f}")
     if traces := evidence["traces"]:
         strength.append(f"{traces:,} {'trace' if traces == 1 else 'traces'}")
