@@ -12,6 +12,7 @@ from spanhouse_query.mcp.text import (
     MAX_FILTER_LENGTH,
     Json,
     duration,
+    instant,
     newest_data,
     operation,
     percent,
@@ -22,11 +23,12 @@ from spanhouse_query.mcp.text import (
 from spanhouse_query.mcp.tools.names import correct_service
 
 _MAX_DIFFERENCES = 10
+_MAX_SUMMARY_LENGTH = 900
 _NOTABLE_ERROR_RATIO = 0.05
 
 
 class ExplainArguments(RangeArguments):
-    from_: Time = Field("now-15m", alias="from", validate_default=True, description="When the problem began.")
+    from_: Time = Field("now-15m", alias="from", validate_default=True, description="Omit it to find the start.")
     baseline_from: str = Field("", description="With baseline_to: another time without the problem.")
     baseline_to: str = ""
     service: str = ""
@@ -43,8 +45,12 @@ async def explain(source: Source, arguments: ExplainArguments) -> Report:
 
 async def _compare_times(source: Source, arguments: ExplainArguments) -> Report:
     selection = arguments.bounds | arguments.model_dump(include={"operation", "baseline_from", "baseline_to"})
-    answer = await source.get("explain_change", service=[arguments.service] if arguments.service else [], **selection)
-    finding = f"Verdict {answer['verdict']}: {quote(answer['summary'])}"
+    has_start = "from_" in arguments.model_fields_set
+    parameters = selection if has_start else selection | {"from": "", "onset": "auto"}
+    answer = await source.get("explain_change", service=[arguments.service] if arguments.service else [], **parameters)
+    finding = f"Verdict {answer['verdict']}: {quote(answer['summary'], _MAX_SUMMARY_LENGTH)}"
+    if not has_start:
+        finding += f"\nThe change began at {instant(answer['onset'])}." if answer["onset"] else "\nNo start stands out."
     for name in ("window", "baseline"):
         finding += f"\nThe {name} has {answer[name]['traces']:,} examined traces {period(answer[name])}."
     if latency := answer["latency"]:
@@ -56,7 +62,8 @@ async def _compare_times(source: Source, arguments: ExplainArguments) -> Report:
         finding += " For a problem that has no earlier time without it, set q, such as status = error."
     elif errors and errors["before"] >= _NOTABLE_ERROR_RATIO:
         finding += " The causes do not explain failures that the baseline has too: for those, set q to status = error."
-    report = Report(finding, source.link("/explain", service=arguments.service, **selection))
+    report = Report(finding, source.link("/explain", service=arguments.service, **selection | _examined_ranges(answer)))
+    report.add("Possible triggers", (quote(trigger["text"]) for trigger in answer["triggers"]))
     report.add("Traffic", [quote(answer["mix"]["text"])] if answer["mix"] else [])
     causes = answer["causes"]
     report.add("Causes", map(_cause_row, causes[:3]), total=len(causes), advice="set service")
@@ -100,9 +107,22 @@ async def _compare_spans(source: Source, arguments: ExplainArguments) -> Report:
     return report
 
 
+def _examined_ranges(answer: Json) -> dict[str, str]:
+    """Return both ranges as parameters of the page, or nothing if one is empty, which the page would reject."""
+    window, baseline = answer["window"], answer["baseline"]
+    if window["from"] == window["to"] or baseline["from"] == baseline["to"]:
+        return {}
+    return {
+        "from": window["from"],
+        "to": window["to"],
+        "baseline_from": baseline["from"],
+        "baseline_to": baseline["to"],
+    }
+
+
 def _cause_row(cause: Json) -> str:
     examples = "".join(f" trace_id={trace_id}" for trace_id in cause["examples"][:2])
-    return f"{quote(cause['service'])} has {percent(cause['share'])} of the score: {quote(cause['text'])}{examples}"
+    return f"{quote(cause['service'])} - {quote(cause['text'])}{examples}"
 
 
 def _evidence_row(evidence: Json) -> str:
