@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from datetime import datetime
 from urllib.parse import parse_qs, urlsplit
+from zoneinfo import ZoneInfo
 
 import pytest
 from playwright.sync_api import Browser, Locator, Page, Route, expect
@@ -20,8 +22,8 @@ API = re.compile(r"/api/v1/explain\?")
 
 
 @pytest.fixture(scope="module", autouse=True)
-def traffic(server: RunningServer) -> None:
-    store_changed_traffic(server, "delay", "odd", "zone", "mix", "steady")
+def stored_at(server: RunningServer) -> int:
+    return store_changed_traffic(server, "delay", "odd", "zone", "mix", "steady", "release")
 
 
 @pytest.fixture
@@ -44,14 +46,134 @@ def query_of(url: str) -> dict[str, list[str]]:
     return parse_qs(urlsplit(url).query)
 
 
+def ranges_of(url: str) -> list[int]:
+    """Return the ends of the baseline and the window in seconds."""
+    return [int(query_of(url)[name][0]) // 10**9 for name in ("baseline_from", "baseline_to", "from", "to")]
+
+
+def slider_times(page: Page) -> list[int]:
+    expect(page.get_by_role("slider")).to_have_count(4)
+    return [int(slider.get_attribute("aria-valuenow")) for slider in page.get_by_role("slider").all()]
+
+
+def centre(element: Locator) -> tuple[float, float]:
+    element.scroll_into_view_if_needed()
+    box = element.bounding_box()
+    return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
+
+
+def test_start_and_trigger_are_shown_in_local_time(server: RunningServer, browser: Browser, stored_at: int) -> None:
+    start = f"{datetime.fromtimestamp(stored_at - 25 * 60, ZoneInfo('Asia/Kolkata')):%H:%M:%S}"
+    with browser.new_context(timezone_id="Asia/Kolkata", locale="en-GB") as context:
+        page = context.new_page()
+        page.goto(f"{server.url}/explain?tenant=release")
+
+        expect(summary(page)).to_contain_text(f"since {start}.")
+        expect(summary(page).get_by_role("definition").first).to_contain_text(start)
+        expect(page.get_by_role("list", name="Possible triggers")).to_contain_text("cart runs the new version 2.0.")
+        expect(page.get_by_role("button", name="Time range: Latest change")).to_be_visible()
+
+
+def test_only_live_ranges_are_searched(session: BrowserSession, stored_at: int) -> None:
+    page = session.open(f"/explain?tenant=delay&from={stored_at - 600}&to={stored_at - 60}")
+    assert slider_times(page)[2:] == [stored_at - 600, stored_at - 60]
+    expect(summary(page)).not_to_contain_text("Start of the change")
+
+    page.get_by_role("button", name="Time range:").click()
+    with page.expect_request(API) as request:
+        page.get_by_role("button", name="Last 6 hours").click()
+
+    assert query_of(request.value.url) == {"from": ["now-6h"], "onset": ["auto"]}
+    expect(page.get_by_role("slider", name="Window start")).to_have_attribute("aria-valuenow", str(stored_at - 300))
+
+
+def test_mouse_moves_the_window_and_shortens_the_baseline(session: BrowserSession) -> None:
+    with session.page.expect_response(re.compile(r"/api/v1/latency\?")) as response:
+        page = session.open("/explain?tenant=delay&service=web")
+    assert sum(point["requests"] for point in response.value.json()["series"][0]["points"]) == 120
+    timeline = page.get_by_role("region", name="Timeline")
+    expect(timeline.get_by_role("figure")).to_have_text(["Requests per second", "Error rate", "Latency (p95)"])
+    wait_until_loaded(page)
+    baseline_from, _, start, end = slider_times(page)
+    grip = page.get_by_role("slider", name="Window start")
+    axis_seconds = int(grip.get_attribute("aria-valuemax")) - int(grip.get_attribute("aria-valuemin"))
+    plot_width = timeline.locator(".range-bands").evaluate("bands => bands.clientWidth")
+    expect(timeline.locator(".u-over").first).to_have_js_property("clientWidth", plot_width)
+
+    x, y = centre(grip)
+    page.mouse.move(x, y)
+    page.mouse.down()
+    page.mouse.move(x - 100, y, steps=2)
+    page.mouse.up()
+
+    expect(page).to_have_url(re.compile("baseline_to="))
+    moved = pytest.approx(start - 100 / plot_width * axis_seconds, abs=2)
+    assert ranges_of(page.url) == [baseline_from, moved, moved, end]
+    expect(summary(page)).to_contain_text("Likely cause")
+    expect(summary(page)).not_to_contain_text("Start of the change")
+
+    page.get_by_role("button", name="Find the latest change").click()
+    expect(grip).to_have_attribute("aria-valuenow", str(start))
+    assert query_of(page.url) == {"tenant": ["delay"], "service": ["web"]}
+
+
+def test_touch_moves_the_baseline(server: RunningServer, browser: Browser) -> None:
+    with browser.new_context(has_touch=True, viewport={"width": 390, "height": 844}) as context:
+        page = context.new_page()
+        page.goto(f"{server.url}/explain?tenant=delay")
+        before = slider_times(page)
+        wait_until_loaded(page)
+        x, y = centre(page.get_by_role("region", name="Timeline").get_by_text("Baseline"))
+
+        devtools = context.new_cdp_session(page)
+        for event, points in (("Start", [x]), ("Move", [x - 30]), ("End", [])):
+            touches = [{"x": point, "y": y} for point in points]
+            devtools.send("Input.dispatchTouchEvent", {"type": f"touch{event}", "touchPoints": touches})
+
+        expect(page).to_have_url(re.compile("baseline_to="))
+        shifts = [new - old for new, old in zip(ranges_of(page.url), before, strict=True)]
+        assert shifts[0] == shifts[1] < 0
+        assert shifts[2:] == [0, 0]
+
+
+def test_keys_move_the_ranges_and_keep_the_focus(session: BrowserSession) -> None:
+    page = session.open("/explain?tenant=delay")
+    baseline_from, baseline_to, start, end = slider_times(page)
+    grip = page.get_by_role("slider", name="Baseline end")
+
+    for key, baseline in (
+        ("ArrowLeft", [baseline_from, baseline_to - 60]),
+        ("Shift+ArrowLeft", [baseline_from - 60, baseline_to - 120]),
+    ):
+        with page.expect_request(API):
+            grip.press(key)
+        expect(summary(page)).to_contain_text("Likely cause")
+        expect(grip).to_be_focused()
+        assert ranges_of(page.url) == slider_times(page) == [*baseline, start, end]
+
+
+def test_scores_appear_on_request_and_evidence_only_once(session: BrowserSession) -> None:
+    page = session.open("/explain?tenant=delay")
+    causes = page.get_by_role("list", name="Causes")
+    expect(causes.get_by_role("heading")).to_have_text(["1. cart"])
+    expect(causes).to_contain_text("The cause could also be in web")
+    expect(causes).not_to_contain_text(re.compile("score|z ="))
+
+    page.get_by_role("switch", name="Scores").click()
+
+    expect(causes).to_contain_text(re.compile(r"Score [\d.]+, 75(\.0)?% of all scores.*z = \d"))
+    assert query_of(page.url) == {"tenant": ["delay"], "scores": ["1"]}
+
+
 def test_cause_links_to_its_traces(session: BrowserSession) -> None:
     with session.page.expect_response(API) as response:
         page = session.open("/explain?tenant=delay")
     answer = response.value.json()
     evidence = answer["causes"][0]["evidence"][0]
 
-    assert query_of(response.value.url) == {"from": ["now-15m"]}
-    expect(summary(page)).to_contain_text(f"Likely cause{answer['summary']}")
+    assert query_of(response.value.url) == {"onset": ["auto"]}
+    expect(summary(page)).to_contain_text("Likely cause")
+    expect(summary(page)).to_contain_text(answer["causes"][0]["text"])
     expect(first_cause(page).get_by_role("heading")).to_have_text("1. cart")
     expect(first_cause(page)).to_contain_text(answer["causes"][0]["text"])
     parts = page.get_by_role("list", name="Change by part").get_by_role("listitem")
@@ -98,7 +220,7 @@ def test_controls_set_parameters(session: BrowserSession) -> None:
         page.get_by_role("button", name="A day earlier").click()
     expect(summary(page)).to_contain_text("Not enough data")
     sent = query_of(request.value.url)
-    assert query_of(page.url) | {"from": ["now-15m"]} == sent | {"tenant": ["mix"]}
+    assert query_of(page.url) | {"from": ["now-15m"], "onset": ["auto"]} == sent | {"tenant": ["mix"]}
     assert int(sent["baseline_to"][0]) - int(sent["baseline_from"][0]) == 900 * 10**9
 
 
@@ -109,6 +231,7 @@ def test_rejected_baseline_can_be_reset(session: BrowserSession) -> None:
     page.get_by_role("button", name="Use the default options").click()
 
     expect(summary(page)).to_contain_text("No service has changed")
+    expect(summary(page)).to_contain_text("None stands out")
     expect(page.get_by_role("heading", name="Causes")).to_be_hidden()
 
 
@@ -161,7 +284,7 @@ def test_names_stay_text(session: BrowserSession) -> None:
 
 
 def test_page_is_accessible_and_fits_a_phone(server: RunningServer, axe_page: Page) -> None:
-    axe_page.goto(f"{server.url}/explain?tenant=zone&service=cart")
+    axe_page.goto(f"{server.url}/explain?tenant=zone&service=cart&scores=1")
     expect(first_cause(axe_page)).to_be_visible()
     wait_until_loaded(axe_page)
     assert violations(axe_page) == []

@@ -1061,8 +1061,8 @@ export type EventAnswer = {
 };
 
 export type Evidence = {
-    /** self: an operation takes longer, without its children. gap: calls spend more time between two services, or messages in a queue. peer: calls to a database or another peer without spans take longer. calls: an operation repeats a step more often. errors: more failures begin here. path: an operation leaves out steps or takes new ones. usage: a pod nears its limit of CPU or memory. logs: an operation logs a pattern more often, or no longer logs a usual one. */
-    type: "self" | "gap" | "peer" | "calls" | "errors" | "path" | "usage" | "logs";
+    /** self: an operation takes longer, without its children. gap: calls spend more time between two services, or messages in a queue. peer: calls to a database or another peer without spans take longer. calls: an operation repeats a step more often. errors: more failures begin here. path: an operation leaves out steps or takes new ones. usage: a pod nears its limit of CPU or memory. logs: an operation logs a pattern more often, or no longer logs a usual one. status: a service rejects more requests, as with 401. timeout: a caller gives up sooner than before. pool: a service waits for connections. workers: a slow node occupies the workers of its caller. loop: an event loop is blocked. overlap: fewer calls run in parallel. */
+    type: "self" | "gap" | "peer" | "calls" | "errors" | "path" | "usage" | "logs" | "status" | "timeout" | "pool" | "workers" | "loop" | "overlap";
     /** The change in one sentence. */
     text: string;
     /** Size of the change in standard deviations. */
@@ -1124,6 +1124,8 @@ export type ExplainedCause = {
     score: number;
     /** Its part of all scores. This is not a probability. */
     share: number;
+    /** Whether its own evidence would make it likely if nothing else had changed. */
+    is_strong: boolean;
     /** The strongest evidence in one sentence. */
     text: string;
     /** The filter of the strongest evidence that has one. */
@@ -1139,10 +1141,14 @@ export type ExplainedCause = {
 export type Explanation = {
     /** likely: one cause clearly leads. unclear: there are changes, but no such lead. no_change: no service has changed. no_data: a range has too few requests. */
     verdict: "likely" | "unclear" | "no_change" | "no_data";
-    /** The answer in one or two sentences. */
+    /** The effect, its start, its place and its trigger, in at most three sentences. */
     summary: string;
+    /** With onset=auto: when the change began, in nanoseconds since 1970. Null if no start stands out. */
+    onset: string | null;
     /** Each node once, the most probable first. */
     causes: ExplainedCause[];
+    /** The most probable first. */
+    triggers: Trigger[];
     /** Null without enough traces in both ranges. */
     latency: LatencyChange | null;
     /** Set if the mix of traffic explains much of the latency's change. */
@@ -3891,6 +3897,14 @@ export type TrendAnswer = {
     step_ns: number;
     confidence: number;
     meta: Meta;
+};
+
+export type Trigger = {
+    /** release: a service runs a new version. attribute: the affected traces have a feature flag, a tenant or a client in common. traffic: there are more requests. */
+    type: "release" | "attribute" | "traffic";
+    /** The change in one sentence. */
+    text: string;
+    service: string;
 };
 
 export type TypedValue = {

@@ -14,6 +14,7 @@ import { tooltipPlugin } from "./tooltip";
 
 /** In pixels. Most labels fit, so that charts above each other line up. */
 const MIN_AXIS_WIDTH = 56;
+export const FIXED_AXIS_WIDTH = 64;
 const CHARACTER_WIDTH = 6.5;
 /** The pointer highlights a grey line that is at most this far away. */
 const HOVER_DISTANCE = 12;
@@ -47,8 +48,8 @@ export function Plot(props: PlotProps) {
       plotRef.current = null;
     };
   }, [styles, props.isCount, isDark.value]);
-  const { markers, releases, ceiling, threshold, hovered } = props;
-  useEffect(() => plotRef.current?.setData(data(props)), [times, series, markers, releases, ceiling, threshold?.value]);
+  const { markers, releases, ceiling, threshold, hovered, bounds } = props;
+  useEffect(() => plotRef.current?.setData(data(props)), [times, series, markers, releases, ceiling, threshold?.value, bounds]);
   useEffect(() => {
     if (plotRef.current) highlight(plotRef.current, series.findIndex(({ name }) => name === hovered));
   }, [hovered]);
@@ -60,7 +61,7 @@ function data({ times, series }: ChartProps): uPlot.AlignedData {
 }
 
 function plotOptions(element: HTMLElement, latestProps: { readonly current: PlotProps }): uPlot.Options {
-  const { series, onSelect, isCount = false } = latestProps.current;
+  const { series, onSelect, bounds, isCount = false } = latestProps.current;
   const gridColour = resolveColour(element, "var(--line)");
   const axis = {
     stroke: resolveColour(element, "var(--quiet)"),
@@ -82,7 +83,8 @@ function plotOptions(element: HTMLElement, latestProps: { readonly current: Plot
       },
       {
         ...axis,
-        size: (_, labels) => Math.max(MIN_AXIS_WIDTH, ...(labels ?? []).map((label) => label.length * CHARACTER_WIDTH + 6)),
+        size: (_, labels) =>
+          bounds ? FIXED_AXIS_WIDTH : Math.max(MIN_AXIS_WIDTH, ...(labels ?? []).map((label) => label.length * CHARACTER_WIDTH + 6)),
         gap: 6,
         space: 32,
         incrs: () => (isCount ? valueSteps(String).filter(Number.isInteger) : valueSteps(latestProps.current.format)),
@@ -92,6 +94,7 @@ function plotOptions(element: HTMLElement, latestProps: { readonly current: Plot
     series: [{}, ...series.map((line) => seriesOptions(element, line, latestProps.current))],
     scales: {
       ...(isCount && { x: { range: () => barRange(latestProps.current.times) } }),
+      ...(bounds && { x: { range: () => [...(latestProps.current.bounds ?? bounds)] } }),
       y: { range: () => valueRange(latestProps.current) },
     },
     focus: { alpha: 0.35 },

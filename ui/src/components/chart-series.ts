@@ -77,6 +77,8 @@ export interface PlotProps extends ChartProps {
   ceiling: number | undefined;
   /** The name of the line that is hovered in the legend. */
   hovered: string;
+  /** The ends of the time axis. The value axis then has a fixed width, so that times have known places. */
+  bounds?: readonly [from: number, to: number];
 }
 
 export const ERROR_COLOUR = "var(--bad-mark)";

@@ -25,7 +25,7 @@ export function explainSubject(panel: PanelDraft | undefined): ExplainSubject | 
 
 /** A link to the explanation of the selected time range. */
 export function ExplainLink({ service = "", operation = "", percentile = "", children }: Props) {
-  // The range is explicit, because the default of that page is shorter.
+  // The range is explicit, because that page has another default.
   const parameters = { range: liveRange.value, service, operation: service && operation, percentile };
   return (
     <a class="explain-link" href={link("/explain", parameters)} title="Explain what changed in this time range">

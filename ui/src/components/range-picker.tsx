@@ -3,7 +3,7 @@ import { useMemo, useState } from "preact/hooks";
 
 import { liveUpdates } from "../api/live-updates";
 import { describeLength, formatTime } from "../format";
-import { LIVE_RANGES, isAnalysis, liveRange, range, rangeBounds, selectLiveRange, selectTimeRange } from "../state/range";
+import { LIVE_RANGES, isAnalysis, liveRange, range, rangeBounds, searchesLatestChange, selectLiveRange, selectTimeRange } from "../state/range";
 import { useDismissible } from "./dismiss";
 import { Icon } from "./icon";
 import { Popover } from "./popover";
@@ -13,7 +13,9 @@ import "./range-picker.css";
 export function RangePicker() {
   const { from, to } = range.value;
   const { ref, isOpen, toggle, close } = useDismissible();
-  const text = to ? `${formatTime(from)} – ${formatTime(to)}` : `Last ${describeLength(liveRange.value)}`;
+  const selectedLength = searchesLatestChange.value ? "" : liveRange.value;
+  const liveText = selectedLength ? `Last ${describeLength(selectedLength)}` : "Latest change";
+  const text = to ? `${formatTime(from)} – ${formatTime(to)}` : liveText;
   const followsData = !to && !isAnalysis.value;
   const isConnected = liveUpdates.value.isConnected;
   const selectLive = (length: string) => {
@@ -39,7 +41,7 @@ export function RangePicker() {
         <Popover class="range-menu">
           <div class="menu-items" role="group" aria-label="Live ranges">
             {LIVE_RANGES.map((length) => (
-              <button key={length} type="button" aria-pressed={liveRange.value === length} onClick={() => selectLive(length)}>
+              <button key={length} type="button" aria-pressed={selectedLength === length} onClick={() => selectLive(length)}>
                 Last {describeLength(length)}
               </button>
             ))}

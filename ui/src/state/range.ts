@@ -18,6 +18,11 @@ const length = computed(() => parameter("range"));
 export const isAnalysis = computed(() => pathSegments.value[0] === "explain");
 const defaultLength = computed(() => (isAnalysis.value ? "15m" : DEFAULT));
 
+/** Whether the current page is an analysis without any range in its URL, which then finds its own. */
+export const searchesLatestChange = computed(
+  () => isAnalysis.value && !(start.value || end.value || length.value || parameter("baseline_from")),
+);
+
 interface Selection {
   range: { from: string; to?: string };
   /** Why the range in the URL is not used. */

@@ -2,6 +2,7 @@ import { useQuery } from "../../api/query";
 import { servicesRequest } from "../../api/requests";
 import type { Operations, Services } from "../../api/types";
 import { useDismissible } from "../../components/dismiss";
+import { Switch } from "../../components/inputs";
 import { ParameterSelect } from "../../components/parameter-select";
 import { Popover } from "../../components/popover";
 import { CustomRange } from "../../components/range-picker";
@@ -37,6 +38,10 @@ export function Controls({ runAgain }: { runAgain: () => void }) {
           </button>
         ))}
       </div>
+      <label class="tools">
+        <Switch label="Scores" value={parameter("scores") !== ""} set={(isOn) => setParameters({ scores: isOn ? "1" : "" }, { replace: true })} />
+        Scores
+      </label>
       <PageActions>
         <button type="button" onClick={runAgain}>
           Analyze again

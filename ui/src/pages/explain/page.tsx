@@ -1,6 +1,6 @@
 import "./explain.css";
 
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 
 import type { ApiError } from "../../api/client";
 import { useLoad } from "../../api/query";
@@ -8,21 +8,24 @@ import type { Explanation } from "../../api/schemas";
 import { Placeholder } from "../../components/placeholder";
 import { ErrorNotice, Loading } from "../../components/query-content";
 import { parameter, parameterValues, setParameters } from "../../state/location";
-import { range } from "../../state/range";
+import { isLive, range, searchesLatestChange } from "../../state/range";
 import { Causes } from "./causes";
 import { Controls } from "./controls";
 import { LatencyParts } from "./latency-parts";
 import { Summary } from "./summary";
+import { Timeline } from "./timeline";
+import { Triggers } from "./triggers";
 
 /** Parameters of the API that the page takes from its URL, besides the time range and the services. */
-const OPTIONS = ["baseline_from", "baseline_to", "operation", "percentile", "limit"];
+const OPTIONS = ["baseline_from", "baseline_to", "operation", "percentile", "limit", "onset"];
 
 /** What changed between the selected time range and a baseline. It loads only on request, because that is expensive. */
 export function ExplainPage() {
   const [run, setRun] = useState(0);
   const parameters = {
-    ...range.value,
+    ...(!searchesLatestChange.value && range.value),
     ...Object.fromEntries(OPTIONS.map((name) => [name, parameter(name)])),
+    onset: isLive.value ? "auto" : parameter("onset"),
     service: parameterValues("service"),
   };
   const { data, error, isLoading } = useLoad(
@@ -32,6 +35,9 @@ export function ExplainPage() {
   );
   // The previous answer is hidden while the next one loads, because users would take its cause for the new one.
   const explanation = isLoading ? undefined : data;
+  // The timeline stays, and keeps its place and its focus.
+  const verdict = useRef<HTMLDivElement>(null);
+  const minHeight = isLoading ? verdict.current?.offsetHeight : undefined;
   const placeholder = (
     <>
       <p class="quiet">Comparing the traces of this time range with the baseline…</p>
@@ -43,14 +49,16 @@ export function ExplainPage() {
     <>
       <Controls runAgain={() => setRun(run + 1)} />
       {error && <Failure error={error} />}
-      <div aria-live="polite">
+      <div aria-live="polite" ref={verdict}>
         {isLoading && (
-          <div class="verdict card">
+          <div class="verdict card" style={{ minHeight: minHeight ? `${minHeight}px` : undefined }}>
             <Loading placeholder={placeholder} />
           </div>
         )}
-        {explanation && <Summary explanation={explanation} />}
+        {explanation && <Summary explanation={explanation} hasSearched={parameters.onset !== ""} />}
       </div>
+      {data && <Timeline explanation={data} />}
+      {explanation && explanation.triggers.length > 0 && <Triggers explanation={explanation} />}
       {explanation && (
         <div class="explain-details">
           {explanation.causes.length > 0 && <Causes causes={explanation.causes} window={explanation.window} baseline={explanation.baseline} />}

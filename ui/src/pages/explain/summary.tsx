@@ -23,15 +23,27 @@ const VERDICTS = {
   },
 } as const;
 
-/** The answer in a sentence, with its verdict and the ranges that were compared. */
-export function Summary({ explanation: { verdict, summary, window, baseline, errors } }: { explanation: Explanation }) {
+interface Props {
+  explanation: Explanation;
+  /** Whether the analysis has searched for the start of the change. */
+  hasSearched: boolean;
+}
+
+/** The answer in a few sentences, with its verdict and the ranges that were compared. */
+export function Summary({ explanation: { verdict, summary, onset, window, baseline, errors }, hasSearched }: Props) {
   const { state, title, advice } = VERDICTS[verdict];
   return (
     <section class={`verdict card tinted tone-${stateTone(state)}`} aria-label="Summary">
       <StateLabel state={state} text={title} />
-      <p class="verdict-sentence">{formatSentence(summary)}</p>
+      <p class="verdict-sentence">{formatSentence(summary, window.from)}</p>
       {advice && <p>{advice}</p>}
       <dl>
+        {hasSearched && (
+          <div>
+            <dt>Start of the change</dt>
+            <dd>{onset ? formatTime(onset) : "None stands out"}</dd>
+          </div>
+        )}
         <RangeItem title="Window" range={window} />
         <RangeItem title="Baseline" range={baseline} />
         {errors && (

@@ -2,6 +2,7 @@ import { Card } from "../../components/card";
 import { link } from "../../state/location";
 import type { Cause } from "../alerts/types";
 import { AttributeTable } from "../explain/attribute-table";
+import { EVIDENCE_TITLES } from "../explain/evidence-titles";
 import { logsLink } from "../explain/logs-link";
 import { formatSentence } from "../explain/sentence";
 
@@ -17,6 +18,7 @@ export function Evidence({ cause: { evidence, attributes, q, comparison } }: { c
             {item.logs_q && comparison && (
               <a href={logsLink(item, comparison, { from: comparison.baseline_from, to: comparison.baseline_to })}>Show logs</a>
             )}
+            <p class="quiet">{EVIDENCE_TITLES[item.type]}</p>
           </li>
         ))}
       </ul>

@@ -1,0 +1,24 @@
+import type { Explanation } from "../../api/schemas";
+import { ServiceLink } from "../../components/service-link";
+import { formatSentence } from "./sentence";
+
+const TITLES = { release: "Release", attribute: "Flag, tenant or client", traffic: "More traffic" } as const;
+
+/** The changes of state that may have set off the first cause. */
+export function Triggers({ explanation: { triggers, window } }: { explanation: Explanation }) {
+  return (
+    <section class="triggers">
+      <h2 id="triggers">Possible triggers</h2>
+      <ul class="card" aria-labelledby="triggers">
+        {triggers.map(({ type, text, service }) => (
+          <li key={text} class="cause-evidence">
+            <p>{formatSentence(text, window.from)}</p>
+            <p class="quiet tools">
+              {TITLES[type]} {service && <ServiceLink name={service} />}
+            </p>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
