@@ -326,6 +326,17 @@ export type BurnCondition = {
     short_window: string;
 };
 
+export type CallGroup = {
+    /** The service, host, database or queue, or an empty text. */
+    peer: string;
+    /** The statement without its values, or an empty text. */
+    statement: string;
+    /** Such as `HTTP 429` or `gRPC 14`, or an empty text. */
+    status_code: string;
+    /** Span ids. */
+    spans: string[];
+};
+
 export type Caller = {
     /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
     rate: number;
@@ -1075,6 +1086,8 @@ export type Evidence = {
     /** The database, queue or host that was called. */
     peer: string | null;
     metric: string | null;
+    /** For the first two causes: the reason of failures, or the slow statement, as in `text`. */
+    detail: string | null;
     /** Time of each call in the baseline. */
     before_ns: number | null;
     after_ns: number | null;
@@ -1167,7 +1180,7 @@ export type FailingReceiver = {
 };
 
 export type FailurePath = {
-    /** The failed span, none of whose children failed. */
+    /** The failed span to which no other failure spread. */
     origin: SpanName;
     /** Type and message of its exception, or the description of its status. */
     message: string;
@@ -1564,7 +1577,7 @@ export type InstrumentationAnswer = {
 };
 
 export type InstrumentationFinding = {
-    type: "missing_service_name" | "broken_propagation" | "missing_parent" | "duplicate_spans" | "ids_in_names" | "wrong_clock" | "missing_version" | "missing_environment";
+    type: "multiplied_retries" | "tight_timeout" | "abandoned_work" | "missing_service_name" | "broken_propagation" | "missing_parent" | "duplicate_spans" | "ids_in_names" | "wrong_clock" | "missing_version" | "missing_environment";
     service: string;
     /** The other service, if the finding is about calls. */
     peer: string | null;
@@ -2799,6 +2812,10 @@ export type ReleasesAnswer = {
 };
 
 export type RepeatedCalls = {
+    /** The service, host, database or queue, or an empty text. */
+    peer: string;
+    /** The statement without its values, or an empty text. */
+    statement: string;
     parent: SpanName;
     service: string;
     operation: string;
@@ -2845,6 +2862,10 @@ export type ReplicaStatus = {
 };
 
 export type RetriedCall = {
+    /** The service, host, database or queue, or an empty text. */
+    peer: string;
+    /** The statement without its values, or an empty text. */
+    statement: string;
     service: string;
     operation: string;
     /** Span ids of the attempts in order. */
@@ -3772,6 +3793,8 @@ export type TraceAnalysis = {
     missing_parents: MissingParent[];
     clock_skew: ClockSkew[];
     clock_corrections: ClockCorrection[];
+    /** Null without the parameter `calls`. */
+    calls: CallGroup[] | null;
     meta: Meta;
 };
 
