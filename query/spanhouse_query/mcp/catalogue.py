@@ -60,12 +60,14 @@ TOOLS = {
     tool.handler.__name__: tool
     for tool in (
         Tool(services.overview, "Show what is wrong: incidents with their cause, the worst services, and releases."),
-        Tool(services.get_service, "Show a service's operations, callers, dependencies, versions, findings and errors."),
+        Tool(
+            services.get_service, "Show a service's operations, callers, dependencies, versions, findings and errors."
+        ),
         Tool(searches.search_traces, "Find traces that have a span which matches a filter."),
         Tool(trace.get_trace, "Show the findings, outline and warning logs of a trace, or all details of one span."),
         Tool(
             explain.explain,
-            "Name the service that caused a change of latency or errors, compared with the time before `from`. With "
+            "Find when latency or errors changed, and name the service and the trigger that caused it. With "
             "q, show instead what distinguishes the matching spans from others.",
         ),
         Tool(searches.list_errors, "List groups of exceptions with their stack frames, versions and a trace."),
