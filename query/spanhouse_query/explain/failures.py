@@ -54,6 +54,8 @@ def find_failures(forest: Forest, is_origin: Flags, *, has_baseline: bool = True
     A failure belongs to the called node if that sent no span, worked for longer than its caller waited, or let the
     call wait for most of its time. A pool that has no connection while its database answers belongs to its service.
     """
+    if not (is_origin & forest.in_window).any():
+        return
     spans = forest.spans
     callee_time = spans.duration[forest.step]
     has_waited = (callee_time >= spans.duration) | (spans.duration >= 2 * callee_time + _MIN_WAIT)

@@ -188,9 +188,12 @@ class Forest:
     def is_above(self, flags: Flags) -> Flags:
         """Return for each span whether a span below it has the flag."""
         above, spans = np.zeros(len(flags), bool), np.flatnonzero(flags)
+        position = np.empty(len(flags), np.int64)
         while len(spans):
-            spans = np.unique(self.parent[spans])
+            spans = self.parent[spans]
             spans = spans[(spans >= 0) & ~above[spans]]
+            position[spans] = np.arange(len(spans))  # removes repetitions without sorting
+            spans = spans[position[spans] == np.arange(len(spans))]
             above[spans] = True
         return above
 

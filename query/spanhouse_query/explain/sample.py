@@ -15,7 +15,7 @@ from spanhouse_storage.columns import Flags, Names, Table, columns_of
 from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_query.explain.question import Question
-from spanhouse_query.explain.status_codes import GRPC_CODES
+from spanhouse_query.explain.status_codes import parse_code
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.service_map.node_names import display_names
 from spanhouse_query.service_map.peer_services import Peer, find_callees
@@ -45,12 +45,10 @@ _TRACES = f"""cityHash64(trace_id) IN (
     WHERE total <= {{most:UInt64}})"""
 # An event whose name contains a number probably contains data.
 _EVENTS = "arraySort(arrayDistinct(arrayFilter(name -> NOT match(name, '[0-9\\\\n]'), events.name::Array(String))))"
-_HTTP_CODE = "if(http_status != '', http_status, attributes['http.status_code'])"
-_RPC_CODE = (
-    "arrayFirst(code -> code != '', "
-    "[attributes['rpc.response.status_code'], attributes['rpc.grpc.status_code'], attributes['rpc.status_code']])"
-)
-_GRPC_NAMES = {code: name for number, name in enumerate(GRPC_CODES, 1) for code in (str(number), name)}
+# One search in the keys is much faster than a lookup for each key.
+_VALUE_OF = "mapValues(attributes)[arrayFirstIndex(attribute -> attribute IN ({}), mapKeys(attributes))]".format
+_HTTP_CODE = _VALUE_OF("'http.response.status_code', 'http.status_code'")
+_RPC_CODE = _VALUE_OF("'rpc.response.status_code', 'rpc.grpc.status_code', 'rpc.status_code'")
 _SPANS_SQL = f"""
 SELECT
     trace_id, cityHash64(trace_id) AS trace, cityHash64(trace_id, span_id) AS key,
@@ -58,9 +56,7 @@ SELECT
     service, name, toUInt8(kind) AS role, toBool(status = 'error') AS error,
     {START_NS} AS start, toInt64(least(duration, {MAX_DURATION})) AS length, toUInt8(peer_type) AS node_type, peer,
     toLowCardinality(substringUTF8(arrayStringConcat({_EVENTS}, '\\n'), 1, 1000)) AS steps, resource_id,
-    toLowCardinality(multiIf(kind NOT IN ('server', 'client'), '',
-        toUInt16OrZero({_HTTP_CODE}) BETWEEN 400 AND 599, toString(toUInt16OrZero({_HTTP_CODE})),
-        transform(upper({_RPC_CODE}), {list(_GRPC_NAMES)}, {list(_GRPC_NAMES.values())}, ''))) AS code,
+    toLowCardinality(concat(leftUTF8({_HTTP_CODE}, 3), ' ', leftUTF8({_RPC_CODE}, 20))) AS code,
     toBool((%(requests)s) AND %(selected)s) AS is_selected, toBool(sides = 0) AS lacks_peer,
     adjusted_count, {_RANDOM} AS random, {_BOOST} AS boost
 FROM all_spans WHERE tenant = {{tenant:String}} AND (%(reach)s) AND {_TRACES}
@@ -139,6 +135,9 @@ async def read_sample(
     max_priority = 1.0 if len(priority) < 0.8 * MAX_SPANS else _greatest_minimum(priority, columns["trace"])
     probability = np.minimum(1, max_priority * columns["boost"])
     columns["count"] = (priority <= max_priority) * columns["adjusted_count"] / probability
+    texts = list(names)
+    codes, index = np.unique(columns["code"], return_inverse=True)
+    columns["code"] = names.numbers(parse_code(*texts[code].split(" ", 1)) for code in codes.tolist())[index]
     spans = Spans(*(columns[_ALIASES.get(field.name, field.name)] for field in fields(Spans)))
     if (columns["lacks_peer"] & np.isin(spans.kind, (Kind.CLIENT, Kind.PRODUCER))).any():
         sql = _PEERS_SQL % (parts | {"minutes": _minutes_sql(plan)})

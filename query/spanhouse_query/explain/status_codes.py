@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-GRPC_CODES = (
+import re
+
+# The names of the codes from 1 on.
+_GRPC_CODES = (
     "CANCELLED",
     "UNKNOWN",
     "INVALID_ARGUMENT",
@@ -20,11 +23,17 @@ GRPC_CODES = (
     "DATA_LOSS",
     "UNAUTHENTICATED",
 )
-"""The names of the codes from 1 on."""
+_GRPC_NAMES = {code: name for number, name in enumerate(_GRPC_CODES, 1) for code in (str(number), name)}
+_HTTP_ERROR = re.compile(r"[45][0-9][0-9]")
 
 # The client or its library sets these, or a server whose client has left.
 _WITHOUT_RESPONSE = {"", "499", "CANCELLED", "DEADLINE_EXCEEDED", "UNAVAILABLE"}
 _GRPC_SERVER_ERRORS = {"UNKNOWN", "UNIMPLEMENTED", "INTERNAL", "DATA_LOSS"}
+
+
+def parse_code(http: str, rpc: str) -> str:
+    """Return an HTTP status from 400 on, or the name of a gRPC status other than OK, or else nothing."""
+    return http if _HTTP_ERROR.fullmatch(http) else _GRPC_NAMES.get(rpc.upper(), "")
 
 
 def is_response(code: str) -> bool:
