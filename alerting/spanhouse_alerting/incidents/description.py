@@ -65,7 +65,11 @@ def _describe_cause(cause: Cause, alerts: Sequence[Alert]) -> str:
 
 
 def _name_mechanism(cause: Cause) -> str:
-    return _MECHANISMS.get(cause.evidence[0].type, "") if cause.evidence else ""
+    if not cause.evidence:
+        return ""
+    first = cause.evidence[0]
+    is_rejected = first.type == "status" and first.caller == cause.node
+    return "sends requests that are rejected" if is_rejected else _MECHANISMS.get(first.type, "")
 
 
 def _names_exception(alert: Alert) -> bool:

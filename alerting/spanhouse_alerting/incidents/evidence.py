@@ -42,7 +42,8 @@ def summarize(explanation: Explanation, services: Iterable[str]) -> Cause | None
     if explanation.verdict == "likely":
         shares = {node: share for node, share in shares.items() if share or node == first.service}
     examples = [*first.examples, *(trace for item in first.evidence for trace in item.examples)]
-    triggers = [trigger.text for trigger in explanation.triggers if trigger.type != "release"]  # those are `changes`
+    # Releases have a field of their own. A notification must not name a person, because it cannot be deleted.
+    triggers = [trigger.text for trigger in explanation.triggers if trigger.type not in ("release", "client")]
     window, baseline = explanation.window, explanation.baseline
     comparison = Comparison(
         start=int(window.from_) // MILLISECOND_NS,
@@ -88,7 +89,7 @@ def _basis(cause: ExplainedCause) -> Basis:
 
 
 def _began_here(cause: ExplainedCause) -> int:
-    return sum(item.traces for item in cause.evidence if item.type == "errors")
+    return sum(item.traces for item in cause.evidence if _BASES[item.type] == "failures")
 
 
 def _added_ns(evidence: Iterable[Evidence]) -> int:

@@ -77,9 +77,9 @@ class ExplainedCause(Answer):
 class Trigger(Answer):
     """A change of state that may have set off the first cause."""
 
-    type: Literal["release", "attribute", "traffic"] = Field(
-        description="release: a service runs a new version. attribute: the affected traces have a feature flag, a "
-        "tenant or a client in common. traffic: there are more requests."
+    type: Literal["release", "flag", "tenant", "client", "traffic"] = Field(
+        description="release: a service runs a new version. flag, tenant, client: the affected traces have it in "
+        "common. The text about a client can have personal data. traffic: there are more requests."
     )
     text: str = Field(description="The change in one sentence.")
     service: str

@@ -100,6 +100,7 @@ def find_rejections(forest: Forest, *, has_baseline: bool = True) -> Iterator[Fi
             unaffected = np.flatnonzero(np.isin(forest.operation, forest.operation[affected]) & ~forest.has_failure)
             callers = forest.parent[affected]
             caller = forest.names[most_frequent(spans.service[callers])] if (callers >= 0).all() else ""
+            caller = caller if caller != service else ""
             evidence = Evidence(
                 type="status",
                 text=f"{shown(service)} answers {format_share(rise.after)} of its requests with "
@@ -114,8 +115,7 @@ def find_rejections(forest: Forest, *, has_baseline: bool = True) -> Iterator[Fi
                 examples=forest.trace_ids(affected),
                 baseline_examples=forest.trace_ids(unaffected[~forest.in_window[unaffected]]),
             )
-            other = caller if caller != service else ""
-            yield Finding(service, evidence, rise.score, rise.z >= LIKELY_Z, other, affected, unaffected)
+            yield Finding(service, evidence, rise.score, rise.z >= LIKELY_Z, caller, affected, unaffected)
 
 
 def select_causes_of_failures(forest: Forest, findings: Sequence[Finding]) -> list[Finding]:

@@ -20,6 +20,7 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, r
 _HISTORY = 30 * MINUTE_NS
 _MAX_STEPS = 360
 _MAX_SERIES = 500
+_STEPS_BETWEEN_CHANGES = 10
 _FINE_STEPS = 60
 _MAX_FINE_SPANS = 5_000_000
 # Explain leaves out the last ten seconds.
@@ -97,12 +98,14 @@ async def _find_onset(context: RequestContext, question: Question, searched: Tim
     if not rows:
         return None
     totals = _tabulate([row["points"] for row in rows], -(-(red.effective.end - origin) // step))
-    split = await to_thread.run_sync(_find_split, totals, (searched.start - origin) // step)
+    split = await to_thread.run_sync(_find_latest_split, totals, (searched.start - origin) // step)
     if split is None:
         return None
     onset = origin + split.step * step
-    if totals[0, :, split.step - 1 : split.step + 1].sum() <= _MAX_FINE_SPANS:
-        around = TimeRange(onset - step, min(onset + step, end))
+    around = TimeRange(max(0, onset - step), min(onset + step, end))
+    red = select_red_source(around, context.settings.retention, reader.now)
+    (row,) = await reader.rows(f"SELECT sum(spans) AS stored FROM ({red.sql})", red.parameters)
+    if row["stored"] <= _MAX_FINE_SPANS:
         fine_step = 2 * step // _FINE_STEPS
         points = await reader.rows(_SPANS_SQL, range_parameters(around), step=fine_step, key=rows[split.series]["key"])
         if points:
@@ -118,6 +121,15 @@ def _tabulate(series: Sequence[Sequence[Any]], steps: int) -> Floats:
         step, *columns = np.array(points, np.float64).T
         totals[:, index, step.astype(np.int64)] = columns
     return totals
+
+
+def _find_latest_split(totals: Floats, first_step: int) -> _Split | None:
+    """Return the clearest split, unless another measure changed much later. Consequences follow sooner."""
+    split = _find_split(totals, first_step)
+    later = split and _find_split(totals[:, :, split.step :], _STEPS_BETWEEN_CHANGES)
+    if split and later and later.measure not in (split.measure, _RATE):
+        return later._replace(step=split.step + later.step)
+    return split
 
 
 def _find_split(totals: Floats, first_step: int) -> _Split | None:

@@ -49,6 +49,7 @@ _EVENTS = "arraySort(arrayDistinct(arrayFilter(name -> NOT match(name, '[0-9\\\\
 _VALUE_OF = "mapValues(attributes)[arrayFirstIndex(attribute -> attribute IN ({}), mapKeys(attributes))]".format
 _HTTP_CODE = _VALUE_OF("'http.response.status_code', 'http.status_code'")
 _RPC_CODE = _VALUE_OF("'rpc.response.status_code', 'rpc.grpc.status_code', 'rpc.status_code'")
+_ERROR_TYPE = _VALUE_OF("'error.type'")
 _SPANS_SQL = f"""
 SELECT
     trace_id, cityHash64(trace_id) AS trace, cityHash64(trace_id, span_id) AS key,
@@ -57,6 +58,7 @@ SELECT
     {START_NS} AS start, toInt64(least(duration, {MAX_DURATION})) AS length, toUInt8(peer_type) AS node_type, peer,
     toLowCardinality(substringUTF8(arrayStringConcat({_EVENTS}, '\\n'), 1, 1000)) AS steps, resource_id,
     toLowCardinality(concat(leftUTF8({_HTTP_CODE}, 3), ' ', leftUTF8({_RPC_CODE}, 20))) AS code,
+    toBool(error AND match(concat(status_message, {_ERROR_TYPE}), '(?i)timed?[ _-]?out|deadline')) AS timed_out,
     toBool((%(requests)s) AND %(selected)s) AS is_selected, toBool(sides = 0) AS lacks_peer,
     adjusted_count, {_RANDOM} AS random, {_BOOST} AS boost
 FROM all_spans WHERE tenant = {{tenant:String}} AND (%(reach)s) AND {_TRACES}
@@ -76,7 +78,7 @@ class Spans(Table):
     trace, key, parent_key: hashes of the ids; parent_key is 0 without a parent. is_selected: whether the span is in
     the range, and has the service and operation of the question. count: the spans that it represents. It is 0 for a
     span that is only in the sample because another span of its trace was preferred. code: an HTTP status from 400
-    on, or the name of a gRPC status other than OK.
+    on, or the name of a gRPC status other than OK. timed_out: whether its error names a timeout.
     """
 
     trace_id: NDArray[np.void]
@@ -93,12 +95,13 @@ class Spans(Table):
     peer: NDArray[np.uint32]
     events: NDArray[np.uint32]
     code: NDArray[np.uint32]
+    timed_out: Flags
     resource_id: NDArray[np.uint64]
     is_selected: Flags
     count: NDArray[np.float64]
 
 
-_TYPES = "V16 <u8 <u8 <u8 <u4 <u4 u1 ? <i8 <i8 u1 <u4 <u4 <u4 <u8 ? <f8"
+_TYPES = "V16 <u8 <u8 <u8 <u4 <u4 u1 ? <i8 <i8 u1 <u4 <u4 <u4 ? <u8 ? <f8"
 _NO_SPANS = Spans(*(np.zeros(0, type_) for type_ in _TYPES.split()))
 
 

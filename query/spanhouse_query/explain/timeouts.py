@@ -6,29 +6,30 @@ from collections.abc import Iterator
 
 import numpy as np
 from spanhouse_calls.groups import Integers, group_rows
-from spanhouse_runtime.units import MILLISECOND_NS, humanize_duration
+from spanhouse_runtime.units import humanize_duration
 from spanhouse_storage.columns import Flags
 
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.failures import Rise, find_rises
-from spanhouse_query.explain.finding import MIN_FACTOR, Finding, filter_of, format_share, shown
+from spanhouse_query.explain.finding import Finding, filter_of, format_share, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.statistics import LIKELY_Z
 from spanhouse_query.explain.status_codes import is_response
 
-# A refused connection fails faster than this, and after scattered times.
-_MIN_TIMEOUT = 20 * MILLISECOND_NS
 _MAX_SPREAD = 0.3
+# Retries add load, so the callee may be somewhat slower.
+_SLOWER = 3
 _MIN_CALLS = 5
 _MIN_ATTEMPTS = 1.5
 
 
 def find_shorter_timeouts(forest: Forest, is_origin: Flags) -> Iterator[Finding]:
-    """Yield the calls that fail after a fixed time, which about as many successful calls exceeded in the baseline."""
+    """Yield the calls that time out after a fixed time, which about as many successful calls exceeded in the baseline."""
     spans = forest.spans
     responses = [code for code in np.unique(spans.code).tolist() if is_response(forest.names[code])]
     is_call = (forest.called != spans.service) & (forest.parent >= 0) & ~forest.takes_connection
-    is_given_up = is_origin & is_call & ~np.isin(spans.code, responses)
+    is_outlasted = (forest.callee >= 0) & (spans.duration[forest.step] >= spans.duration)
+    is_given_up = is_origin & is_call & ~np.isin(spans.code, responses) & (is_outlasted | spans.timed_out)
     if not is_given_up.any():
         return
     group = group_rows(forest.operation, forest.called, forest.operation[forest.entry])[0]
@@ -36,7 +37,7 @@ def find_shorter_timeouts(forest: Forest, is_origin: Flags) -> Iterator[Finding]
         failed = rise.origins
         usual = np.flatnonzero((group == group[failed[0]]) & ~forest.in_window & ~forest.has_failure)
         low, timeout, high = np.quantile(spans.duration[failed], (0.25, 0.5, 0.75)).tolist()
-        if min(len(failed), len(usual)) < _MIN_CALLS or timeout < _MIN_TIMEOUT or high - low > _MAX_SPREAD * timeout:
+        if min(len(failed), len(usual)) < _MIN_CALLS or high - low > _MAX_SPREAD * timeout:
             continue
         longer = float((spans.duration[usual] > timeout).mean())
         if 2 * longer >= rise.after and not _is_callee_slower(forest, failed, usual[spans.duration[usual] > timeout]):
@@ -48,7 +49,7 @@ def _is_callee_slower(forest: Forest, failed: Integers, long_calls: Integers) ->
     now, before = (forest.callee[calls][forest.callee[calls] >= 0] for calls in (failed, long_calls))
     if not len(now) or not len(before):
         return bool(len(before))  # a service that no longer answers
-    return bool(np.median(forest.spans.duration[now]) > 2 * MIN_FACTOR * np.median(forest.spans.duration[before]))
+    return bool(np.median(forest.spans.duration[now]) > _SLOWER * np.median(forest.spans.duration[before]))
 
 
 def _describe(forest: Forest, rise: Rise, usual: Integers, timeout: float, longer: float) -> Evidence:

@@ -125,8 +125,9 @@ def _compare(
     mix = find_mix_change(forest, requests, latency)
     errors = compare_errors(forest, requests)
     is_worse = has_worsened(forest, requests, latency, mix)
-    seconds = tuple(measure_seconds(forest, rows, sample.plan) for rows, sample in zip(requests, samples, strict=True))
-    surge = find_surge(forest, requests, seconds)
+    plans = [sample.plan for sample in samples]
+    seconds = tuple(measure_seconds(forest, rows, plan) for rows, plan in zip(requests, plans, strict=True))
+    surge = find_surge(forest, requests, seconds, plans)
     effect = describe_effect(forest, requests, latency)
     return traces, Changes(forest, findings, errors, latency, mix, common_factor, is_worse, seconds, surge, effect)
 

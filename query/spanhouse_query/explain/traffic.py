@@ -39,7 +39,9 @@ def measure_seconds(forest: Forest, requests: Integers, plan: Plan) -> float:
     return max(float(gaps.mean()) * len(requests) / SECOND_NS, 1) * plan.id_share
 
 
-def find_surge(forest: Forest, requests: Sequence[Integers], seconds: Sequence[float]) -> Surge | None:
+def find_surge(
+    forest: Forest, requests: Sequence[Integers], seconds: Sequence[float], plans: Sequence[Plan]
+) -> Surge | None:
     """Return a surge if there are 1.5 times as many requests, and twice as many for one operation."""
     size = int(forest.operation.max()) + 1
     before, after = (
@@ -49,6 +51,13 @@ def find_surge(forest: Forest, requests: Sequence[Integers], seconds: Sequence[f
     main = int(np.argmax(after - before))
     if after.sum() < _MIN_FACTOR * before.sum() or after[main] < _MIN_FACTOR_OF_OPERATION * before[main]:
         return None
+    # Bursts that only become denser are no surge, so the rate must also rise with the pauses.
+    usual_rate, rate = (
+        forest.spans.count[rows].sum() / max(plan.share * np.ptp(forest.spans.start[rows]), 1)
+        for rows, plan in zip(requests, plans, strict=True)
+    )
+    if rate < _MIN_FACTOR * usual_rate:
+        return None
     growth = math.log(after.sum() / before.sum())
     if growth < LIKELY_Z * math.sqrt(sum(1 / len(rows) for rows in requests)):
         return None
@@ -57,6 +66,7 @@ def find_surge(forest: Forest, requests: Sequence[Integers], seconds: Sequence[f
     if 2 * (after[main] - before[main]) >= after.sum() - before.sum():
         subject, rates = f"{shown(forest.name_of(now[0]))} in {shown(service)}", (before[main], after[main])
     else:
-        subject, rates, (usual, now) = shown(service), (before.sum(), after.sum()), requests
+        rates, (usual, now) = (before.sum(), after.sum()), requests
+        subject = shown(service) if len(np.unique(forest.spans.service[now])) == 1 else "The system"
     text = f"{subject} has {format_number(rates[1])} requests per second instead of {format_number(rates[0])}."
     return Surge(Trigger(type="traffic", text=text, service=service), now, usual)

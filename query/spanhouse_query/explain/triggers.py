@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
+from typing import Literal
 
 import numpy as np
 from spanhouse_calls.groups import Integers
@@ -21,7 +23,11 @@ from spanhouse_query.traces.sample_plan import Plan
 _MIN_LEAD = 0.2
 _MIN_FACTOR = 4
 _MAX_RELEASES = 5
+_MIN_OTHERS = 10
 _FLAG = "the flag "
+_SECRET = re.compile(r"token|secret|password|cookie|session|authorization", re.IGNORECASE)
+_FEATURE = re.compile(r"flag|experiment", re.IGNORECASE)
+_TENANT = re.compile(r"(tenant|organization|workspace)([._-]?id)?$|(account|customer)[._-]?id$", re.IGNORECASE)
 
 # The conventions have had three names for the result of a flag.
 _SHARED_SQL = f"""
@@ -91,7 +97,11 @@ async def _find_shared(
     rows = await context.reader.rows(_SHARED_SQL % where.sql, where.parameters, roles=roles, keys=f"(?i){CLIENT_KEYS}")
     best, trigger = LIKELY_Z, None
     for row in rows:
-        share = row["affected"] / sizes[0]
+        share, type_ = row["affected"] / sizes[0], _classify(row["name"])
+        # A new flag can harm some requests. A value that the unaffected ones have too may come from a new proxy.
+        is_common = type_ != "flag" and sizes[1] >= _MIN_OTHERS and 2 * row["others"][0] >= share * sizes[1]
+        if is_common or (type_ != "flag" and _SECRET.search(row["name"])):
+            continue
         for hits, size, label in zip(row["others"], sizes[1:], ("of the others", "before"), strict=True):
             usual, z = hits / max(size, 1), share_z(hits, size, row["affected"], sizes[0])
             if z > best and share >= max(usual + _MIN_LEAD, _MIN_FACTOR * usual):
@@ -99,5 +109,11 @@ async def _find_shared(
                     f"{format_share(share)} of {which} traces have {shown(row['name'])} = {shown(row['value'])}, "
                     f"against {format_share(usual)} {label}."
                 )
-                best, trigger = z, Trigger(type="attribute", text=text, service=row["sender"])
+                best, trigger = z, Trigger(type=type_, text=text, service=row["sender"])
     return trigger
+
+
+def _classify(name: str) -> Literal["flag", "tenant", "client"]:
+    if _FEATURE.search(name):
+        return "flag"
+    return "tenant" if _TENANT.search(name) else "client"

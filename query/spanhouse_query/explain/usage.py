@@ -21,7 +21,7 @@ _SCORE = 10
 _LOOP_DELAY = "nodejs.eventloop.delay.p99"
 _PENDING = ("db.client.connection.pending_requests", "db.client.connections.pending_requests")
 # The mean of these counts, from these values on.
-_MIN_MEANS = {_LOOP_DELAY: 0.1, **dict.fromkeys(_PENDING, 1.0)}
+_MIN_MEANS = {_LOOP_DELAY: 0.1, **dict.fromkeys(_PENDING, 2.0)}
 _MIN_FACTOR = 4
 
 _OF_METRICS = "tenant = {tenant:String} AND metric IN {metrics:Array(String)}"
@@ -82,7 +82,7 @@ def _describe_pool(service: str, metric: str, usual: float, peak: float) -> Find
         f"instead of {format_number(usual)}."
     )
     evidence = Evidence(type="pool", text=text, z=LIKELY_Z, metric=metric, before=usual, after=peak)
-    return Finding(service, evidence, LIKELY_Z, is_strong=True)
+    return Finding(service, evidence, LIKELY_Z / 2, is_strong=False)
 
 
 async def _read_peaks(reader: Reader, time_range: TimeRange) -> dict[tuple[str, str], float]:

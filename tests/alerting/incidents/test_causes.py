@@ -4,7 +4,7 @@ from dataclasses import replace
 import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import Reachability
-from spanhouse_alerting.incidents.incident import NewEdge, NewVersion
+from spanhouse_alerting.incidents.incident import Candidate, NewEdge, NewVersion
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 
 from tests.alerting.incidents.system import DATABASE, MINUTE, NOW, SECOND, SHOP, System, Traffic, firing
@@ -265,22 +265,32 @@ def test_service_that_is_down_is_the_cause_instead_of_its_address(system):
 
 
 @pytest.mark.slow
-def test_title_names_rejections_as_such(system):
+@pytest.mark.parametrize(
+    ("versions", "cause", "title"),
+    [
+        ({}, "auth", "auth rejects requests, which affects web"),
+        ({"web": "2.0"}, "web", "web 2.0 sends requests that are rejected"),
+    ],
+)
+def test_title_names_rejections_and_the_summary_no_person(system, versions, cause, title):
     def visit(start, *, rejects):
-        entry = span(kind=SERVER, start=start * MILLISECOND, error=rejects)
+        user = {"user.email": "first@example.com" if rejects else "second@example.com"}
+        entry = span(kind=SERVER, start=start * MILLISECOND, error=rejects, attributes=user)
         call = span(kind=CLIENT, parent=entry, start=start * MILLISECOND, error=rejects)
         attributes = {"http.response.status_code": 401 if rejects else 200}
         answer = span(kind=SERVER, parent=call, start=start * MILLISECOND, attributes=attributes)
         return [("web", entry), ("web", call), ("auth", answer)]
 
     for start, rejects in ((NOW - 40 * MINUTE, False), (NOW - 50 * SECOND, True)):
-        system.send([item for _ in range(25) for item in visit(start, rejects=rejects)], start)
+        system.send(
+            [item for _ in range(25) for item in visit(start, rejects=rejects)], start, versions if rejects else {}
+        )
 
     system.correlate(firing("Errors", "web", type="errors"))
 
     (incident,) = system.incidents
-    assert incident.title == "auth rejects requests, which affects web"
-    assert incident.cause.summary == "Likely cause: auth. auth answers 100 % of its requests with 401 instead of 0 %."
+    assert (incident.title, incident.cause.candidates[0]) == (title, Candidate(node=cause, share=1))
+    assert incident.cause.text == "auth answers 100 % of its requests with 401 instead of 0 %."
 
 
 @pytest.mark.slow

@@ -194,6 +194,36 @@ def test_rejections_beside_the_usual_requests_are_no_likely_cause(compare):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("message", "cause"), [("certificate has expired", "pay.example"), ("read timed out", "web")])
+def test_fast_failure_is_a_shorter_timeout_only_if_it_says_so(compare, message, cause):
+    def write(trace):
+        end = 41 if trace.is_window else trace.time(200)
+        root = trace.root(end + 2, error=trace.is_window)
+        call = trace.add("web", "POST", CLIENT, 1, end, root, error=trace.is_window, attributes=host("pay.example"))
+        call.status.message = message
+
+    assert compare(write)["causes"][0]["service"] == cause
+
+
+@pytest.mark.slow
+def test_address_that_unaffected_requests_have_too_is_no_trigger(compare):
+    def write(trace):
+        address = "10.0.0.9" if trace.is_window else "10.0.0.1"
+        trace.root(25, error=trace.is_window and trace.number % 2, attributes={"client.address": address})
+
+    assert compare(write)["triggers"] == []
+
+
+@pytest.mark.slow
+def test_denser_bursts_are_no_surge(compare):
+    def write(trace):
+        start = trace.number // 20 * 50_000 + trace.number % 20 * (100 if trace.is_window else 500)
+        trace.add("web", "GET /page", SERVER, start, start + trace.time(25))
+
+    assert compare(write, intervals=(0, 0))["triggers"] == []
+
+
+@pytest.mark.slow
 def test_surge_is_the_trigger_of_a_slowdown(compare):
     answer = compare(lambda trace: trace.root(trace.time(25, 400)), intervals=(2, 0.2))
 

@@ -18,12 +18,12 @@ ONSET = END - 22 * MINUTE - 25 * SECOND
 def explain_since(service, tenant):
     """Return a function that stores 40 minutes of requests, which change at ONSET, and explains them."""
 
-    def run(*, factor=1, failing=0.0, rate=1, **parameters):
+    def run(*, factor=1, failing=0.0, rate=1, failing_from=ONSET, **parameters):
         rnd, spans, start = random.Random(1), [], START
         while start < END:
             has_changed = start >= ONSET
             duration = round(20 * MILLISECOND * rnd.lognormvariate(0, 0.3) * (factor if has_changed else 1))
-            error = rnd.random() < (failing if has_changed and failing else 0.01)
+            error = rnd.random() < (failing if start >= failing_from and failing else 0.01)
             spans.append(span("GET /page", kind=SERVER, start=start, duration=duration, error=error))
             start += round(rnd.uniform(0.5, 1.5) * SECOND / (rate if has_changed else 1))
         service.feed([request({"web": spans})], tenant=tenant)
@@ -51,6 +51,13 @@ def test_start_of_failures_is_found(explain_since):
     answer = explain_since(failing=0.6)
 
     assert f", since {check_onset(answer)}. " in answer["summary"]
+
+
+@pytest.mark.slow
+def test_failures_long_after_a_slowdown_have_their_own_start(explain_since):
+    answer = explain_since(factor=10, failing=0.5, failing_from=END - 3 * MINUTE)
+
+    assert int(answer["onset"]) == pytest.approx(END - 3 * MINUTE, abs=8 * SECOND, rel=0)
 
 
 @pytest.mark.slow

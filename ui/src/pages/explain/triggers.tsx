@@ -2,7 +2,7 @@ import type { Explanation } from "../../api/schemas";
 import { ServiceLink } from "../../components/service-link";
 import { formatSentence } from "./sentence";
 
-const TITLES = { release: "Release", attribute: "Flag, tenant or client", traffic: "More traffic" } as const;
+const TITLES = { release: "Release", flag: "Feature flag", tenant: "Tenant", client: "Client", traffic: "More traffic" } as const;
 
 /** The changes of state that may have set off the first cause. */
 export function Triggers({ explanation: { triggers, window } }: { explanation: Explanation }) {
