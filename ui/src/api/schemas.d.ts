@@ -1137,8 +1137,6 @@ export type ExplainedCause = {
     score: number;
     /** Its part of all scores. This is not a probability. */
     share: number;
-    /** Whether its own evidence would make it likely if nothing else had changed. */
-    is_strong: boolean;
     /** The strongest evidence in one sentence. */
     text: string;
     /** The filter of the strongest evidence that has one. */
@@ -3923,8 +3921,8 @@ export type TrendAnswer = {
 };
 
 export type Trigger = {
-    /** release: a service runs a new version. attribute: the affected traces have a feature flag, a tenant or a client in common. traffic: there are more requests. */
-    type: "release" | "attribute" | "traffic";
+    /** release: a service runs a new version. flag, tenant, client: the affected traces have it in common. The text about a client can have personal data. traffic: there are more requests. */
+    type: "release" | "flag" | "tenant" | "client" | "traffic";
     /** The change in one sentence. */
     text: string;
     service: string;
