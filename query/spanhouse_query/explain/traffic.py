@@ -35,7 +35,7 @@ def measure_seconds(forest: Forest, requests: Integers, plan: Plan) -> float:
     Long pauses do not count, because a range can begin before the data, and a plan can leave out periods.
     """
     gaps = np.diff(np.sort(forest.spans.start[requests]))
-    gaps = gaps[gaps <= max(_MIN_PAUSE, 10 * float(np.quantile(gaps, 0.9)))]
+    gaps = gaps[gaps <= max(_MIN_PAUSE, 10 * int(np.quantile(gaps, 0.9)))]
     return max(float(gaps.mean()) * len(requests) / SECOND_NS, 1) * plan.id_share
 
 
