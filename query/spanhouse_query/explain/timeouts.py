@@ -24,7 +24,7 @@ _MIN_ATTEMPTS = 1.5
 
 
 def find_shorter_timeouts(forest: Forest, is_origin: Flags) -> Iterator[Finding]:
-    """Yield the calls that time out after a fixed time, which about as many successful calls exceeded in the baseline."""
+    """Yield the calls that time out after a fixed time, which about as many calls exceeded in the baseline."""
     spans = forest.spans
     responses = [code for code in np.unique(spans.code).tolist() if is_response(forest.names[code])]
     is_call = (forest.called != spans.service) & (forest.parent >= 0) & ~forest.takes_connection
