@@ -50,7 +50,7 @@ async def test_thirty_alerts_in_two_minutes_cause_one_notification_with_the_caus
     (request,) = webhook.requests
     await process.step_at(60, 120, 180, 300)
 
-    assert request.json["cause"].startswith("Likely cause: ledger ")
+    assert request.json["cause"].startswith("Likely cause: ledger. ")
     assert [alert.incident for alert in process.records(Alert)] == [request.json["groupLabels"]["incident"]] * 30
     assert webhook.requests == [request]
 
