@@ -29,11 +29,11 @@ def find_shorter_timeouts(forest: Forest, is_origin: Flags) -> Iterator[Finding]
     responses = [code for code in np.unique(spans.code).tolist() if is_response(forest.names[code])]
     is_call = (forest.called != spans.service) & (forest.parent >= 0) & ~forest.takes_connection
     is_outlasted = (forest.callee >= 0) & (spans.duration[forest.step] >= spans.duration)
-    is_given_up = is_origin & is_call & ~np.isin(spans.code, responses) & (is_outlasted | spans.timed_out)
-    if not is_given_up.any():
+    has_timed_out = is_origin & is_call & ~np.isin(spans.code, responses) & (is_outlasted | spans.timed_out)
+    if not has_timed_out.any():
         return
     group = group_rows(forest.operation, forest.called, forest.operation[forest.entry])[0]
-    for rise in find_rises(forest, group, is_given_up):
+    for rise in find_rises(forest, group, has_timed_out):
         failed = rise.origins
         usual = np.flatnonzero((group == group[failed[0]]) & ~forest.in_window & ~forest.has_failure)
         low, timeout, high = np.quantile(spans.duration[failed], (0.25, 0.5, 0.75)).tolist()
