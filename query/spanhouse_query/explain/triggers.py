@@ -27,6 +27,7 @@ _MIN_OTHERS = 10
 _FLAG = "the flag "
 _SECRET = re.compile(r"token|secret|password|cookie|session|authorization", re.IGNORECASE)
 _FEATURE = re.compile(r"flag|experiment", re.IGNORECASE)
+_PERSON = re.compile(r"user|client|customer|mail|address", re.IGNORECASE)
 _TENANT = re.compile(r"(tenant|organization|workspace)([._-]?id)?$|(account|customer)[._-]?id$", re.IGNORECASE)
 
 # The conventions have had three names for the result of a flag.
@@ -114,6 +115,6 @@ async def _find_shared(
 
 
 def _classify(name: str) -> Literal["flag", "tenant", "client"]:
-    if _FEATURE.search(name):
+    if name.startswith(_FLAG) or (_FEATURE.search(name) and not _PERSON.search(name) and not _SECRET.search(name)):
         return "flag"
     return "tenant" if _TENANT.search(name) else "client"

@@ -215,6 +215,15 @@ def test_address_that_unaffected_requests_have_too_is_no_trigger(compare):
 
 
 @pytest.mark.slow
+def test_user_of_an_experiment_is_a_client_and_no_flag(compare):
+    def write(trace):
+        fails = trace.is_window and trace.number % 2
+        trace.root(25, error=fails, attributes={"experiment.user_id": "u1" if fails else "u2"})
+
+    assert [trigger["type"] for trigger in compare(write)["triggers"]] == ["client"]
+
+
+@pytest.mark.slow
 def test_denser_bursts_are_no_surge(compare):
     def write(trace):
         start = trace.number // 20 * 50_000 + trace.number % 20 * (100 if trace.is_window else 500)
