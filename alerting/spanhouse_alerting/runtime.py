@@ -39,14 +39,14 @@ class AlertingOptions:
     """Options of alerting.
 
     is_only_process: whether the store is embedded. catch_up: function that waits until the data that this process has
-    received is stored. member: set if instances with separate stores elect a primary.
-    receiver_targets: the addresses that receivers from the API may call.
+    received is stored, of all signals or of those that it gets. member: set if instances with separate stores elect a
+    primary. receiver_targets: the addresses that receivers from the API may call.
     """
 
     configuration: Configuration = field(default_factory=lambda: Configuration(None))
     query: QueryConfig = field(default_factory=QueryConfig)
     is_only_process: bool = True
-    catch_up: Callable[[], Awaitable[None]] | None = None
+    catch_up: Callable[..., Awaitable[None]] | None = None
     member: GroupMember | None = None
     receiver_targets: Targets = field(default_factory=Targets)
     clock: Callable[[], int] = unix_milliseconds

@@ -6,7 +6,7 @@ import asyncio
 import logging
 import math
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -200,17 +200,17 @@ class Collector:
         """Store an OTLP request with telemetry about this process itself. Raises RequestError."""
         await self._receiver.accept(Request(signal, OWN_TENANT, "self", body))
 
-    def track_query(self) -> AbstractAsyncContextManager[None]:
-        """Return a context manager to enter for each query. `unread_age` delays exports while there are none."""
-        return self._query_activity.track_query()
+    def track_query(self, signals: Collection[str] = tuple(SIGNALS)) -> AbstractAsyncContextManager[None]:
+        """Return a context manager to enter for each query. It stores what `unread_age` delays of these signals."""
+        return self._query_activity.track_query(signals)
 
     def track_page(self) -> AbstractContextManager[None]:
         """Return a context manager to enter while a page follows live updates, for which exports are delayed less."""
         return self._query_activity.track_page()
 
-    async def store_recent_data(self) -> None:
+    async def store_recent_data(self, signals: Collection[str] = tuple(SIGNALS)) -> None:
         """Store the data that `unread_age` delays, for a reader that is not a user."""
-        await self._query_activity.store_recent_data()
+        await self._query_activity.store_recent_data(signals)
 
     async def seal(self) -> None:
         """Begin to store the open segments now."""
@@ -285,8 +285,9 @@ class Collector:
         retries = run_retries([pipeline.retries for pipeline in self._pipelines], self._stopping)
         return [*map(Pipeline.run, self._pipelines), asyncio.create_task(retries, name="quarantine retries")]
 
-    async def _catch_up(self) -> None:
-        await asyncio.gather(*(pipeline.wal.catch_up() for pipeline in self._pipelines))
+    async def _catch_up(self, signals: Collection[str]) -> None:
+        pipelines = [pipeline for pipeline in self._pipelines if pipeline.signal.name in signals]
+        await asyncio.gather(*(pipeline.wal.catch_up() for pipeline in pipelines))
 
     def _connect_gauges(self) -> None:
         """Register functions that supply the current values of gauges whenever metrics are scraped."""

@@ -58,7 +58,7 @@ class Pipeline:
             if self._is_sealing:
                 return 0.0
             has_backlog = store.layout.is_cluster and self.wal.waiting_segments >= _BACKLOG_SEGMENTS
-            age = query_activity.segment_age(configured_age, self.wal.pause)
+            age = query_activity.segment_age(signal.name, configured_age, self.wal.pause)
             return max(age, _BACKLOG_SEGMENT_AGE) if has_backlog else age
 
         self._recent_requests = RecentRequests(2 * MAX_REQUESTS)

@@ -158,6 +158,7 @@ def _http_app(operations: Operations, metrics: QueryMetrics) -> Starlette:
             operations.access,
             metrics.count_failure,
             operations.clock,
+            operations.track_query,
         )
         handler = instrument(adapter.handle, endpoint.route, metrics) if endpoint.is_query else adapter.handle
         handlers.setdefault(endpoint.path, {}).update(dict.fromkeys(endpoint.methods, handler))

@@ -13,7 +13,8 @@ from spanhouse_storage import DataDirectory, EmbeddedConfig, QueryLimits, Retent
 from spanhouse_server.configuration.settings import Settings, default_data_dir
 from spanhouse_server.configuration.sizing import full_memory
 
-_UNREAD_SEGMENT_SECONDS = 10.0
+# The rollup of a minute begins 30 seconds after its end, and SDKs send spans within five.
+_UNREAD_SEGMENT_SECONDS = 20.0
 
 
 def store_config(settings: Settings) -> StoreConfig:

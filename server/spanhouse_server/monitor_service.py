@@ -6,6 +6,7 @@ import asyncio
 import socket
 from collections.abc import Coroutine
 from contextlib import AsyncExitStack
+from functools import partial
 
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
@@ -81,7 +82,8 @@ class MonitorService:
         if collector is None:
             leader = Leader(self._monitors, alerting)
         else:
-            leader = Leader(self._monitors, alerting, collector.store_recent_data, collector.metrics_backlog)
+            catch_up = partial(collector.store_recent_data, ["traces", "metrics"])
+            leader = Leader(self._monitors, alerting, catch_up, collector.metrics_backlog)
         self._stack.push_async_callback(lambda: self._wait_briefly(asyncio.create_task(leader.step_down())))
         self._run_in_background(leader.run(create_upstream(self._settings, self._monitors, self._group)), "monitors")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import socket
-from contextlib import AsyncExitStack, nullcontext, suppress
+from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass
 from functools import partial
 from importlib.metadata import version
@@ -61,9 +61,9 @@ from spanhouse_server.maintenance import endpoints as maintenance_api
 from spanhouse_server.maintenance.maintenance import Maintenance
 from spanhouse_server.membership import Membership
 from spanhouse_server.monitor_service import MonitorService
+from spanhouse_server.open_pages import OpenPageMiddleware
 from spanhouse_server.process_tuning import freeze_imports, keep_freed_memory, raise_file_limit, switch_threads_sooner
 from spanhouse_server.promotion import create_move, run_move, settings_at_start
-from spanhouse_server.query_activity import QueryActivityMiddleware
 from spanhouse_server.reloaded_files import ReloadedFiles
 from spanhouse_server.shutdown import Shutdown, shutdown_on_signals
 from spanhouse_server.start_checks import check_start
@@ -305,15 +305,15 @@ class Server:
         app: ASGIApp
         routes: list[BaseRoute] = []
         if self._role.answers:
-            operations = Operations(self._store, self._query_config(), self._access)
+            track_query = self._collector.track_query if self._collector else None
+            operations = Operations(self._store, self._query_config(), self._access, track_query=track_query)
             metrics = QueryMetrics(self._registry, self._store)
             app = application = self._assemble_app(operations, metrics)
             routes = application.routes
             if self._settings.jaeger_grpc:
                 await self._start_jaeger(str(self._settings.jaeger_grpc), operations, metrics)
-            if collector := self._collector:
-                is_reader = partial(may_read, self._access)
-                app = QueryActivityMiddleware(app, collector.track_query, collector.track_page, is_reader)
+            if self._collector:
+                app = OpenPageMiddleware(app, self._collector.track_page, partial(may_read, self._access))
         else:
             assert self._collector is not None  # noqa: S101 - every role collects or answers
             app = ResponseHeadersMiddleware(OperatorsMiddleware(self._collector.operations_app, self._access, PROBES))
@@ -352,8 +352,7 @@ class Server:
         from spanhouse_query.compat.jaeger.grpc_server import JaegerGrpc
 
         credentials = self._files.tls.grpc_credentials() if self._files.tls else None
-        track_query = self._collector.track_query if self._collector else nullcontext
-        server = JaegerGrpc(address, operations, metrics, credentials, track_query)
+        server = JaegerGrpc(address, operations, metrics, credentials)
         self._stack.push_async_callback(server.stop)
         await server.start()
         self._addresses["jaeger_grpc"] = server.address

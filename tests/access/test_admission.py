@@ -1,7 +1,5 @@
 """The check of requests, in an application of this process whose store can fail."""
 
-from contextlib import asynccontextmanager
-
 import anyio
 import pytest
 from prometheus_client import CollectorRegistry
@@ -10,12 +8,11 @@ from spanhouse_access.control import AccessControl
 from spanhouse_access.roles import Action
 from spanhouse_collector.operations import operations_app
 from spanhouse_query import create_app
-from spanhouse_query.http_api.admission import Call, admit, may_read
+from spanhouse_query.http_api.admission import Call, admit
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.internal_telemetry.endpoints import healthz
 from spanhouse_query.web.web_page import web_page_routes
 from spanhouse_server.http.middleware import OperatorsMiddleware
-from spanhouse_server.query_activity import QueryActivityMiddleware
 from spanhouse_storage import StoreUnavailable
 from starlette.applications import Starlette
 from starlette.requests import Request
@@ -23,6 +20,7 @@ from starlette.routing import Mount
 from starlette.testclient import TestClient
 
 from tests.access.installation import PASSWORD, roles
+from tests.support.tracked_queries import serve_with_tracking
 
 SIGN_IN = {"name": "erin", "password": PASSWORD}
 
@@ -120,22 +118,14 @@ def test_wrong_token_is_recorded(shared_store, access, tokens):
 
 @pytest.mark.slow
 def test_refused_requests_cause_no_inserts(shared_store, access, tokens):
-    queries = []
-
-    @asynccontextmanager
-    async def track_query():
-        queries.append("the collector stores its recent data")
-        yield
-
-    app = serve(shared_store, access).app
-    records = shared_store.rows("SELECT count() FROM audit_log")
-    with TestClient(QueryActivityMiddleware(app, track_query, may_read=lambda each: may_read(access, each))) as client:
+    with serve_with_tracking(shared_store, access) as (client, events):
         assert client.get("/api/v1/views").status_code == 401
         assert client.post("/api/v1/views", json={}).status_code == 401
         assert client.get("/api/v1/stream?tenant=bank", headers=tokens["viewer@shop"]).status_code == 403
-        assert (queries, shared_store.rows("SELECT count() FROM audit_log")) == ([], records)
+        assert client.get("/openapi.json").status_code == 200
+        assert events == []
         assert client.get("/api/v1/views", headers=tokens["viewer@shop"]).status_code == 200
-        assert len(queries) == 1
+        assert len(events) == 1
 
 
 def test_collector_shows_metrics_and_status_only_to_operators(access, tokens):

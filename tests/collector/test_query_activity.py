@@ -15,23 +15,24 @@ def clock():
     return Clock()
 
 
-async def do_nothing():
+async def do_nothing(_signals):
     pass
 
 
 async def run_query(activity):
-    async with activity.track_query():
+    async with activity.track_query(["traces"]):
         pass
 
 
 @pytest.mark.slow
 async def test_first_query_finds_all_acknowledged_data(start, monkeypatch):
-    monkeypatch.setattr(query_activity, "_ACTIVE_SECONDS", 0.0)
+    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
     monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 60.0)
     async with start(segment_age=0.05, unread_age=60) as running:
         await running.export(request_body("first"))
         await asyncio.sleep(0.5)  # ten times the age
-        assert running.count_new_spans() == 0
+        async with running.collector.track_query(["logs", "metrics"]):
+            assert running.count_new_spans() == 0
         async with running.collector.track_query():
             assert running.count_new_spans() == 1
             await running.export(request_body("second"))
@@ -40,7 +41,7 @@ async def test_first_query_finds_all_acknowledged_data(start, monkeypatch):
 
 @pytest.mark.slow
 async def test_first_query_waits_for_a_segment_that_has_to_be_rewritten(start, monkeypatch):
-    monkeypatch.setattr(query_activity, "_ACTIVE_SECONDS", 0.0)
+    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
     monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 60.0)
     not_canonical = b"\x08\x00" + request_body()
     async with start(segment_age=0.05, unread_age=60) as running:
@@ -50,66 +51,67 @@ async def test_first_query_waits_for_a_segment_that_has_to_be_rewritten(start, m
             assert running.count_new_spans() == 1
 
 
-async def test_segments_collect_longer_a_minute_after_the_last_query(clock):
+async def test_segments_collect_longer_unless_their_signal_is_being_read(clock):
     activity = QueryActivity(do_nothing, 10.0, clock)
-    assert activity.segment_age(1.0) == 1.0
+    assert activity.segment_age("traces", 1.0) == 1.0
     clock.now += 61
-    assert activity.segment_age(1.0) == 10.0
-    assert activity.segment_age(20.0) == 20.0
-    async with activity.track_query():
-        clock.now += 1000
-        assert activity.segment_age(1.0) == 1.0
-    clock.now += 59
-    assert activity.segment_age(1.0) == 1.0
-    clock.now += 2
-    assert activity.segment_age(1.0) == 10.0
+    assert activity.segment_age("traces", 1.0) == 10.0
+    assert activity.segment_age("traces", 20.0) == 20.0
+    async with activity.track_query(["traces"]):
+        assert activity.segment_age("traces", 1.0) == 1.0
+        assert activity.segment_age("logs", 1.0) == 10.0
+    assert activity.segment_age("traces", 1.0) == 10.0
 
 
-async def test_concurrent_first_queries_share_one_wait(clock):
-    may_finish, calls = asyncio.Event(), []
+async def test_each_query_waits_for_its_signals_and_jobs_at_most_every_five_seconds(clock):
+    waits = []
 
-    async def catch_up():
-        calls.append("catch up")
-        await may_finish.wait()
+    async def catch_up(signals):
+        waits.append(signals)
 
     activity = QueryActivity(catch_up, 10.0, clock)
     clock.now += 61
-    queries = asyncio.gather(*(run_query(activity) for _ in range(3)))
-    await asyncio.sleep(0.05)
-    assert not queries.done()
-    may_finish.set()
-    await queries
-    assert len(calls) == 1
+    await run_query(activity)
+    await run_query(activity)
+    await activity.store_recent_data(["metrics"])
+    await activity.store_recent_data(["metrics"])
+    await activity.store_recent_data(["metrics", "logs"])
+    clock.now += 5
+    await activity.store_recent_data(["metrics"])
+    assert waits == [["traces"], ["traces"], ["metrics"], ["logs"], ["metrics"]]
 
 
-async def test_only_first_queries_wait_for_data_that_cannot_be_stored(clock, monkeypatch):
+async def test_after_a_wait_in_vain_data_is_stored_without_readers_and_queries_do_not_wait(clock, monkeypatch):
     monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 0.05)
-    activity = QueryActivity(asyncio.Event().wait, 10.0, clock)
+    activity = QueryActivity(lambda _signals: asyncio.Event().wait(), 10.0, clock)
     clock.now += 61
     await asyncio.gather(run_query(activity), run_query(activity))
     monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 3600.0)
     await run_query(activity)
+    assert activity.segment_age("logs", 1.0) == 1.0
+    clock.now += 61
+    assert activity.segment_age("logs", 1.0) == 10.0
 
 
 def test_segments_never_collect_longer_if_other_processes_answer_queries(clock):
     activity = QueryActivity(do_nothing, None, clock)
     clock.now += 1000
-    assert activity.segment_age(1.0) == 1.0
+    assert activity.segment_age("traces", 1.0) == 1.0
 
 
 def test_open_page_gets_steady_data_every_five_seconds_and_data_after_a_pause_soon(clock):
     activity = QueryActivity(do_nothing, 10.0, clock)
     with activity.track_page():
-        assert activity.segment_age(1.0) == 1.0
+        assert activity.segment_age("traces", 1.0) == 1.0
         clock.now += 61
-        assert [activity.segment_age(1.0, pause) for pause in (0.0, 2.0, 30.0)] == [5.0, 3.0, 1.0]
-        assert activity.segment_age(20.0) == 20.0
-    assert activity.segment_age(1.0, 30.0) == 10.0
+        assert [activity.segment_age("traces", 1.0, pause) for pause in (0.0, 2.0, 30.0)] == [5.0, 3.0, 1.0]
+        assert activity.segment_age("traces", 20.0) == 20.0
+    assert activity.segment_age("traces", 1.0, 30.0) == 10.0
 
 
 @pytest.mark.slow
 async def test_open_page_determines_when_segments_are_stored(start, monkeypatch):
-    monkeypatch.setattr(query_activity, "_ACTIVE_SECONDS", 0.0)
+    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
     monkeypatch.setattr(query_activity, "_PAGE_SECONDS", 0.0)
     async with start(segment_age=0.05, unread_age=600) as running:
         with running.collector.track_page():

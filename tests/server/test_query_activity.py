@@ -1,58 +1,32 @@
-from contextlib import asynccontextmanager, contextmanager
+from spanhouse_access.config import AccessConfig
+from spanhouse_access.control import AccessControl
 
-import pytest
-from spanhouse_server.query_activity import QueryActivityMiddleware
-from starlette.responses import PlainTextResponse
-from starlette.testclient import TestClient
+from tests.support.tracked_queries import serve_with_tracking
 
-
-@pytest.mark.parametrize(
-    ("path", "is_query"),
-    [("/api/v1/services", True), ("/", True), ("/healthz", False), ("/metrics", False), ("/api/v1/status", False)],
-)
-def test_queries_are_tracked_while_they_run(path, is_query):
-    running = 0
-
-    @asynccontextmanager
-    async def track_query():
-        nonlocal running
-        running += 1
-        yield
-        running -= 1
-
-    async def app(scope, receive, send):
-        await PlainTextResponse(str(running))(scope, receive, send)
-
-    client = TestClient(QueryActivityMiddleware(app, track_query))
-    assert client.get(path).text == str(int(is_query))
-    assert running == 0
+EVENTS = {
+    "/api/v1/services": ["traces"],
+    "/api/v1/traces": ["traces"],
+    "/api/services": ["traces"],
+    "/api/v1/logs": ["logs"],
+    "/api/v1/logs?traces=duration>1s": ["logs traces"],
+    "/api/v1/logs/counts?traces=duration>1s": ["logs traces"],
+    "/loki/api/v1/labels": ["logs"],
+    "/api/v1/errors": ["logs metrics traces"],
+    "/api/v1/stream?lasting=1ms": ["page", "logs metrics traces"],
+    "/api/v1/status": [""],
+    "/metrics": [""],
+}
 
 
-@pytest.mark.parametrize(
-    ("path", "headers", "expected_events"),
-    [
-        ("/api/v1/stream", {}, ["query starts", "query ends", "page opens", "response", "page closes"]),
-        ("/api/v1/services", {"X-Spanhouse-Refresh": "1"}, ["response"]),
-    ],
-)
-def test_page_that_nobody_operates_is_not_a_running_query(path, headers, expected_events):
-    events = []
+def test_requests_name_the_signals_whose_recent_data_they_need(store):
+    with serve_with_tracking(store, AccessControl(store, AccessConfig())) as (client, events):
+        for path, expected_events in EVENTS.items():
+            events.clear()
+            assert client.get(path).status_code == 200
+            assert events == expected_events, path
 
-    @asynccontextmanager
-    async def track_query():
-        events.append("query starts")
-        yield
-        events.append("query ends")
 
-    @contextmanager
-    def track_page():
-        events.append("page opens")
-        yield
-        events.append("page closes")
-
-    async def app(scope, receive, send):
-        events.append("response")
-        await PlainTextResponse("")(scope, receive, send)
-
-    TestClient(QueryActivityMiddleware(app, track_query, track_page)).get(path, headers=headers)
-    assert events == expected_events
+def test_page_that_refreshes_itself_does_not_wait_for_recent_data(store):
+    with serve_with_tracking(store, AccessControl(store, AccessConfig())) as (client, events):
+        assert client.get("/api/v1/services", headers={"X-Spanhouse-Refresh": "1"}).status_code == 200
+        assert events == []

@@ -68,6 +68,14 @@ class RuleEvaluator:
             return now
         return min((_next_instant(group, self._status(key, state), now) for key, group in groups.items()), default=None)
 
+    def signals(self, groups: Mapping[str, RuleGroup]) -> list[str]:
+        """Return the signals that the rules may read."""
+        expressions = (rule.expression for group in self._rules.groups.values() for rule in group.rules)
+        may_read_logs = not self._rules.has_definitions(groups) or any(
+            not isinstance(expression, str) and expression.may_read_logs for expression in expressions
+        )
+        return ["traces", "metrics", "logs"] if may_read_logs else ["traces", "metrics"]
+
     async def evaluate(
         self, groups: Mapping[str, RuleGroup], state: TenantState, now: int, options: EvaluationOptions
     ) -> list[Record]:

@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 import promql_parser as nodes
 from spanhouse_query.interface.logql import LOG_RANGE, Language, parse_rule
+from spanhouse_query.interface.metric_sources import SPAN_METRICS
 from spanhouse_query.interface.promql import (
     COMPARISON,
     FUNCTIONS,
@@ -28,6 +29,7 @@ from spanhouse_alerting.evaluation.promql import as_matrix
 _SET_OPERATORS = ("and", "or", "unless")
 _FUNCTIONS_OF_NOTHING = ("absent", "absent_over_time", "scalar", "vector")
 _LABEL_FUNCTIONS = ("label_replace", "label_join")
+_LOG_NAMES = {LOG_RANGE, *(name for name, metric in SPAN_METRICS.items() if metric.signal == "logs")}
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -53,6 +55,7 @@ class Expression:
     has_comparison: bool
     written_labels: tuple[str, ...]
     has_fixed_times: bool
+    may_read_logs: bool
 
     @classmethod
     def parse(cls, text: str, preferred: Language = "promql") -> Expression:
@@ -72,6 +75,7 @@ class Expression:
             has_comparison=any(map(_is_comparison, parts)),
             written_labels=tuple(target.val for target in targets),
             has_fixed_times=any(map(_has_fixed_times, parts)),
+            may_read_logs=not all(names) or not _LOG_NAMES.isdisjoint(names),
         )
 
     def evaluate(self, selectors: SelectorReader, steps: Steps) -> tuple[Matrix, Reading | None]:

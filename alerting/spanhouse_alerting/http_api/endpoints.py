@@ -27,7 +27,9 @@ from spanhouse_alerting.http_api.incident_requests import analyze_incident, merg
 from spanhouse_alerting.http_api.notifications import list_notifications, send_test
 from spanhouse_alerting.http_api.receivers import delete_receiver, list_all_receivers, put_receiver, try_receiver
 
-_write = partial(Endpoint, prefix="/alertmanager", adapter=AlertmanagerAdapter, error_model=AlertmanagerError)
+_write = partial(
+    Endpoint, prefix="/alertmanager", adapter=AlertmanagerAdapter, error_model=AlertmanagerError, signals=()
+)
 _read = partial(_write, permission=Action.READ, is_query=False)
 _probe = partial(_read, permission=Audience.PUBLIC, media_types={"text/plain": {"type": "string"}})
 _prometheus = partial(prometheus_endpoint, is_query=False)
@@ -39,7 +41,9 @@ ENDPOINTS = [
     Endpoint("POST /incidents/{id}/split", split_incident, "Move alerts to a new incident", Action.CHANGE_INCIDENTS),
     Endpoint("POST /incidents/{id}/merge", merge_incidents, "Merge two incidents", Action.CHANGE_INCIDENTS),
     Endpoint("GET /alerts", alerts.list_alerts, "Alerts now, at an earlier instant or in a time range", Action.READ),
-    Endpoint("GET /alerts/summary", summary.alerts_summary, "The state of alerting", Action.READ, is_query=False),
+    Endpoint(
+        "GET /alerts/summary", summary.alerts_summary, "The state of alerting", Action.READ, is_query=False, signals=()
+    ),
     Endpoint("POST /alerts/{fingerprint}/acknowledge", acknowledge_alert, "Acknowledge an alert", Action.ACKNOWLEDGE),
     Endpoint("GET /alerts/rules", rules.list_rules, "Rules with their health", Action.READ, is_query=False),
     Endpoint("PUT /alerts/rules/{name:path}", rule_editing.put_rule, "Store a simple rule", Action.CHANGE_RULES),

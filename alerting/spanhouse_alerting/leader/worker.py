@@ -106,7 +106,7 @@ class TenantWorker:
         config, groups = self._config, self._runtime.rule_groups(self._tenant)
         due_at = self.evaluator.next_due(groups, self._state, self._clock())
         if (catch_up := self._runtime.options.catch_up) and due_at is not None and due_at <= self._clock():
-            await catch_up()
+            await catch_up(self.evaluator.signals(groups))
         shard_error = None
         try:
             async with self._runtime.query_slots:

@@ -131,7 +131,8 @@ class WriteAheadLog:
         if self._writer is None:
             return
         await self._writer.seal_if_due()
-        tokens = tuple(segment.token for segment in self._sealed_segments)
+        age = self._segment_age()
+        tokens = tuple(segment.token for segment in self._sealed_segments if segment.age >= age)
         # Tokens of replacements start with the one of the original.
         while any(segment.token.startswith(tokens) for segment in self._sealed_segments):
             self._segment_replaced.clear()

@@ -24,7 +24,7 @@ from spanhouse_query.http_api.admission import (
     require_json,
 )
 from spanhouse_query.http_api.endpoint import Endpoint
-from spanhouse_query.http_api.operations import Operations
+from spanhouse_query.http_api.operations import Operations, TrackQuery
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import (
     BODY,
@@ -54,9 +54,10 @@ class EndpointAdapter:
         access: AccessControl,
         on_store_error: Callable[[str], None],
         clock: Callable[[], int] = time.time_ns,
+        track_query: TrackQuery | None = None,
     ) -> None:
         self._endpoint = endpoint
-        self._operations = Operations(store, settings, access, cache, clock)
+        self._operations = Operations(store, settings, access, cache, clock, track_query)
         self._on_store_error = on_store_error
 
     async def handle(self, request: Request) -> Response:
@@ -103,7 +104,9 @@ class EndpointAdapter:
         takes_tenant = TENANT_PARAMETER in endpoint.parameters.model_fields
         tenant = request.query_params.get(TENANT_PARAMETER, "") if takes_tenant else ""
         call = Call.from_request(self._operations.access, request, tenant)
-        response = await self._operations.run(call, endpoint.permission, parse, endpoint.bound_handler)
+        response = await self._operations.run(
+            call, endpoint.permission, parse, endpoint.bound_handler, endpoint.signals
+        )
         if isinstance(response, Response):
             return response
         body = await to_thread.run_sync(lambda: response.model_dump_json(by_alias=True))

@@ -102,6 +102,7 @@ class Endpoint:
     narrowing_hint: how clients can make a query cheaper that is too slow or too large. The default names parameters.
     error_model: model of errors, if they are not problem details.
     is_query: whether requests query the store for users. Such requests are traced and counted.
+    signals: those that it reads. The collector of the same process stores their recent data first.
     replaces: whether it may replace a registered endpoint with the same method and path.
     methods: deprecated. They apply if `method_and_path` is a complete path without methods.
     """
@@ -121,6 +122,7 @@ class Endpoint:
     narrowing_hint: str = ""
     error_model: type[BaseModel] | None = None
     is_query: bool = True
+    signals: tuple[str, ...] = ("traces", "metrics", "logs")
     replaces: bool = False
     dependencies: tuple[object, ...] = ()
     methods: tuple[str, ...] = ("GET",)

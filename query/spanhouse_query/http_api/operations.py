@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import AbstractAsyncContextManager, nullcontext
 from typing import Any, TypeVar
 
 from pydantic import BaseModel
 from spanhouse_access.control import AccessControl
 from spanhouse_access.origin import Origin
+from spanhouse_access.roles import Action
 from spanhouse_storage import Store
 from starlette.responses import Response
 
@@ -22,10 +24,18 @@ from spanhouse_query.store_access.query_cache import QueryCache
 
 Arguments = TypeVar("Arguments")
 Result = TypeVar("Result")
+TrackQuery = Callable[[Collection[str]], AbstractAsyncContextManager[None]]
+
+# The web UI sends it when it loads data again by itself.
+_REFRESH_HEADER = "X-Spanhouse-Refresh"
 
 
 class Operations:
-    """The operations of a process by name. All transports share it. clock: returns Unix nanoseconds."""
+    """The operations of a process by name. All transports share it.
+
+    clock: returns Unix nanoseconds. track_query: function whose context manager is entered while a handler reads some
+    signals. It first lets the collector of this process store their recent data.
+    """
 
     def __init__(
         self,
@@ -34,12 +44,14 @@ class Operations:
         access: AccessControl,
         cache: QueryCache | None = None,
         clock: Callable[[], int] = time.time_ns,
+        track_query: TrackQuery | None = None,
     ) -> None:
         self.store = store
         self.settings = settings
         self.access = access
         self.cache = QueryCache() if cache is None else cache
         self.clock = clock
+        self.track_query = track_query
         self._endpoints: list[Endpoint] = []
 
     def __iter__(self) -> Iterator[Endpoint]:
@@ -74,7 +86,7 @@ class Operations:
             return endpoint.validate(values, now)
 
         call = Call(origin, endpoint.methods[0], endpoint.route.format_map(defaultdict(str, values)), tenant)
-        return await self.run(call, endpoint.permission, parse, endpoint.bound_handler)
+        return await self.run(call, endpoint.permission, parse, endpoint.bound_handler, endpoint.signals)
 
     async def run(
         self,
@@ -82,10 +94,12 @@ class Operations:
         permission: Permission,
         parse: Callable[[Admission, int], Awaitable[Arguments]],
         handler: Callable[[RequestContext, Arguments], Awaitable[Result]],
+        signals: Collection[str],
     ) -> Result:
         """Authorize a call, record it, and run its handler within the limits. `problem_from_error` converts errors.
 
         parse: reads the arguments, given the time in nanoseconds. It runs only for calls that are allowed.
+        signals: those that the handler reads.
         """
         now = self.clock()
         with report_refusals(self.access):
@@ -96,4 +110,11 @@ class Operations:
             with queries.request_context(now, admission) as context:
                 if isinstance(arguments, RangeParameters) and not arguments.compares:
                     context.reader.time_range = arguments.range
-                return await handler(context, arguments)
+                if isinstance(arguments, Parameters):
+                    signals = {*signals, *arguments.more_signals}
+                async with self._track(context, signals):
+                    return await handler(context, arguments)
+
+    def _track(self, context: RequestContext, signals: Collection[str]) -> AbstractAsyncContextManager[None]:
+        is_reader = context.may(Action.READ) and context.origin.headers.get(_REFRESH_HEADER) != "1"
+        return self.track_query(signals) if self.track_query and is_reader else nullcontext()

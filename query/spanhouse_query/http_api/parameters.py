@@ -78,6 +78,11 @@ class Parameters(BaseModel):
     # Built with the first request: building all models would take a tenth of the time to start.
     model_config = ConfigDict(extra="forbid", frozen=True, populate_by_name=False, defer_build=True)
 
+    @property
+    def more_signals(self) -> tuple[str, ...]:
+        """The signals that these values make the endpoint read, in addition to its own."""
+        return ()
+
 
 class NoParameters(Parameters):
     pass

@@ -222,7 +222,7 @@ def _restrict_to_tenant(ingest: dict[str, Any], tenant: str) -> dict[str, Any]:
     return visible
 
 
-_operational = partial(Endpoint, prefix="", is_query=False)
+_operational = partial(Endpoint, prefix="", is_query=False, signals=())
 ENDPOINTS = [
     _operational("GET /healthz", healthz, "Liveness: whether the process runs", Audience.PUBLIC),
     _operational(
@@ -239,5 +239,5 @@ ENDPOINTS = [
         Audience.OPERATORS,
         media_types={"text/plain": {"type": "string"}, "application/openmetrics-text": {"type": "string"}},
     ),
-    Endpoint("GET /status", status, "Status of the collector, the store and alerting", Action.READ),
+    Endpoint("GET /status", status, "Status of the collector, the store and alerting", Action.READ, signals=()),
 ]

@@ -11,16 +11,22 @@ from spanhouse_query.logs.search import log_context, search_logs
 from spanhouse_query.logs.tail import tail_logs
 from spanhouse_query.logs.trace_logs import trace_logs
 
-_read = partial(Endpoint, permission=Action.READ)
+_read = partial(Endpoint, permission=Action.READ, signals=("logs",))
 _read_records = partial(_read, narrowing_hint="request fewer records, or add conditions")
+_with_spans = partial(_read, signals=("logs", "traces"))
 
 ENDPOINTS = [
     _read_records("GET /logs", search_logs, "Search log records"),
     _read("GET /logs/counts", log_counts, "Numbers of log records over time, by severity, service or an attribute"),
-    _read("GET /logs/patterns", log_patterns, "Patterns of log records, also those of a release or of failed traces"),
+    _with_spans(
+        "GET /logs/patterns", log_patterns, "Patterns of log records, also those of a release or of failed traces"
+    ),
     _read_records("GET /logs/tail", tail_logs, "Log records that were stored since the previous request"),
     _read_records("GET /logs/{id}/context", log_context, "The log records before and after one, from the same source"),
     _read_records(
-        "GET /traces/{trace_id}/logs", trace_logs, "The log records of a trace, or of a span and its descendants"
+        "GET /traces/{trace_id}/logs",
+        trace_logs,
+        "The log records of a trace, or of a span and its descendants",
+        signals=("logs", "traces"),
     ),
 ]

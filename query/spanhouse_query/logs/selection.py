@@ -32,6 +32,10 @@ class FilterParameters(Parameters):
         None, description="Only records of traces that match this filter on spans, such as duration > 2s."
     )
 
+    @property
+    def more_signals(self) -> tuple[str, ...]:
+        return ("traces",) if self.traces else ()
+
 
 class SelectionParameters(FilterParameters, RangeParameters):
     """A time range, and conditions on the log records in it."""

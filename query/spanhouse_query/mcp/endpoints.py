@@ -54,6 +54,7 @@ ENDPOINTS = [
         Action.READ,
         prefix="",
         adapter=_McpAdapter,
+        signals=(),  # the tools call other operations
         media_types={"application/json": {"type": "object"}},
     )
 ]

@@ -13,7 +13,7 @@ from spanhouse_query.service_map.service_map import service_map
 from spanhouse_query.service_map.slowdowns import slowdowns
 from spanhouse_query.service_map.topology.topology import topology
 
-_read = partial(Endpoint, permission=Action.READ)
+_read = partial(Endpoint, permission=Action.READ, signals=("traces",))
 
 ENDPOINTS = [
     _read(

@@ -11,7 +11,7 @@ from spanhouse_query.services.releases import releases
 from spanhouse_query.services.services import operations, services
 from spanhouse_query.services.versions import versions
 
-_read = partial(Endpoint, permission=Action.READ)
+_read = partial(Endpoint, permission=Action.READ, signals=("traces",))
 
 ENDPOINTS = [
     _read("GET /services", services, "Services with requests, errors and latency"),
@@ -23,7 +23,7 @@ ENDPOINTS = [
     ),
     _read("GET /latency", latency, "Latency percentiles over time"),
     _read("GET /latency/heatmap", heatmap, "Latency heat map: numbers of spans by duration and time"),
-    _read("GET /releases", releases, "Times at which services changed their version"),
+    _read("GET /releases", releases, "Times at which services changed their version", signals=("traces", "metrics")),
     _read(
         "GET /services/{service:path}/versions",
         versions,

@@ -13,12 +13,13 @@ from spanhouse_query.traces.attributes import attribute_values, span_attributes
 from spanhouse_query.traces.search import search
 from spanhouse_query.traces.trace import MEDIA_TYPES, RESPONSE_HEADERS, trace
 
-_read = partial(Endpoint, permission=Action.READ)
+_read = partial(Endpoint, permission=Action.READ, signals=("traces",))
+_suggest = partial(_read, signals=("traces", "logs"))
 
 ENDPOINTS = [
     _read("GET /traces", search, "Search traces"),
-    _read("GET /attributes", span_attributes, "Attributes of spans, logs and resources, as suggestions for filters"),
-    _read(
+    _suggest("GET /attributes", span_attributes, "Attributes of spans, logs and resources, as suggestions for filters"),
+    _suggest(
         "GET /attributes/{key:path}/values",
         attribute_values,
         "Values of an attribute, as suggestions for filters",

@@ -36,7 +36,9 @@ class JaegerAdapter(EndpointAdapter):
         return Response(body.model_dump_json(), problem.status, problem.headers, "application/json")
 
 
-jaeger_endpoint = partial(Endpoint, permission=Action.READ, adapter=JaegerAdapter, narrowing_hint=NARROWING_HINT)
+jaeger_endpoint = partial(
+    Endpoint, permission=Action.READ, adapter=JaegerAdapter, narrowing_hint=NARROWING_HINT, signals=("traces",)
+)
 
 
 def _parameter_name(name: str) -> str:

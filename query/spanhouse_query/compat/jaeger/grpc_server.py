@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Callable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from typing import Any
 from urllib.parse import unquote
 
@@ -28,7 +28,6 @@ from spanhouse_query.http_api.problems import Problem, problem_from_error
 from spanhouse_query.internal_telemetry.metrics import QueryMetrics
 
 Context = aio.ServicerContext[Any, Any]
-TrackQuery = Callable[[], AbstractAsyncContextManager[None]]
 
 _CODES = {
     400: grpc.StatusCode.INVALID_ARGUMENT,
@@ -51,7 +50,6 @@ class JaegerGrpc:
     """gRPC server for Jaeger's API. Like the OpenAPI document, its reflection is public.
 
     address: HOST:PORT. With the port 0, the system chooses a free port.
-    track_query: function whose context manager is entered when a call is allowed.
     """
 
     def __init__(
@@ -60,12 +58,11 @@ class JaegerGrpc:
         operations: Operations,
         metrics: QueryMetrics,
         credentials: grpc.ServerCredentials | None = None,
-        track_query: TrackQuery = nullcontext,
     ) -> None:
         self.address = address
         self._credentials = credentials
         self._server = aio.server(options=_OPTIONS)
-        service = QueryService(operations, metrics, track_query)
+        service = QueryService(operations, metrics)
         self._server.add_generic_rpc_handlers((service.handler(),))
         reflection.enable_server_reflection((SERVICE, reflection.SERVICE_NAME), self._server)
 
@@ -89,9 +86,8 @@ class JaegerGrpc:
 class QueryService:
     """Jaeger's gRPC service. The metadata of a call has the same meaning as the headers of an HTTP request."""
 
-    def __init__(self, operations: Operations, metrics: QueryMetrics, track_query: TrackQuery) -> None:
+    def __init__(self, operations: Operations, metrics: QueryMetrics) -> None:
         self._operations = operations
-        self._track_query = track_query
         self._metrics = metrics
 
     def handler(self) -> grpc.GenericRpcHandler:
@@ -142,12 +138,11 @@ class QueryService:
             return _parse_request(name, request)
 
         async def start(query: RequestContext, message: Message) -> tuple[bytes | None, AsyncIterator[bytes]]:
-            async with self._track_query():
-                messages = method(query, message)
+            messages = method(query, message)
             return await anext(messages, None), messages
 
         call = Call(_origin(self._operations.access.config, context), "POST", f"/{SERVICE}/{name}")
-        message, messages = await self._operations.run(call, permission, parse, start)
+        message, messages = await self._operations.run(call, permission, parse, start, ["traces"])
         while message is not None:
             yield message
             message = await anext(messages, None)

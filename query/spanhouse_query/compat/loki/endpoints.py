@@ -28,6 +28,7 @@ _endpoint = partial(
     permission=Action.READ,
     prefix="/loki/api/v1",
     adapter=LokiAdapter,
+    signals=("logs",),
     error_model=TempoRefusal,
     error_statuses=(),
     narrowing_hint="ask for a shorter time or add conditions",

@@ -21,6 +21,7 @@ _endpoint = partial(
     permission=Action.READ,
     prefix="/tempo/api",
     adapter=TempoAdapter,
+    signals=("traces",),
     error_model=TempoRefusal,
     narrowing_hint="ask for a shorter time or add conditions",
 )
