@@ -6,6 +6,7 @@ Runs in its own process because the embedded engine stays open in the process th
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 from dataclasses import asdict, dataclass
@@ -40,10 +41,14 @@ class StoreContents:
         return sum(self.table_sizes.values()) / max(1, self.fingerprint.spans)
 
 
-def read_store(directory: Path, *, merge: bool = False) -> StoreContents:
-    """Return the contents of a stopped Spanhouse's data directory. merge: merge all parts first."""
+def read_store(directory: Path, *, merge: bool = False, source: str = "") -> StoreContents:
+    """Return the contents of a stopped Spanhouse's data directory.
+
+    merge: merge all parts first. source: the PYTHONPATH of the version that wrote it.
+    """
+    variables = {**os.environ, "PYTHONPATH": source} if source else None
     command = [sys.executable, "-m", "benchmarks.store_contents", str(directory), *["--merge"] * merge]
-    contents = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
+    contents = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE, env=variables).stdout)
     return StoreContents(Fingerprint(*contents["fingerprint"]), contents["table_sizes"], contents["records"])
 
 

@@ -7,6 +7,8 @@ import string
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
 from urllib.parse import urlencode
 
 from spanhouse_runtime.units import HOUR_NS, SECOND_NS
@@ -16,12 +18,15 @@ from benchmarks.comparison.versions import Comparison, Version, alternate, cpu_m
 from benchmarks.load.requests import Request
 from benchmarks.load.sending import send
 from benchmarks.load.templates import Fingerprint
+from benchmarks.processes import data_directory
 from benchmarks.reporting import log_progress
 from benchmarks.spanhouse_process import Spanhouse
+from benchmarks.store_contents import read_store
 from benchmarks.workloads.log_records import generate_log_requests
 
 _RECORDS = 3_000_000
 _ROUNDS = 7
+_OPTIONS = ("--no-alerting", "--no-local-agent")
 _REQUESTS_PER_RARE_RECORD = 2000
 _UUID, _NUMBER, _ID = "3f2b8c1e-9d4a-4e7b-a1c2-5e6f7a8b9c0d", "987654321", "9c0ffee1deadbeef42a7b3c5"
 _RARE_TEXT = f"checksum mismatch in block {_NUMBER} of {_UUID} for {_ID}"
@@ -36,11 +41,16 @@ def compare_log_searches(versions: Sequence[Version]) -> Iterator[Comparison]:
         log_progress(f"storing an hour of logs{suffix}")
         requests = list(_requests(hour, has_tokens=has_tokens))
         with ExitStack() as stack:
-            servers = [stack.enter_context(version.run("--no-alerting", "--no-local-agent")) for version in versions]
-            yield Comparison(f"storing a log record{suffix}", "µs", [[_store(server, requests) for server in servers]])
+            stores = [(version, stack.enter_context(data_directory())) for version in versions]
+            costs, sizes = zip(*(_store(version, path, requests) for version, path in stores), strict=True)
+            yield Comparison(f"storing a log record{suffix}", "µs", [costs])
+            yield Comparison(f"size of a log record{suffix}", "bytes", [sizes])
+            servers = [stack.enter_context(version.run(*_OPTIONS, directory=path)) for version, path in stores]
             for name, q in (_WORD_SEARCHES if has_tokens else _WORD_SEARCHES | _OTHER_SEARCHES).items():
                 yield _compare(f"logs, {name}{suffix}", servers, "/api/v1/logs", q, hour)
             yield _compare(f"log counts, rare word{suffix}", servers, "/api/v1/logs/counts", "checksum", hour)
+            if not has_tokens:
+                yield _compare("logs, first records of that id", servers, "/api/v1/logs", _ID, hour, is_preview=True)
 
 
 def _requests(hour: range, *, has_tokens: bool) -> Iterator[Request]:
@@ -56,20 +66,31 @@ def _requests(hour: range, *, has_tokens: bool) -> Iterator[Request]:
         yield Request(request.SerializeToString(), Fingerprint(len(records)))
 
 
-def _store(server: Spanhouse, requests: Sequence[Request]) -> float:
-    """Return the microseconds of CPU time for a record, until the merges have ended."""
-    server.wait_until_idle()
-    start = cpu_ms(server)
-    send(server, requests, "HTTP", signal="logs", connections=1, retry=True)
-    server.wait_until_stored()
-    server.wait_until_idle()
-    return (cpu_ms(server) - start) * 1000 / _RECORDS
+def _store(version: Version, directory: Path, requests: Sequence[Request]) -> tuple[float, float]:
+    """Return the microseconds of CPU time and the bytes of a record.
+
+    Then merge all parts. Only merges build the Bloom filters, and how many parts wait for one is a matter of chance.
+    """
+    with version.run(*_OPTIONS, directory=directory) as server:
+        server.wait_until_idle()
+        start = cpu_ms(server)
+        send(server, requests, "HTTP", signal="logs", connections=1, retry=True)
+        server.wait_until_idle()
+        microseconds = (cpu_ms(server) - start) * 1000
+    sizes = read_store(directory, merge=True, source=version.source).table_sizes
+    return microseconds / _RECORDS, sum(sizes.values()) / _RECORDS
 
 
-def _compare(name: str, servers: Sequence[Spanhouse], path: str, q: str, hour: range) -> Comparison:
-    query = urlencode({"q": q, "from": hour.start, "to": hour.stop})
-    rounds = alternate(servers, _ROUNDS + 1, lambda server, _: timed_request(server, f"{path}?{query}"))
-    earlier, current = (answer.get("counts") or [log["time"] for log in answer["logs"]] for _, answer in rounds[0])
-    if earlier != current:
-        raise SystemExit(f"the versions return different answers for {path}?{query}")
+def _compare(
+    name: str, servers: Sequence[Spanhouse], path: str, q: str, hour: range, *, is_preview: bool = False
+) -> Comparison:
+    url = f"{path}?{urlencode({'q': q, 'from': hour.start, 'to': hour.stop})}"
+
+    def measure(server: Spanhouse, _: int) -> tuple[float, Any]:
+        milliseconds, answer = timed_request(server, url + "&answer_after=1s" * (is_preview and server is servers[1]))
+        return milliseconds, answer.get("counts") or [log["time"] for log in answer.get("preview") or answer["logs"]]
+
+    rounds = alternate(servers, _ROUNDS + 1, measure)
+    if rounds[0][0][1] != rounds[0][1][1]:
+        raise SystemExit(f"the versions return different answers for {url}")
     return Comparison(name, "ms", [[milliseconds for milliseconds, _ in pair] for pair in rounds[1:]])

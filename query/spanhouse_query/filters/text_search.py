@@ -12,7 +12,7 @@ from spanhouse_query.trace_ids import parse_trace_id, shorten_trace_id
 WILDCARD = "*"
 _NUMBER = re.compile(r"[0-9]+(?:\.[0-9]+)*")
 _ID_PREFIX = re.compile(r"[0-9a-fA-F]{8,32}")
-_SHORT_ID_DIGITS = 16
+_SHORT_ID_DIGITS, _TRACE_ID_DIGITS = 16, 32
 # Besides those that JSON requires, Go, .NET and Gson escape the signs of HTML.
 _ESCAPED_SIGNS = "\"\\<>&'+=`"
 _SHORT_ESCAPES = {'"': '"', "'": "'", "\\": r"\\", "\n": "n", "\r": "r", "\t": "t", "\b": "b", "\f": "f"}
@@ -68,7 +68,7 @@ def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -
     parts = text.split(WILDCARD) if is_wildcard else [text]
     words = text.split(".") if is_number else [word for part in parts for word in _ENCLOSED_WORD.findall(part)]
     # An alternative would make the index useless. Numbers and UUIDs are rarely ids of traces.
-    may_be_id = len(text) in (_SHORT_ID_DIGITS, 32) if is_number else text.count("-") != 4
+    may_be_id = len(text) in (_SHORT_ID_DIGITS, _TRACE_ID_DIGITS) if is_number else text.count("-") != 4
     if may_be_id and (ids := _id_conditions(text.rstrip(WILDCARD), bind)):
         return f"({' OR '.join([condition, *ids])})"
     if not words:
@@ -82,6 +82,11 @@ def log_contains_pair(text: str, bind: Bindings) -> str:
     pattern = _PAIR % (re.escape(key), r"\S*".join(map(re.escape, value.split(WILDCARD))))
     words = _ASCII_WORD.findall(key if WILDCARD in value else text)
     return f"(match(body, {bind(pattern)}) AND {_has_words(words, bind)})"
+
+
+def log_has_id(text: str, bind: Bindings) -> str:
+    """Return a condition that a Bloom filter answers, and that most records with a hexadecimal id in them meet."""
+    return f"trace_id = unhex({bind(text)})" if len(text) == _TRACE_ID_DIGITS else _has_words([text], bind)
 
 
 def resource_pattern(text: str, *, is_wildcard: bool) -> str:

@@ -12,7 +12,8 @@ from spanhouse_runtime.units import HOUR_S, MINUTE_NS, SECOND_NS
 
 from spanhouse_query.filters.ast import And, Compare, Contains, Field, Node, Or
 from spanhouse_query.filters.compile import Condition, conjuncts
-from spanhouse_query.filters.text_search import find_ids
+from spanhouse_query.filters.text_search import find_ids, log_has_id
+from spanhouse_query.filters.values import Bindings
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
@@ -23,6 +24,7 @@ Requirement = frozenset[str]
 
 _WORD = re.compile("[A-Za-z]{4,}")
 _RARE_TOKEN = re.compile(r"\d{8,15}|[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
+_LONG_ID = re.compile("[0-9a-fA-F]{16,32}")
 _SHARE_FOR_RARE_TOKEN = 1 / 150
 _MAX_REQUIREMENTS = 4
 _MAX_ALTERNATIVES = 32
@@ -98,6 +100,16 @@ def find_requirements(node: Node, resource_texts: Set[Contains]) -> list[Require
 def has_rare_token(node: Node) -> bool:
     """Return whether a filter needs a long number or a UUID, for which the Bloom filters skip nearly all records."""
     return any(isinstance(part, Contains) and _RARE_TOKEN.fullmatch(part.text) for part in conjuncts(node))
+
+
+def narrow_to_whole_id(where: Condition, node: Node) -> Condition | None:
+    """Return a quick condition for the matches that have a filter's long id as a whole; None if it needs no id."""
+    for part in conjuncts(node):
+        if isinstance(part, Contains) and _LONG_ID.fullmatch(part.text):
+            bind = Bindings("id")
+            sql = f"{where.sql} AND {log_has_id(part.text, bind)}"
+            return Condition(sql, where.parameters | bind.parameters | {READ_SHARE: _SHARE_FOR_RARE_TOKEN})
+    return None
 
 
 async def narrow_search(

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import math
+from functools import partial
 from typing import Literal, NamedTuple
 
 from pydantic import Field
 from spanhouse_runtime.units import DAY_NS, SECOND_NS
 from spanhouse_storage import QueryTimeout
 
+from spanhouse_query.filters import LOG
 from spanhouse_query.filters.compile import Condition
+from spanhouse_query.filters.grammar import read_search
 from spanhouse_query.filters.log_filter import build_log_filter
 from spanhouse_query.filters.values import Bindings
+from spanhouse_query.filters.word_index import narrow_to_whole_id
 from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.cursor import checked_number, checked_range, decode_cursor, encode_cursor, hash_parameters
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -73,6 +77,11 @@ class LogsAnswer(PageAnswer):
     """One page of matching log records."""
 
     logs: list[LogRecord]
+    preview: list[LogRecord] | None = Field(
+        None,
+        description="With `answer_after`, the first page of a search for a long hexadecimal id can have only this: "
+        "the records that an index finds at once. The following pages have them again, in order with all others.",
+    )
 
 
 class ContextParameters(Parameters):
@@ -94,9 +103,18 @@ async def search_logs(context: RequestContext, parameters: LogSearchParameters) 
     where = await select_logs(context.reader, time_range, parameters)
     is_descending = parameters.sort == "recent"
     seconds = math.inf if parameters.answer_after is None else parameters.answer_after / SECOND_NS
-    page = await find_records(
-        context.reader, where, parameters.limit, is_descending=is_descending, after=after, answer_after=seconds
+    find = partial(
+        find_records, context.reader, limit=parameters.limit, is_descending=is_descending, answer_after=seconds
     )
+    if after is None and (quick := _preview_condition(where, parameters)) and (preview := (await find(quick)).logs):
+        start = LogPosition(where.parameters["to"]) if is_descending else LogPosition(where.parameters["from"], -1)
+        return LogsAnswer(
+            logs=[],
+            preview=await describe_records(context, preview),
+            **continuation(LogPage([], start, is_late=True), time_range, digest),
+            meta=await log_meta(context, time_range),
+        )
+    page = await find(where, after=after)
     has_early_records = bool(page.logs) and parameters.answer_after is not None
     if is_first and (has_early_records or not page.is_late):
         await explain_selection(context.reader, parameters, is_empty=not page.logs)
@@ -105,6 +123,12 @@ async def search_logs(context: RequestContext, parameters: LogSearchParameters) 
         **continuation(page, time_range, digest, is_empty=is_first and not page.logs),
         meta=await log_meta(context, time_range),
     )
+
+
+def _preview_condition(where: Condition, parameters: LogSearchParameters) -> Condition | None:
+    if parameters.answer_after is None or not (parameters.q or "").strip():
+        return None
+    return narrow_to_whole_id(where, read_search(parameters.q or "", LOG).node)
 
 
 def continuation(page: LogPage, time_range: TimeRange, digest: str, *, is_empty: bool = False) -> dict[str, str | None]:

@@ -77,8 +77,9 @@ async def find_records(
     if not is_small and SPANS_FROM not in where.parameters:
         gap, width = await _plan(reader, unread, where, is_descending=is_descending)
         if (share := where.parameters.get(READ_SHARE, 1)) < 1:
-            width = min(int(width / share), end - start) if share else end - start
-            is_small = gap + width >= end - start
+            # Another statement would cost more than a window of twice the size.
+            is_small = gap * share + 2 * width >= (end - start) * share
+            width = end - start if is_small else int(width / share)
     logs: list[StoredLog] = []
     answer_at = reader.elapsed + answer_after
     while unread.start < unread.end:

@@ -100,7 +100,7 @@ def _search(
                 reached = format_time(page["searched_until"] or records[-1]["time"])
                 progress = f"Searched {'back' if is_descending else 'up'} to {reached}, {len(records):,} found so far"
             if page["searched_until"]:
-                for record in page["logs"][:_MAX_PREVIEWS]:
+                for record in (page.get("preview") or page["logs"])[:_MAX_PREVIEWS]:
                     echo_line(f"Found: {_format(record)[0]}", err=True)
                 echo_line(f"{progress}. Ctrl-C stops.", err=True)
     except KeyboardInterrupt:

@@ -24,8 +24,14 @@ const MAX_EXPORTED = 5000;
 const LOGS: PagedSource<LogsAnswer> = {
   path: "/api/v1/logs",
   ids: ({ logs }) => logs.map(({ id }) => id),
-  join: (earlier, next) => ({ ...next, logs: [...earlier.logs, ...next.logs] }),
+  join: (earlier, next) => ({ ...next, logs: [...earlier.logs, ...next.logs], preview: earlier.preview }),
 };
+
+/** The records so far. During a search, those that an index has found in the rest of the range follow. */
+function withPreview({ logs, preview, searched_until }: LogsAnswer) {
+  const ids = new Set(logs.map(({ id }) => id));
+  return searched_until && preview ? [...logs, ...preview.filter(({ id }) => !ids.has(id))] : logs;
+}
 
 /** The matching records, page by page. `total` is that of the histogram, whose range has whole steps. */
 export function Records({ selection, total = 0 }: { selection: Selection; total: number | undefined }) {
@@ -44,7 +50,8 @@ export function Records({ selection, total = 0 }: { selection: Selection; total:
     window.scrollTo(0, 0);
   };
   const content = (answer: LogsAnswer) => {
-    const { logs, cursor, searched_until, meta } = answer;
+    const { cursor, searched_until, meta } = answer;
+    const logs = withPreview(answer);
     if (!logs.length && !cursor) {
       return <NoMatches selection={selection} freshness={meta.freshness} repeat={list.isExtended ? showFirstPage : undefined} />;
     }
