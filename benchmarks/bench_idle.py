@@ -84,14 +84,14 @@ def _in_thread(function: Callable[[Spanhouse, threading.Event], None], target: S
 def _send_spans(target: Spanhouse, stopping: threading.Event) -> None:
     url, headers = f"http://{target.addresses['otlp_http']}/v1/traces", {"Content-Type": "application/x-protobuf"}
     due = time.monotonic()
-    for body in _small_requests():
+    for body in small_requests(_SPANS_PER_SECOND // _REQUESTS_PER_SECOND):
         due += 1 / _REQUESTS_PER_SECOND
         if stopping.wait(due - time.monotonic()):
             return
         urllib.request.urlopen(urllib.request.Request(url, body, headers)).close()
 
 
-def _small_requests() -> Iterator[bytes]:
+def small_requests(spans: int) -> Iterator[bytes]:
     """Generate an endless stream of requests with the same small number of spans."""
     batch = ExportTraceServiceRequest()
     for request in Scenario("shop", "SDK").stream(cycle=1000):
@@ -101,7 +101,7 @@ def _small_requests() -> Iterator[bytes]:
                 span.end_time_unix_nano = time.time_ns()  # late spans would cause rollups of past minutes
                 span.start_time_unix_nano = span.end_time_unix_nano - duration
                 batch.resource_spans.add(resource=resource.resource).scope_spans.add(spans=[span])
-                if len(batch.resource_spans) == _SPANS_PER_SECOND // _REQUESTS_PER_SECOND:
+                if len(batch.resource_spans) == spans:
                     yield batch.SerializeToString()
                     batch.Clear()
 

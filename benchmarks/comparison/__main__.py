@@ -20,6 +20,7 @@ from benchmarks.comparison.logs import compare_log_searches
 from benchmarks.comparison.promql import compare_promql
 from benchmarks.comparison.queries import compare_live_queries, compare_queries
 from benchmarks.comparison.start import compare_start
+from benchmarks.comparison.team import compare_team
 from benchmarks.comparison.versions import prepare_versions
 from benchmarks.processes import data_directory
 from benchmarks.reporting import environment, log_progress, markdown_table, write_result
@@ -32,9 +33,10 @@ _PARTS = {
     "promql": compare_promql,
     "ingest": compare_ingest,
     "idle": compare_idle,
+    "team": compare_team,
     "start": compare_start,
 }
-_DEFAULT_PARTS = [part for part in _PARTS if part != "logs"]  # the default commit has no logs
+_DEFAULT_PARTS = [part for part in _PARTS if part not in ("logs", "team")]  # the default commit has no logs
 
 
 def main() -> None:

@@ -15,7 +15,7 @@ from spanhouse_client import Spanhouse, client
 
 from tests.support.command import invoke_command
 from tests.support.logs import ERROR, INFO, logs_request, record
-from tests.support.long_search import RETRIES, store_bursts
+from tests.support.long_search import ORDER_ID, RETRIES, store_bursts
 from tests.support.polling import eventually
 from tests.support.spans import SECOND, span
 
@@ -86,6 +86,14 @@ def test_command_shows_progress_and_prints_in_order(run_in_steps):
     assert progress[0] == f"Found: {lines[-1]}"
     assert re.fullmatch(r"Searched back to \S+Z, 1 found so far. Ctrl-C stops.", progress[1])
     assert "More than 1 records may match" in run_in_steps("--limit=1", RETRIES).stderr
+
+
+def test_command_shows_a_whole_id_first_and_prints_each_record_once(run_in_steps):
+    result = run_in_steps(ORDER_ID)
+    lines = result.stdout.splitlines()
+
+    assert [line.split()[-1] for line in lines] == [ORDER_ID, f"{ORDER_ID}x", f"{ORDER_ID}x"]
+    assert result.stderr.splitlines()[0] == f"Found: {lines[0]}"
 
 
 def test_long_search_without_records_ends_with_hints(run_in_steps, bursts):

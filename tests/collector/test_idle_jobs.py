@@ -79,7 +79,7 @@ async def test_series_are_counted_again_after_new_points(store):
 async def test_gauges_are_read_after_inserts_and_otherwise_rarely(store, insert_span, tmp_path):
     reader = GaugeReader(store, tmp_path)
 
-    async def is_read(after=10):
+    async def is_read(after=60):
         reader.metrics.table_rows.clear()
         reader.clock.now += after
         await reader.gauges.attempt()
@@ -87,5 +87,8 @@ async def test_gauges_are_read_after_inserts_and_otherwise_rarely(store, insert_
 
     assert [await is_read() for _ in range(3)] == [True, True, False]
     insert_span(minutes_ago(1))
+    assert await is_read()
+    insert_span(minutes_ago(1))
+    assert not await is_read(after=10)
     assert [await is_read() for _ in range(3)] == [True, True, False]
     assert await is_read(after=300)

@@ -9,6 +9,7 @@ from tests.support.spans import SECOND
 
 # No index serves this filter.
 RETRIES = "attempt > 0"
+ORDER_ID = "9c0ffee1deadbeef42a7b3c5"
 
 
 def store_bursts(server: RunningServer, tenant: str) -> None:
@@ -17,6 +18,7 @@ def store_bursts(server: RunningServer, tenant: str) -> None:
     for attempt in (1, 2, 3):
         instant = now - (46 - 15 * attempt) * 60 * SECOND
         noise = [record("ok", at=instant) for _ in range(1999)]
+        noise[0] = record(f"order {ORDER_ID}" + "x" * (attempt > 1), at=instant)
         retry = record(f"retry {attempt}", at=instant, attributes={"attempt": attempt})
         server.export(logs_request({"web": [*noise, retry]}), tenant)
 

@@ -2,8 +2,8 @@
 
 Two tenants send at the same time, and inserts fail at random (flaky_server.py). After a restart, requests without a
 response are sent again, and some acknowledged requests too. At the end each acknowledged span must be stored once, and
-RED metrics and the trace index must count it once. The same holds for log records and their counts. Otherwise the exit
-code is 1.
+RED metrics and the trace index must count it once. The same holds for log records and their counts, and a search must
+find them by their words. Otherwise the exit code is 1.
 
     python -m tests.system.soak_kill --rounds 200
 """
@@ -36,7 +36,17 @@ TENANTS = ("acme", "globex")
 SENDERS_PER_TENANT = 2
 SPANS_PER_REQUEST = 20
 REPEAT_RATE = 0.1
-ERRORS = ("lost", "duplicated", "unknown", "red_difference", "index_difference", "log_difference", "quarantined")
+ERRORS = (
+    "lost",
+    "duplicated",
+    "unknown",
+    "red_difference",
+    "index_difference",
+    "log_difference",
+    "not_found",
+    "quarantined",
+)
+MAX_SEARCHES = 100
 SUMMARIES = {
     "all_spans": [("red_difference", "requests", "red_1m"), ("index_difference", "spans", "trace_index")],
     "logs": [("log_difference", "records", "log_counts_1m"), ("log_difference", "records", "log_arrivals")],
@@ -44,11 +54,12 @@ SUMMARIES = {
 
 
 class Batch(NamedTuple):
-    """The requests with some spans, and with a log record for each of them, by path."""
+    """The requests with some spans, and with a log record for each of them, by path. Only these records have `word`."""
 
     tenant: str
     bodies: dict[str, bytes]
     span_ids: frozenset[bytes]
+    word: str
 
 
 class Sender(threading.Thread):
@@ -76,11 +87,12 @@ class Sender(threading.Thread):
 def create_batch(tenant):
     trace_id = secrets.token_bytes(16)
     spans = [span(kind=SERVER, trace_id=trace_id) for _ in range(SPANS_PER_REQUEST)]
+    word = "".join(random.choices("ghijklmnopqrstuvwxyz", k=16))
     bodies = {
         "/v1/traces": request({"web": spans}).SerializeToString(),
-        "/v1/logs": logs_request({"web": [record(span=item) for item in spans]}).SerializeToString(),
+        "/v1/logs": logs_request({"web": [record(word, span=item) for item in spans]}).SerializeToString(),
     }
-    return Batch(tenant, bodies, frozenset(item.span_id for item in spans))
+    return Batch(tenant, bodies, frozenset(item.span_id for item in spans), word)
 
 
 def post(server, batch):
@@ -99,7 +111,9 @@ class Soak:
         self._failures = directory / "failures"
         self._failures.touch()
         self._repeats = []  # batches to send after the next start
+        self._batches = []  # acknowledged ones
         self.acknowledged = {tenant: set() for tenant in TENANTS}
+        self._not_found = 0
         self.counts = Counter()
 
     @contextmanager
@@ -129,18 +143,23 @@ class Soak:
         for sender in senders:
             self._repeats += [sender.batch, *sender.acknowledged[:1], *sender.acknowledged[-1:]]
             self.acknowledged[sender.batch.tenant].update(*(batch.span_ids for batch in sender.acknowledged))
+            self._batches += sender.acknowledged
             self.counts += Counter(requests=len(sender.acknowledged)) + sender.counts
 
     def stop(self):
-        """Wait until all data is stored, and stop the server."""
+        """Wait until all data is stored, search the words of some batches, and stop the server."""
         with self._running_server() as server:
             eventually(lambda: is_log_empty(server))
+            for batch in random.sample(self._batches, min(len(self._batches), MAX_SEARCHES)):
+                logs = server.get_json("/api/v1/logs", batch.tenant, q=batch.word, **{"from": "now-1d"})["logs"]
+                self._not_found += SPANS_PER_REQUEST - len(logs)
             assert server.stop() == 0
 
     def results(self):
         """Return the numbers of requests, failures and errors."""
         with closing(open_store(StoreConfig(engine=EmbeddedConfig(path=self._data / "engine")))) as store:
             errors = sum((find_errors(store, *item) for item in self.acknowledged.items()), Counter())
+        errors["not_found"] = self._not_found
         errors["quarantined"] = len(list((self._data / "quarantine").rglob("*.frame*")))
         failures = self._failures.read_bytes()
         return {

@@ -15,7 +15,7 @@ from playwright.sync_api import Browser, Locator, Page, Route, expect
 
 from tests.support.command import RunningServer
 from tests.support.logs import ERROR, INFO, WARN, logs_request, record
-from tests.support.long_search import RETRIES, store_bursts
+from tests.support.long_search import ORDER_ID, RETRIES, store_bursts
 from tests.support.polling import eventually
 from tests.support.spans import MILLISECOND, SECOND, SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
@@ -151,6 +151,14 @@ def test_long_search_shows_progress_until_it_is_stopped(session: BrowserSession,
     is_released.set()
     page.get_by_role("button", name="Continue the search").click()
     expect(page.get_by_text("No log record in this time range")).to_be_visible()
+
+    is_released.clear()
+    visit(session, tenant="bursts", q=ORDER_ID)
+    expect(messages(page)).to_have_text([f"order {ORDER_ID}"])
+    page.get_by_role("button", name="Stop the search").click()
+    is_released.set()
+    page.get_by_role("button", name="Continue the search").click()
+    expect(messages(page)).to_have_text([f"order {ORDER_ID}x", f"order {ORDER_ID}x", f"order {ORDER_ID}"])
 
 
 def test_patterns_of_a_release_and_of_failed_traces_lead_to_their_records(session: BrowserSession) -> None:

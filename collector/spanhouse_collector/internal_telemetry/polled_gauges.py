@@ -23,6 +23,7 @@ from spanhouse_collector.quarantine.entries import QuarantineDirectory
 logger = logging.getLogger(__name__)
 
 _INTERVAL = 10.0
+_EMBEDDED_INTERVAL = 60.0  # more polls would take a twentieth of the CPU time of a small installation
 _LONG_INTERVAL = 300.0  # for a query that reads a table with long retention
 # The process stores its own metrics each minute. That alone changes the gauges too little to read them again.
 _FEW_METRIC_INSERTS = 5
@@ -73,13 +74,16 @@ class PolledGauges(BackgroundJob):
         self._watch = TableWatch(store, "spans", "spans_v2", "logs", "metric_refused", "metric_limits")
         self._inserts = 0
         self._due_at = 0.0
+        self._polled_at = -math.inf
 
     async def _measured_step(self) -> None:
         """Ask the embedded engine after inserts, once more after their merges, and otherwise only rarely."""
         inserts = self._store.write_count("metric_arrivals") or 0
         has_changed = self._watch.has_changed() or inserts - self._inserts > _FEW_METRIC_INSERTS
-        if has_changed or self._failing_groups or self._clock() >= self._due_at:
+        may_poll = not self._store.is_embedded or self._clock() >= self._polled_at + _EMBEDDED_INTERVAL - _INTERVAL / 2
+        if self._failing_groups or (may_poll and (has_changed or self._clock() >= self._due_at)):
             self._watch.begin()
+            self._polled_at = self._clock()
             self._inserts = inserts
             self._due_at = 0.0 if has_changed else self._clock() + _LONG_INTERVAL
             await self.step()

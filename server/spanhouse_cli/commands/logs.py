@@ -91,20 +91,24 @@ def _search(
 ) -> list[Record]:
     """Print the records of a search, the oldest first, and return them. After Ctrl-C, print those so far and exit."""
     records: list[Record] = []
+    preview: list[Record] = []  # matches that an index has found ahead of the search
     progress = "It has no result yet"
     is_stopped = False
     try:
         for page in _read_pages(api, path, limit, parameters):
             records += page["logs"]
+            preview = (page.get("preview") or preview) if page["searched_until"] else []
             if page["cursor"]:
                 reached = format_time(page["searched_until"] or records[-1]["time"])
-                progress = f"Searched {'back' if is_descending else 'up'} to {reached}, {len(records):,} found so far"
+                count = len({record["id"] for record in (*records, *preview)})
+                progress = f"Searched {'back' if is_descending else 'up'} to {reached}, {count:,} found so far"
             if page["searched_until"]:
                 for record in (page.get("preview") or page["logs"])[:_MAX_PREVIEWS]:
                     echo_line(f"Found: {_format(record)[0]}", err=True)
                 echo_line(f"{progress}. Ctrl-C stops.", err=True)
     except KeyboardInterrupt:
         is_stopped = True
+        records = list({record["id"]: record for record in (*records, *preview)}.values())
     _print(reversed(records) if is_descending else records, as_json)
     if is_stopped:
         echo_line(f"The search was stopped, and more records may match. {progress}.", err=True)

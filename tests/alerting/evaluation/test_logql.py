@@ -93,3 +93,17 @@ def test_other_selectors_without_a_name_are_promql(expr):
 def test_invalid_logql_gets_advice(expr, advice):
     with pytest.raises(ValueError, match=advice):
         check_expression(expr)
+
+
+@pytest.mark.anyio
+@pytest.mark.parametrize(
+    ("expr", "reads_logs"), [("up == 0", False), (ERRORS, True), ("logs_records_total", True), ('{job="a"}', True)]
+)
+async def test_only_rules_on_logs_have_recent_logs_stored(scenario, expr, reads_logs):
+    scenario.groups["shop"] = group({"alert": "Other", "expr": "up == 1"})
+    await scenario.evaluate(1)
+    scenario.groups["shop"] = group({"alert": "Tested", "expr": expr})
+    assert "logs" in scenario.evaluator.signals(scenario.groups)  # the new rule is not parsed yet
+    await scenario.evaluate(2)
+
+    assert scenario.evaluator.signals(scenario.groups) == ["traces", "metrics", *["logs"] * reads_logs]

@@ -131,3 +131,27 @@ def test_only_minutes_with_the_word_or_without_an_index_are_read(service, tenant
         "shop": [0, 2, 1, 0, 1, 1],
         "tokens": [0, 0, 1, 1, 1, 1],
     }
+
+
+@pytest.mark.parametrize("sort", ["recent", "oldest"])
+@pytest.mark.parametrize("digits", [16, 24, 32])
+def test_whole_ids_are_shown_first_and_the_search_then_finds_all(service, tenant, sort, digits):
+    trace_id = "9c0ffee1deadbeef42a7b3c5aabbccdd"
+    text = trace_id[:digits].upper()
+    records = [
+        record(f"order {text.lower()} paid", at=START),
+        record(f"order x{text}y", at=START + MINUTE),
+        record("in its trace", at=START + 70 * MINUTE - 1, trace_id=bytes.fromhex(trace_id)),
+        record("other", at=START),
+    ]
+    store_logs(service.store, logs_request({"shop": records}), tenant=tenant)
+    parameters = {"q": f"{text} service:shop", "sort": sort, **RANGE}
+
+    whole = service.get("/api/v1/logs", parameters, tenant=tenant)
+    first = service.get("/api/v1/logs", parameters | {"answer_after": "1m"}, tenant=tenant)
+    rest = service.get("/api/v1/logs", parameters | {"answer_after": "1m", "cursor": first["cursor"]}, tenant=tenant)
+
+    assert (len(whole["logs"]), whole.get("preview")) == (3, None)
+    assert [log["body"] for log in first["preview"]] == [records[2 if digits == 32 else 0].body.string_value]
+    assert (first["logs"], first["searched_until"]) == ([], str(RANGE["to" if sort == "recent" else "from"]))
+    assert (rest["logs"], rest["cursor"]) == (whole["logs"], None)

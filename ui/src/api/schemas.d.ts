@@ -1937,6 +1937,8 @@ export type LogsAnswer = {
     searched_until: string | null;
     meta: Meta;
     logs: LogRecord[];
+    /** With `answer_after`, the first page of a search for a long hexadecimal id can have only this: the records that an index finds at once. The following pages have them again, in order with all others. */
+    preview: LogRecord[] | null;
 };
 
 export type LogsPanel = {
