@@ -120,6 +120,7 @@ async def search_logs(context: RequestContext, parameters: LogSearchParameters) 
         await explain_selection(context.reader, parameters, is_empty=not page.logs)
     return LogsAnswer(
         logs=await describe_records(context, page.logs),
+        preview=None,
         **continuation(page, time_range, digest, is_empty=is_first and not page.logs),
         meta=await log_meta(context, time_range),
     )
