@@ -128,9 +128,7 @@ class _Compiler:
             case CompareTerms():
                 return self._compare.terms(node)
             case Exists(attribute):
-                return self._attribute(
-                    attribute, lambda key: f"mapContains(attributes, {key})", lambda _: "true", needs_key=True
-                )
+                return self._exists(attribute)
             case In(Attribute() as attribute, values):
                 return self._attribute(
                     attribute,
@@ -215,6 +213,16 @@ class _Compiler:
     def _is_service(self, attribute: Attribute, value: str) -> bool:
         """Return whether the column `service` can replace a subquery on resources. Unnamed ones have a default."""
         return self._attributes.is_service_copied and attribute == SERVICE_NAME and value not in ("", "unknown_service")
+
+    def _exists(self, attribute: Attribute) -> str:
+        in_keys = ""
+        is_only_in_span = attribute.scope in ("span", "any") and attribute.key not in self._attributes.resource_keys
+        if self._subject is SPAN and is_only_in_span:
+            # Because of the index on values, `mapContains` reads them too, which takes five times as long.
+            in_keys = f"has(attributes.keys, {self._bind(attribute.key)})"
+        return self._attribute(
+            attribute, lambda key: f"mapContains(attributes, {key})", lambda _: "true", in_keys, needs_key=True
+        )
 
     def _column(self, attribute: Attribute, operator: Operator, value: Value) -> str:
         """Return an SQL condition that reads an attribute from its own column, which is faster.

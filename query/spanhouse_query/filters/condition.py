@@ -119,7 +119,8 @@ async def _stored_attributes(reader: Reader, node: Node, subject: Subject) -> St
         return StoredAttributes()
     keys = sorted({attribute.key for attribute in attributes})
     has_resources = any(attribute.scope in ("any", "resource") for attribute in attributes)
-    (row,) = await reader.rows(_ALL_KEYS_SQL % subject.resources if has_resources else _SPAN_KEYS_SQL, keys=keys)
+    sql = _ALL_KEYS_SQL % subject.resources if has_resources else _SPAN_KEYS_SQL
+    (row,) = await reader.cached_rows(["attribute_keys", subject.resources], sql, keys=keys)
     attribute_types = {(Attribute(scope, key), bool(is_nested)) for scope, key, is_nested in row["span_keys"]}
     attribute_types |= {
         (Attribute("resource", key), letter in NESTED_TYPES) for key, letter in row.get("resource_keys", [])

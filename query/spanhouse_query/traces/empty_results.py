@@ -192,6 +192,8 @@ class _Advisor:
     async def check_service(self, name: str, term: Term | None = None, value: Token | None = None) -> None:
         """Report an unknown service. Without a term and its value, the name is that of the parameter `service`."""
         search = self.search
+        if search.subject is SPAN and name in await self._services():  # cheaper than a look at the spans
+            return
         if not await self._lacks(Compare(_SERVICE, "=", name)):
             return
         if term and search.subject is LOG and not await self._lacks(Compare(Attribute("log", "service"), "=", name)):
@@ -199,11 +201,15 @@ class _Advisor:
             message = f"service is a field of all records; for the attribute, write {member}"
             self.add_reading(message, [_rename(search, [term.token], member)])
             return
-        services = [row["name"] for row in await self.reader.rows(_SERVICES_SQL % search.subject.resources)]
+        services = await self._services()
         if services and name not in services:
             similar = find_similar_names(name, services)
             filters = [_rename(search, [value], _quote(other)) if value else other for other in similar]
             self._add_unknown(f"no such service: {name}", similar, filters, "" if term else "service")
+
+    async def _services(self) -> list[str]:
+        table = self.search.subject.resources
+        return [row["name"] for row in await self.reader.cached_rows([table], _SERVICES_SQL % table)]
 
     async def check_rewrites(self, deadline: float) -> None:
         """Offer the first other reading that finds a row, or that cannot be checked in time."""
@@ -256,7 +262,7 @@ async def _sample_attributes(
         reader, time_range, And(tuple(scope)) if scope else None
     )
     parameters = {**where.parameters, "prefix": "", "sender": "", "since": time_range.start}
-    rows = await query_sample(reader, time_range, names_sql(where, subject), parameters)
+    rows = await query_sample(reader, time_range, names_sql(where, subject, counts_values=False), parameters)
     if not rows or not rows[0]["looked_at"]:
         return []
     rows += await reader.rows(_OTHER_SCOPES_SQL, scopes=list(subject.scopes[2:]), second=time_range.start // 10**9)
