@@ -18,7 +18,7 @@ from benchmarks.comparison.idle import compare_idle
 from benchmarks.comparison.ingest import compare_ingest
 from benchmarks.comparison.logs import compare_log_searches
 from benchmarks.comparison.promql import compare_promql
-from benchmarks.comparison.queries import compare_live_queries, compare_queries
+from benchmarks.comparison.queries import compare_empty_searches, compare_live_queries, compare_queries
 from benchmarks.comparison.start import compare_start
 from benchmarks.comparison.team import compare_team
 from benchmarks.comparison.versions import prepare_versions
@@ -28,6 +28,7 @@ from tests.support.earlier_version import SECOND_COMMIT
 
 _PARTS = {
     "queries": compare_queries,
+    "empty": compare_empty_searches,
     "live": compare_live_queries,
     "logs": compare_log_searches,
     "promql": compare_promql,

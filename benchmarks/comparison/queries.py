@@ -8,6 +8,7 @@ import time
 import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -42,17 +43,41 @@ def compare_queries(versions: Sequence[Version]) -> Iterator[Comparison]:
             return f"/api/traces?service=layer{number % 4}-{number % 6}&limit=20&{times}{conditions}"
 
         slow_errors = "&minDuration=4ms&tags=" + quote('{"error":"true"}')
+        route_tag, route_filter = "&tags=" + quote('{"http.route":"/cart"}'), quote('http.route = "/cart"')
         paths: dict[str, Callable[[int], str]] = {
             "trace by id": lambda number: f"/api/v1/traces/{ids[2 * number]}",
             "trace by id, Jaeger": lambda number: f"/api/traces/{ids[2 * number + 1]}",
             "search with 20 whole traces": search,
             "search with 20 whole traces, slow errors": lambda number: search(number, slow_errors),
+            "search with 20 whole traces, by attribute": lambda number: search(number, route_tag),
+            "search with 20 summaries, by attribute": lambda _: f"/api/v1/traces?{hour}&q={route_filter}",
             "services with comparison": lambda _: f"/api/v1/services?from={end - 900}&to={end}&compare=true",
             "latency by service": lambda _: f"/api/v1/latency?from={end - 900}&to={end}&group_by=service&limit=8",
             "map of an hour, rolled up": lambda _: f"{_MAP}?{hour}",
         }
         for name, path in paths.items():
             yield _compare_requests(name, servers, path)
+
+
+def compare_empty_searches(versions: Sequence[Version]) -> Iterator[Comparison]:
+    """Measure searches without a match. Each round asks for another value, and for another absent key."""
+    with _servers_with_history(versions) as (end, servers):
+
+        def search(key: str, has_service: bool, number: int) -> str:
+            service = f"&service=layer{number % 4}-{number % 6}" if has_service else ""
+            condition = quote(f'{key.format(number)} = "/absent/{number}"')
+            return f"/api/v1/traces?from={end - 3600}&to={end - number}&q={condition}{service}"
+
+        def jaeger_search(key: str, number: int) -> str:
+            tags = quote(json.dumps({key.format(number): f"/absent/{number}"}))
+            times = f"start={end - 3600}000000&end={end - number}000000"
+            return f"/api/traces?service=layer{number % 4}-{number % 6}&limit=20&{times}&tags={tags}"
+
+        for subject, key in (("value", "url.path"), ("key", "absent.key{}")):
+            name = f"search for an absent {subject}"
+            yield _compare_requests(name, servers, partial(search, key, False))
+            yield _compare_requests(f"{name} of a service", servers, partial(search, key, True))
+            yield _compare_requests(f"{name} of a service, Jaeger", servers, partial(jaeger_search, key))
 
 
 def compare_live_queries(versions: Sequence[Version]) -> Iterator[Comparison]:
@@ -101,7 +126,7 @@ def _essence(answer: dict[str, Any]) -> list[Any]:
         return sorted((edge["client"], edge["server"], edge["calls"], edge["errors"]) for edge in answer["edges"])
     if "services" in answer:
         return [(service["service"], service["requests"], service["errors"]) for service in answer["services"]]
-    return [value for name, value in answer.items() if name != "meta"]
+    return [value for name, value in answer.items() if name not in ("meta", "hints")]
 
 
 def _is_contained(earlier: Any, current: Any) -> bool:
