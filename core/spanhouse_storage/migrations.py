@@ -6,18 +6,21 @@ They only add tables and columns, so that processes of the previous version can 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from importlib.resources import files
 from itertools import dropwhile
 
 from spanhouse_storage.cluster.ddl import translate
 from spanhouse_storage.cluster.growth import count_used_shards
+from spanhouse_storage.config import Retention
 from spanhouse_storage.damage.table_files import require_definitions
 from spanhouse_storage.errors import SchemaError
+from spanhouse_storage.retention import ttl_clauses
 from spanhouse_storage.schema_changes import change_schema, wait_for_table
 from spanhouse_storage.sql import statements
 from spanhouse_storage.store import Store
+from spanhouse_storage.table_creation import merge_table_changes
 from spanhouse_storage.tables import TABLES
 from spanhouse_storage.views.connections import find_disconnected, read_connections, with_reload
 from spanhouse_storage.views.definitions import CHANGED_VIEW, ViewCreation, view_names
@@ -30,6 +33,7 @@ ENGINE = ReplacingMergeTree(applied_at) ORDER BY version
 """
 _DISCONNECTING_SCHEMA = 18  # see views/repair.py
 _TABLE_EXISTS = "SELECT 1 FROM system.tables WHERE database = currentDatabase() AND name = 'schema_migrations'"
+_OTHER_TABLES = "SELECT 1 FROM system.tables WHERE database = currentDatabase() AND name != 'schema_migrations'"
 _APPLIED = "SELECT version, any(checksum) AS checksum FROM schema_migrations GROUP BY version ORDER BY version"
 _RECORD = """
 INSERT INTO schema_migrations (version, name, checksum)
@@ -60,11 +64,15 @@ def known_migrations() -> list[Migration]:
     ]
 
 
-def migrate(store: Store, migrations: Sequence[Migration] | None = None) -> list[Migration]:
+def migrate(
+    store: Store, migrations: Sequence[Migration] | None = None, *, retention: Retention | None = None
+) -> list[Migration]:
     """Apply all migrations that the database lacks, and return them. Also repair disconnected views.
 
     Statements are idempotent, so an interrupted migration can be repeated, and two processes can migrate a single
     server concurrently. Raises SchemaError if the database is newer, or was created with different scripts.
+
+    retention: new embedded tables get it at once, which leaves less to do for `apply_retention`.
     """
     shards = count_used_shards(store) if store.layout.is_cluster else None
 
@@ -87,7 +95,7 @@ def migrate(store: Store, migrations: Sequence[Migration] | None = None) -> list
         else:  # while the views have the queries that fit the stored rows
             repair_views(store, _existing_views(store, selected))
     if migrations is None and store.is_embedded and pending == selected and not read_connections(store):
-        _create_schema(store, pending)
+        _create_schema(store, pending, ttl_clauses(retention) if retention else {})
     else:
         creation = None if store.is_embedded or shards or not pending else _plan_views(store, selected, pending)
         for migration in pending:
@@ -105,13 +113,15 @@ def migrate(store: Store, migrations: Sequence[Migration] | None = None) -> list
     return pending
 
 
-def _create_schema(store: Store, migrations: Sequence[Migration]) -> None:
+def _create_schema(store: Store, migrations: Sequence[Migration], ttls: Mapping[str, str]) -> None:
     """Apply all migrations as one, which creates each view only once. After an interruption, all are pending again."""
     creation = _plan_views(store, migrations, migrations)
-    for migration in migrations:
-        for statement in statements(migration.script):
-            if rewritten := creation.rewrite(statement):
-                change_schema(store, rewritten)
+    steps = [statement for migration in migrations for statement in statements(migration.script)]
+    if not store.rows(_OTHER_TABLES):
+        steps = merge_table_changes(steps, ttls)
+    for statement in steps:
+        if rewritten := creation.rewrite(statement):
+            change_schema(store, rewritten)
     _record(store, migrations)
 
 

@@ -26,13 +26,18 @@ AND engine NOT IN ('Distributed', 'View', 'MaterializedView')
 
 def apply_retention(store: Store, retention: Retention) -> list[str]:
     """Set how long ClickHouse stores the rows of each table, and return the changed tables. Other TTL rules stay."""
-    ttls = {table: TtlRules(_ttl_sql(ttl, retention)) for table, ttl in TTLS.items()}
+    ttls = {table: TtlRules(clause) for table, clause in ttl_clauses(retention).items()}
     if not (store.layout.is_cluster and _outdated_tables(store, ttls)):
         return _set_ttls(store, ttls)
     # If collectors change a replicated table at the same time, the queue of changes can stall.
     with BlockingLeaseKeeper(store, "retention") as keeper:
         keeper.hold()
         return _set_ttls(store, ttls, keeper.hold)
+
+
+def ttl_clauses(retention: Retention) -> dict[str, str]:
+    """Return the TTL clauses for new tables. Without a limit, a clause is empty."""
+    return {table: _ttl_sql(ttl, retention) for table, ttl in TTLS.items()}
 
 
 def copy_retention(source: Store, target: Store) -> None:

@@ -66,7 +66,7 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
         stack.callback(stopping.set)
         _begin_retention(store, retention(settings), stopping)
         return
-    migrations = migrate(store)
+    migrations = migrate(store, retention=retention(settings))
     if migrations and migrations[0].version == 1:
         logger.info("created the database schema (version %d)", migrations[-1].version)
         apply_retention(store, retention(settings))

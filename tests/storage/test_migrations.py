@@ -4,7 +4,17 @@ from contextlib import closing
 
 import pytest
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, ArrayValue, KeyValueList
-from spanhouse_storage import Migration, SchemaError, StoreConfig, check_schema, known_migrations, migrate, open_store
+from spanhouse_storage import (
+    Migration,
+    Retention,
+    SchemaError,
+    StoreConfig,
+    apply_retention,
+    check_schema,
+    known_migrations,
+    migrate,
+    open_store,
+)
 from spanhouse_storage.sql import identifier, literal, statements
 
 from tests.support.spans import request, segment, span
@@ -20,6 +30,9 @@ def read_schema(store):
         "SELECT name, create_table_query AS definition, arraySort(dependencies_table) AS views FROM system.tables "
         "WHERE database = currentDatabase() ORDER BY name"
     )
+    for table in tables:
+        definition, _, settings = table["definition"].partition(" SETTINGS ")
+        table["definition"] = definition, sorted(settings.split(", "))
     return tables, store.rows("SELECT version, name, checksum FROM schema_migrations FINAL ORDER BY version")
 
 
@@ -64,7 +77,22 @@ def test_new_embedded_database_gets_the_schema_of_all_migrations_in_one_step(ste
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("failing_sql", ["EXISTS spans\n", "INSERT INTO schema_migrations"])
+def test_new_embedded_tables_get_their_retention_at_once(tmp_path):
+    retention = Retention(spans=3600)
+    with EmbeddedStores().reopen(tmp_path / "later") as store:
+        migrate(store)
+        apply_retention(store, retention)
+        expected = read_schema(store)
+
+    with EmbeddedStores().reopen(tmp_path / "at_once") as store:
+        migrate(store, retention=retention)
+
+        assert "spans_v2" not in apply_retention(store, retention)
+        assert read_schema(store) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("failing_sql", ["EXISTS spans\n", "EXISTS resources\n", "INSERT INTO schema_migrations"])
 def test_interrupted_creation_is_completed(stepwise_schema, tmp_path, monkeypatch, failing_sql):
     with EmbeddedStores().reopen(tmp_path / "engine") as store:
         command = store.command
