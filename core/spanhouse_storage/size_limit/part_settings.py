@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from spanhouse_storage.damage.table_files import read_definitions
 from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import TABLES
@@ -14,6 +15,7 @@ WHERE database IN (currentDatabase(), {shard_database:String}) AND engine LIKE '
 _SYNCS_MERGES = "min_compressed_bytes_to_fsync_after_merge = 1"
 _LIFETIME = "old_parts_lifetime"
 _CLEAN_UP = {"cleanup_delay_period": 3, "max_cleanup_delay_period": 6, "cleanup_delay_period_random_add": 1}
+_MARKER = "max_cleanup_delay_period"
 _MAX_PART = "max_bytes_to_merge_at_max_space_in_pool"
 _DEFAULT_MAX_PART = 150 << 30
 
@@ -32,6 +34,9 @@ async def limit_parts(store: Store, part_bytes: int) -> None:
 
 async def reset_parts(store: Store) -> None:
     """Undo `limit_parts`. Tables that it has not changed keep the settings of their operator."""
+    # ClickHouse would parse all definitions again, which takes ten times as long as this at each start.
+    if (engine := store.damage.engine) and not any(_MARKER in sql for sql in read_definitions(engine).values()):
+        return
     for table, current in (await _read_settings(store)).items():
         if _format(_CLEAN_UP) <= current:
             await _alter(store, table, f"RESET SETTING {', '.join((*_CLEAN_UP, _LIFETIME, _MAX_PART))}")
