@@ -48,7 +48,7 @@ class InvalidFile(Exception):
 class Section(BaseModel):
     """A mapping in a configuration file. Unknown keys are errors. A single string can stand for a list of strings."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid")
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     @field_validator("*", mode="before")
     @classmethod

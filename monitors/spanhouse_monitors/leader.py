@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
+from typing import TYPE_CHECKING
 
 from anyio import to_thread
 from spanhouse_alerting.alert import Labels
@@ -21,7 +22,9 @@ from spanhouse_monitors.backlog import BACKLOG_LEASE, MAX_BACKLOG_SECONDS
 from spanhouse_monitors.condition import Condition
 from spanhouse_monitors.condition_alerts import changed_alerts
 from spanhouse_monitors.monitors import Monitors
-from spanhouse_monitors.upstream.upstream import Upstream
+
+if TYPE_CHECKING:
+    from spanhouse_monitors.upstream.upstream import Upstream
 
 _LEASE_SECONDS = 4.0
 _CHECKS_SECONDS = 5.0

@@ -7,6 +7,7 @@ import socket
 from collections.abc import Coroutine
 from contextlib import AsyncExitStack
 from functools import partial
+from typing import TYPE_CHECKING
 
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
@@ -15,7 +16,6 @@ from spanhouse_monitors.leader import Leader
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_monitors.primary import http_api as primary_api
 from spanhouse_monitors.primary.connection import PATH as VOTE_PATH
-from spanhouse_monitors.primary.group import Group
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint, bind
 from spanhouse_runtime.config_file import InvalidFile
@@ -29,7 +29,9 @@ from spanhouse_server.http.agent_routes import RequiredKeyMiddleware, RoutesMidd
 from spanhouse_server.http.server import HttpServers
 from spanhouse_server.local_agent import LocalAgent
 from spanhouse_server.shutdown import Shutdown
-from spanhouse_server.upstream_setup import create_upstream
+
+if TYPE_CHECKING:
+    from spanhouse_monitors.primary.group import Group
 
 
 class MonitorService:
@@ -85,7 +87,12 @@ class MonitorService:
             catch_up = partial(collector.store_recent_data, ["traces", "metrics"])
             leader = Leader(self._monitors, alerting, catch_up, collector.metrics_backlog)
         self._stack.push_async_callback(lambda: self._wait_briefly(asyncio.create_task(leader.step_down())))
-        self._run_in_background(leader.run(create_upstream(self._settings, self._monitors, self._group)), "monitors")
+        upstream = None
+        if self._settings.upstream:
+            from spanhouse_server.upstream_setup import create_upstream
+
+            upstream = create_upstream(self._settings, self._monitors, self._group)
+        self._run_in_background(leader.run(upstream), "monitors")
 
     def start_local_agent(self, collector: Collector, servers: HttpServers, data: DataDirectory) -> None:
         async def open_port() -> tuple[str, str]:

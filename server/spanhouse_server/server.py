@@ -9,6 +9,7 @@ from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass
 from functools import partial
 from importlib.metadata import version
+from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from prometheus_client import CollectorRegistry
@@ -21,7 +22,6 @@ from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
 from spanhouse_collector.signals import METRICS, TRACES
-from spanhouse_monitors.primary.group import Group
 from spanhouse_query import QueryConfig, QueryMetrics
 from spanhouse_query.app import assemble_app
 from spanhouse_query.http_api.admission import may_read
@@ -59,7 +59,6 @@ from spanhouse_server.internal_telemetry.self_tracing import SelfTracing
 from spanhouse_server.logging_setup import configure_logging
 from spanhouse_server.maintenance import endpoints as maintenance_api
 from spanhouse_server.maintenance.maintenance import Maintenance
-from spanhouse_server.membership import Membership
 from spanhouse_server.monitor_service import MonitorService
 from spanhouse_server.open_pages import OpenPageMiddleware
 from spanhouse_server.process_tuning import freeze_imports, keep_freed_memory, raise_file_limit, switch_threads_sooner
@@ -67,6 +66,11 @@ from spanhouse_server.promotion import create_move, run_move, settings_at_start
 from spanhouse_server.reloaded_files import ReloadedFiles
 from spanhouse_server.shutdown import Shutdown, shutdown_on_signals
 from spanhouse_server.start_checks import check_start
+
+if TYPE_CHECKING:
+    from spanhouse_monitors.primary.group import Group
+
+    from spanhouse_server.membership import Membership
 
 logger = logging.getLogger("spanhouse")
 
@@ -202,6 +206,8 @@ class Server:
         # As the primary, any other process would keep the others from sending notifications, and send none itself.
         if self._role is not UP or not self._settings.alerting:
             raise ConfigurationError("`members` is set, but only `spanhouse up` with `alerting` can be a member")
+        from spanhouse_server.membership import Membership
+
         self._membership = Membership(self._settings, self._files.tls, self._registry, self._shutdown, self._stack)
         self._group = self._membership.group
 

@@ -14,10 +14,7 @@ from spanhouse_monitors.upstream.upstream import Upstream
 from spanhouse_server.configuration.settings import Settings
 
 
-def create_upstream(settings: Settings, monitors: Monitors, group: Group | None) -> Upstream | None:
-    """Return the sender, or None if there is no upstream tier."""
-    if not settings.upstream:
-        return None
+def create_upstream(settings: Settings, monitors: Monitors, group: Group | None) -> Upstream:
     options = UpstreamOptions(
         collectors=settings.upstream,
         key_file=settings.upstream_key_file,

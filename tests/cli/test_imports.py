@@ -41,3 +41,28 @@ def test_settings_for_imports_end_with_the_imports(variables, threads):
     output = subprocess.run([sys.executable, "-c", program], env=environment, capture_output=True, text=True).stdout
 
     assert output.splitlines() == [f"False {threads}", f"True {variables.get('OPENBLAS_NUM_THREADS')}"]
+
+
+def test_all_modules_and_models_of_the_server_load():
+    program = """
+import importlib, pkgutil
+from spanhouse_runtime.config_file import Section
+from spanhouse_server.process_tuning import cheap_imports
+from spanhouse_storage.engine_import import import_chdb
+
+def build(model):
+    model.model_rebuild()
+    for subclass in model.__subclasses__():
+        build(subclass)
+
+import_chdb()
+with cheap_imports():
+    for name in ("server", "storage", "collector", "query", "alerting", "monitors"):
+        package = importlib.import_module(f"spanhouse_{name}")
+        for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
+            importlib.import_module(module.name)
+build(Section)
+"""
+    result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True)
+
+    assert result.returncode == 0, result.stderr

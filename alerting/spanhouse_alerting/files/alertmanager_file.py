@@ -12,8 +12,9 @@ from pydantic import AfterValidator, Field, PrivateAttr, ValidationInfo, field_v
 from spanhouse_runtime.config_file import Duration, Location, Problem, Section, read_document, reject
 from spanhouse_runtime.regex import Regex
 
-from spanhouse_alerting.files.connections import SectionWithSecrets, collect_warnings
+from spanhouse_alerting.files.connections import HttpConfig, SectionWithSecrets, collect_warnings
 from spanhouse_alerting.files.receivers import GlobalSettings, Receiver
+from spanhouse_alerting.receivers.log import LogConfig
 from spanhouse_alerting.routing.matchers import Matcher, Matchers
 from spanhouse_alerting.routing.time_intervals import TimeInterval
 
@@ -220,7 +221,8 @@ def read_alertmanager_file(path: Path) -> AlertmanagerFile:
 
 def default_alertmanager_file() -> AlertmanagerFile:
     """Return the configuration that applies without a file: one notification per incident, to the log."""
-    receiver = {"name": "log", "log_configs": [{}]}
-    return AlertmanagerFile.model_validate(
-        {"route": {"receiver": "log", "group_by": ["spanhouse_incident"]}, "receivers": [receiver]}
-    )
+    # Validation would build the models of all integrations at each start.
+    route = Route.model_validate({"receiver": "log", "group_by": ["spanhouse_incident"]})
+    receiver = Receiver.model_construct(name="log", log_configs=(LogConfig(),))
+    settings = GlobalSettings.model_construct(http_config=HttpConfig.model_construct())
+    return AlertmanagerFile.model_construct(global_=settings, route=route, receivers=(receiver,))

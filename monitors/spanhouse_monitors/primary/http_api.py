@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import TYPE_CHECKING
 
 from pydantic import Field
 from spanhouse_access.roles import Action
@@ -10,7 +11,9 @@ from spanhouse_query.interface.endpoints import Endpoint, Parameters, conflict, 
 from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_monitors.primary.answers import MemberAnswer, PrimaryAnswer, Role
-from spanhouse_monitors.primary.group import Group
+
+if TYPE_CHECKING:
+    from spanhouse_monitors.primary.group import Group
 
 
 class HandoverBody(Parameters):

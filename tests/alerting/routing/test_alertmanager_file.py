@@ -1,6 +1,10 @@
 import pytest
 from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.files.alertmanager_file import default_alertmanager_file, read_alertmanager_file
+from spanhouse_alerting.files.alertmanager_file import (
+    AlertmanagerFile,
+    default_alertmanager_file,
+    read_alertmanager_file,
+)
 from spanhouse_alerting.routing.reachability import unreachable_routes
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.state import TenantState
@@ -146,3 +150,11 @@ def test_file_needs_a_route_or_a_receiver(tmp_path, text):
     path.write_text(text)
     with pytest.raises(InvalidFile, match="route: this key is missing"):
         read_alertmanager_file(path)
+
+
+def test_default_configuration_equals_a_validated_one():
+    route = {"receiver": "log", "group_by": ["spanhouse_incident"]}
+    validated = AlertmanagerFile.model_validate({"route": route, "receivers": [{"name": "log", "log_configs": [{}]}]})
+
+    assert repr(default_alertmanager_file()) == repr(validated)
+    assert default_alertmanager_file().warnings == []
