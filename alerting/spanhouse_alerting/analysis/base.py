@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Annotated, Any, ClassVar, Protocol, Self, TypeAlias
 
 import xxhash
-from pydantic import AfterValidator, Field, ValidationError, model_validator
+from pydantic import AfterValidator, ConfigDict, Field, ValidationError, model_validator
 from spanhouse_query.interface.promql import BadExpression, parse, selectors_in, strip_parentheses
 from spanhouse_query.interface.series import METRIC_NAME
 from spanhouse_query.interface.tenant_data import TenantQueries
@@ -57,6 +57,8 @@ class Analysis(Protocol):
 
 class ConfiguredAnalysis(Section):
     """An analysis in `alerting_file`."""
+
+    model_config = ConfigDict(defer_build=False)  # the subclasses are public, and get signatures when they are built
 
     type: ClassVar[str]
 

@@ -116,6 +116,9 @@ class Integration(SectionWithSecrets):
         yield from (secret.get_secret_value() for key in self.template_secrets if (secret := getattr(self, key)))
 
 
+Integration.model_rebuild()  # the class is public, and gets its signature when it is built
+
+
 def _address_text(value: SecretStr | Path | str | None) -> str | None:
     """Return a part of an address without a login, and without a directory, which can differ between machines."""
     if isinstance(value, SecretStr):
