@@ -24,6 +24,7 @@ from starlette.routing import Route
 from spanhouse_query.access import endpoints as accounts
 from spanhouse_query.access import provider
 from spanhouse_query.alerts_source import AlertsSource
+from spanhouse_query.analyze import endpoints as analyze
 from spanhouse_query.compat import jaeger, loki, prometheus, tempo
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.dashboards import http_api as dashboards
@@ -127,7 +128,7 @@ def _add_features(
 ) -> None:
     store, access = operations.store, operations.access
     features = (services, service_map, databases, queues, traces, errors, logs, explain, metric_queries)
-    for feature in (*features, accounts, plain_page, instrumentation):
+    for feature in (*features, accounts, plain_page, instrumentation, analyze):
         operations.add(feature.ENDPOINTS)
     pool = store.open_pool(2, store.queries.limits)  # saving must not wait for the queries of panels
     operations.add(bind(dashboards.ENDPOINTS, dashboards.Dashboards(Documents(pool, "dashboard"), shipped_dashboards)))

@@ -138,9 +138,11 @@ class InTrace:
     """Condition that at least one span of the same trace satisfies `operand`.
 
     For this condition, and all others that concern several spans, only spans that start in the time range count.
+    is_near: whether spans near the time range count too, see `SPANS_NEAR_RANGE`.
     """
 
     operand: Node
+    is_near: bool = False
 
 
 @dataclass(frozen=True, slots=True)

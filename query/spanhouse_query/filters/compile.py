@@ -117,8 +117,8 @@ class _Compiler:
                 return "true"
             case Contains(text):
                 return self._search(text, self._bind) if self._search else self._text(node)
-            case InTrace(operand):
-                return in_trace(self.compile(operand))
+            case InTrace(operand, is_near):
+                return in_trace(self.compile(operand), is_near=is_near)
             case HasRelative("ancestor"):
                 return self._ancestor(node, [])
             case HasRelative(relative, operand):

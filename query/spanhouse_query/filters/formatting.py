@@ -40,9 +40,13 @@ def format_value(value: str, type_: ValueType) -> str:
             return value
 
 
-def format_name(scope: str, key: str) -> str:
+def format_name(scope: str, key: str, *, is_quoted: bool = False) -> str:
     """Return the name of an attribute in the filter language, such as `http.route` or `resource."host.name"`."""
-    return key if scope == "span" and _is_plain(key) else f"{scope}.{json.dumps(key, ensure_ascii=False)}"
+    return (
+        key
+        if scope == "span" and not is_quoted and _is_plain(key)
+        else f"{scope}.{json.dumps(key, ensure_ascii=False)}"
+    )
 
 
 def _is_plain(key: str) -> bool:

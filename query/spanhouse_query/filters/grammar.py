@@ -28,6 +28,7 @@ from spanhouse_query.filters.ast import (
     Exists,
     Field,
     In,
+    InTrace,
     Node,
     Not,
     Operator,
@@ -53,6 +54,7 @@ from spanhouse_query.filters.scanner import scan
 from spanhouse_query.filters.search import Search, Term
 from spanhouse_query.filters.subject import LOG, SPAN, Subject, synonym_hint
 from spanhouse_query.filters.text_search import WILDCARD
+from spanhouse_query.filters.trace_names import Owner, split_owner
 from spanhouse_query.filters.value_matching import has_wildcard, match_wildcard, match_word
 
 KEYWORDS = ("and", "or", "not", "in", "exists", "true", "false")
@@ -161,6 +163,9 @@ class FilterGrammar:
             if self._search.text.startswith(token.text, token.position):
                 self._search.words.append(token)
             return text_condition(self._tokens.take())
+        may_name_trace = self._subject is SPAN and token.kind in ("name", "attribute") and not self._search.is_exact
+        if may_name_trace and (parts := split_owner(token.text)):
+            return self._trace_condition(*parts)
         has_colon = token.kind != "end" and self._tokens.rest[1].text == ":"
         name = self.unquoted_name(has_synonyms=True) if has_colon else self._name()
         operator = self._tokens.next
@@ -171,6 +176,24 @@ class FilterGrammar:
         values = [value for value in self._tokens.since(start)[2:] if value.kind != "sign"]
         self._search.terms.append(Term(token, list(meanings)[-1], operator.text, values))
         return self._with_pair(self._combine(meanings, operator), start, next(iter(meanings)))
+
+    def _trace_condition(self, owner: Owner, key: str) -> Node:
+        """Parse a condition on the root or on any span. Without quotes, the name may also be a whole attribute key."""
+        token = self._tokens.take()
+        inner = Token("string" if token.kind == "attribute" else "name", key, token.end - len(key))
+        name: Field | Attribute = Attribute("any", parse_string(inner) if inner.kind == "string" else key)
+        if inner.kind == "name":
+            name = Field(field) if (field := SPAN.find_field(key)) else Attribute("any", key.removeprefix("resource."))
+        start, operator = self._tokens.index, self._tokens.next
+        condition = self._comparison(name)
+        node = InTrace(And((IS_ROOT, condition)) if owner == "root" else condition, is_near=True)
+        if inner.kind == "string":
+            return node
+        if isinstance(name, Attribute):
+            self._search.names[inner] = name
+            self._search.terms.append(Term(inner, name, operator.text, []))
+        self._tokens.index = start
+        return Or((node, self._comparison(Attribute("any", token.text))))
 
     def _meanings(self, names: list[Field | Attribute]) -> dict[Field | Attribute, Node]:
         """Parse the rest of a condition for each name with which it is valid."""

@@ -56,7 +56,7 @@ SINGLE_QUOTES = "'\u2018\u2019\u201a\u201b"
 QUOTES = f'"`{SINGLE_QUOTES}'
 QUOTED = rf"(?:{STRING}|`[^`]*`|[{SINGLE_QUOTES}](?:[^{SINGLE_QUOTES}\\]|\\.)*[{SINGLE_QUOTES}])"
 """Regular expression for a string of the filter language."""
-SCOPED_NAME = rf"(?:span|point|log|resource|event|link|instrumentation)\.{QUOTED}"
+SCOPED_NAME = rf"(?:span|point|log|resource|event|link|instrumentation|root|trace)\.{QUOTED}"
 _SINGLE_QUOTED = re.compile(rf"[{SINGLE_QUOTES}](?:[^{SINGLE_QUOTES}]*[{SINGLE_QUOTES}]|\S*)")
 _UNFINISHED_COMPARISON = re.compile(r'[=~]\s*[^\s"=~]*\Z')
 

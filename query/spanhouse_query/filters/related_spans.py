@@ -7,19 +7,29 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
 _MAX_GENERATIONS = 250
 _HAS_PARENT = "parent_span_id != toFixedString('', 8)"
+_TO = "fromUnixTimestamp64Nano({to:Int64}, 'UTC')"
+_LAST_END = f"""(
+    SELECT max(minute) FROM long_spans
+    WHERE tenant = {{tenant:String}} AND start_minute < {_TO} AND minute BETWEEN {_TO} AND {_TO} + INTERVAL 1 HOUR)"""
+SPANS_NEAR_RANGE = f"""tenant = {{tenant:String}}
+    AND ts >= fromUnixTimestamp64Nano({{from:Int64}}, 'UTC') - INTERVAL 5 MINUTE
+    AND ts < greatest({_TO}, assumeNotNull({_LAST_END})) + INTERVAL 5 MINUTE"""
+"""SQL condition for the spans within five minutes of a range, and for long spans that end within an hour after it."""
 
 
-def spans_with(condition: str, columns: str) -> str:
+def spans_with(condition: str, columns: str, *, is_near: bool = False) -> str:
     """Return an SQL subquery for the spans that satisfy an SQL condition.
 
     Without PREWHERE, ClickHouse does not use the primary keys behind `all_spans` in some subqueries of IN.
     """
-    return f"SELECT {columns} FROM all_spans PREWHERE {SPANS_IN_RANGE} AND ({condition})"
+    return (
+        f"SELECT {columns} FROM all_spans PREWHERE {SPANS_NEAR_RANGE if is_near else SPANS_IN_RANGE} AND ({condition})"
+    )
 
 
-def in_trace(condition: str) -> str:
+def in_trace(condition: str, *, is_near: bool = False) -> str:
     """Return an SQL condition for all spans of those traces in which at least one span satisfies `condition`."""
-    return f"trace_id IN ({spans_with(condition, 'trace_id')})"
+    return f"trace_id IN ({spans_with(condition, 'trace_id', is_near=is_near)})"
 
 
 def has_relative(relative: Relative, condition: str) -> str:

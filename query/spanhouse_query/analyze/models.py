@@ -1,0 +1,96 @@
+"""The parameters and the response of an analysis."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from spanhouse_query.filters.span_filter import SpanKind
+from spanhouse_query.http_api.answers import Answer
+from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration, RangeParameters
+from spanhouse_query.store_access.check_spans import ChecksParameter
+from spanhouse_query.store_access.reader import Meta, RangeAnswer
+
+
+class AnalyzeParameters(RangeParameters):
+    signal: Literal["spans", "logs"] = Field("spans", description="Whether to analyze spans or log records.")
+    service: str | None = Field(None, description="Service of the span or record.")
+    q: str | None = Field(
+        None,
+        description="Filter as for /api/v1/traces or /api/v1/logs. One on whole traces selects all their spans.",
+    )
+    operation: str | None = Field(None, description="Only spans with this name.")
+    kind: SpanKind | None = Field(None, description="Only spans of this kind.")
+    spans: Literal["all", "entry"] = Field("all", description="entry: only SERVER, CONSUMER and root spans.")
+    checks: ChecksParameter = "false"
+    traces: str | None = Field(None, description="Only log records of traces that match this filter on spans.")
+    group_by: str = Field(
+        "",
+        description="Up to three fields or attributes, separated by commas. root.NAME is one of the root span, and "
+        "trace.NAME the first value in the trace.",
+        examples=["service,root.tenant.id"],
+    )
+    measure: list[str] = Field(
+        ["count"],
+        min_length=1,
+        max_length=8,
+        description="count, rate, error_ratio, distinct(NAME), or sum, avg, min, max or a percentile of duration, "
+        "own_time or a numeric attribute. Repeat the parameter for each.",
+        examples=[["p99(duration)"]],
+    )
+    sort: str | None = Field(
+        None, description="The measure that orders the groups. The default is the first.", examples=["p99(duration)"]
+    )
+    order: Literal["desc", "asc"] = Field("desc", description="Whether the greatest or the least value comes first.")
+    limit: int = Field(10, ge=1, le=1000, description="Maximum number of groups. The others become one row.")
+    series: Literal["false", "true"] = Field("false", description="true: also return the values of each step.")
+    step: Duration | None = Field(
+        None,
+        description=f"Length of a step. It implies series=true. The default makes at most {DEFAULT_POINTS} steps.",
+        examples=["1m"],
+    )
+    compare: Literal["false", "true"] = Field(
+        "false", description="true: also return the values of the period of equal length before the range."
+    )
+
+    @property
+    def more_signals(self) -> tuple[str, ...]:
+        return ("logs",) if self.signal == "logs" else ()
+
+
+class AnalysisMeasure(Answer):
+    name: str
+    unit: Literal["ns", "/s", "ratio", ""]
+    is_estimate: bool = Field(description="Whether spans were sampled, or an exact value needed too much memory.")
+
+
+class AnalysisRow(Answer):
+    """The measures of a group, of all groups beyond the limit, or of all groups."""
+
+    keys: list[str | None] = Field(description="The value of each name of `group_by`; null if it is missing.")
+    literals: list[str | None] = Field(description="The keys as written in a filter; null also for lists and maps.")
+    q: str | None = Field(description="The filter for this group; null if it has a list or map, or is no group.")
+    traces: str | None = Field(description="For log records, the part of that filter for the parameter `traces`.")
+    n: int = Field(description="Number of stored spans or records.")
+    values: list[float | None] = Field(description="One for each measure; null without numbers.")
+    series: list[list[float | None]] | None = Field(description="For each measure, the value of each step.")
+    previous: list[float | None] | None = Field(description="The same as `values` for the previous period.")
+    previous_series: list[list[float | None]] | None
+
+
+class AnalysisAnswer(Answer):
+    """Measures by group."""
+
+    group_by: list[str]
+    measures: list[AnalysisMeasure]
+    step_ns: int | None
+    times: list[str] = Field(
+        description="Start of each step, in nanoseconds since 1970. The range cuts the first and the last step."
+    )
+    groups: list[AnalysisRow]
+    other: AnalysisRow | None = Field(description="The groups beyond the limit.")
+    other_groups: int = Field(description="Number of these groups.")
+    total: AnalysisRow
+    previous_range: RangeAnswer | None
+    meta: Meta

@@ -1,0 +1,195 @@
+"""SQL for the measures of groups, over a whole range and by step.
+
+The spans or records are read once. Their aggregates by group and step are then merged for the largest groups, for the
+others together, and for all.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from spanhouse_storage.span_columns import HAS_FAILED, START_NS
+
+from spanhouse_query.analyze.names import Measure, Name
+from spanhouse_query.filters import LOG, SPAN, Subject
+from spanhouse_query.filters.ast import Field
+from spanhouse_query.filters.literals import SEVERITIES
+from spanhouse_query.filters.nested_values import NESTED_TYPES
+from spanhouse_query.filters.related_spans import SPANS_NEAR_RANGE
+from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT
+from spanhouse_query.filters.values import SEVERITY_LEVEL, Bindings, value_of
+
+ALL = -1
+"""The place of the row for all groups, and the step of the values for the whole range."""
+
+_IS_ROOT = "parent_span_id = toFixedString('', 8)"
+_STEP = "intDiv(toUnixTimestamp64Nano(ts) - {first_step:Int64}, {step:Int64})"
+_END_NS = f"{START_NS} + toInt64(least(duration, {MAX_DURATION}))"
+_CHILDREN = f"""
+    ANY LEFT JOIN (
+        SELECT cityHash64(trace_id, parent_span_id) AS parent_key, groupArray(({START_NS}, {_END_NS})) AS children
+        FROM all_spans WHERE {SPANS_NEAR_RANGE} AND NOT {_IS_ROOT} GROUP BY parent_key
+    ) AS c ON parent_key = cityHash64(trace_id, span_id)"""
+_WITHIN_SPAN = f"arrayMap(child -> least(greatest(child.%d, {START_NS}), {_END_NS}), children)"
+_OWN_TIME = f"""toFloat64(least(duration, {MAX_DURATION})
+    - if(empty(children), 0, arrayReduce('intervalLengthSum', {_WITHIN_SPAN % 1}, {_WITHIN_SPAN % 2})))"""
+
+
+@dataclass(frozen=True, slots=True)
+class _Aggregate:
+    function: str
+    arguments: str
+    parameter: str = ""
+
+    def sql(self, combinator: str = "") -> str:
+        return f"{self.function}{combinator}{self.parameter}({self.arguments})"
+
+    def merge_sql(self, state: str) -> str:
+        return f"{self.function}Merge{self.parameter}({state})"
+
+
+class Statements:
+    """Builds the statements of one analysis. `bind` has their parameters, except those of the range and the steps.
+
+    estimates: whether percentiles and distinct values are estimated, which needs little memory.
+    """
+
+    def __init__(
+        self,
+        subject: Subject,
+        groups: Sequence[Name],
+        measures: Sequence[Measure],
+        *,
+        is_sampled: bool,
+        estimates: bool,
+    ) -> None:
+        self.bind = Bindings("name")
+        self._subject = subject
+        self._is_sampled = is_sampled
+        self._estimates = estimates
+        self._trace_columns: dict[Name, str] = {}
+        self._has_own_time = any(measure.is_own_time for measure in measures)
+        self._keys = [self._value(name) for name in groups]
+        self._aggregates = [self._aggregate(measure) for measure in measures]
+        self._source = self._join()
+
+    def largest_groups(self, condition: str, sort: int, order: str) -> str:
+        """Return the query for the hashes of the first {limit} groups, and for the number of all groups."""
+        return f"""
+SELECT cityHash64({_array(map(_without_type, self._keys))}) AS hash, count() OVER () AS groups
+FROM {self._source}
+WHERE {condition}
+GROUP BY hash
+ORDER BY {self._aggregates[sort].sql()} {order} NULLS LAST, hash
+LIMIT {{limit:UInt32}}
+"""
+
+    def values(self, condition: str, sort: int, order: str, *, has_steps: bool, has_hashes: bool) -> str:
+        """Return the query with a row for each place and step. The groups beyond the limit have the place {limit}.
+
+        has_hashes: whether the parameter {hashes} says which groups have the places, instead of `sort` and `order`.
+        """
+        states = [f"state{number}" for number in range(len(self._aggregates))]
+        columns = [
+            f"{aggregate.sql('State')} AS {state}" for aggregate, state in zip(self._aggregates, states, strict=True)
+        ]
+        merged = [aggregate.merge_sql(f"cell.{3 + number}") for number, aggregate in enumerate(self._aggregates)]
+        keys = [f"key{number}" for number in range(len(self._keys))]
+        plain_keys = _array(map(_without_type, keys))
+        if has_hashes:
+            place = f"indexOf({{hashes:Array(UInt64)}}, cityHash64({plain_keys}))"
+            groups, group_columns = ["position_"], [f"{place} AS position_", f"any({plain_keys}) AS first_keys"]
+            group, place = "any(first_keys)", "if(position_ = 0, {limit:UInt32}, position_ - 1)"
+        else:
+            groups, group_columns, group = keys, keys, plain_keys
+            ranking = f"{self._aggregates[sort].merge_sql(states[sort])} {order} NULLS LAST, group_keys"
+            place = f"least(row_number() OVER (ORDER BY {ranking}) - 1, {{limit:UInt32}})"
+        aliases = [f"{sql} AS {key}" for sql, key in zip(self._keys, keys, strict=True)]
+        return f"""
+SELECT
+    arrayJoin([own_place::Int64, {ALL}]) AS place, arrayJoin([{"cell.1::Int64, " * has_steps}{ALL}]) AS step,
+    any(group_keys) AS keys, cityHash64(keys) AS hash, countIf(cell_number = 1) AS groups, sum(cell.2) AS n,
+    [{", ".join(f"toNullable(toFloat64({sql}))" for sql in merged)}] AS measures
+FROM
+(
+    SELECT {group} AS group_keys, {place} AS own_place, groupArray((own_step, stored, {", ".join(states)})) AS cells
+    FROM
+    (
+        WITH {", ".join([*aliases, f"{_STEP if has_steps else 'materialize(0)'} AS own_step"])}
+        SELECT {", ".join([*group_columns, "own_step", "count() AS stored", *columns])}
+        FROM {self._source}
+        WHERE {condition}
+        GROUP BY {", ".join([*groups, "own_step"])}
+    )
+    GROUP BY {"position_" if has_hashes else "group_keys"}
+)
+ARRAY JOIN cells AS cell, arrayEnumerate(cells) AS cell_number
+GROUP BY place, step
+"""
+
+    def _value(self, name: Name) -> str:
+        """Return the expression for a value after the letter of its type, see `value_of`."""
+        if name.owner is None:
+            return value_of(name.target, self.bind, self._subject)
+        return self._trace_columns.setdefault(name, f"of_trace{len(self._trace_columns)}")
+
+    def _number(self, measure: Measure) -> str:
+        if measure.argument is None:
+            return _OWN_TIME
+        if measure.argument.target == Field("duration") and not measure.argument.owner:
+            return f"toFloat64(least(duration, {MAX_DURATION}))"
+        number = f"toFloat64OrNull(substring({self._value(measure.argument)}, 2))"
+        return f"if(isFinite({number}), {number}, NULL)"
+
+    def _aggregate(self, measure: Measure) -> _Aggregate:
+        # With an unsigned weight, avgWeighted takes negative numbers for huge ones.
+        weight, level = "toFloat64(adjusted_count)" if self._is_sampled else "1.0", f"({measure.quantile!r})"
+        match measure.function:
+            case "count" | "rate":
+                return _Aggregate("sum", weight)
+            case "error_ratio":
+                is_error = f"{SEVERITY_LEVEL} >= {SEVERITIES.index('error')}" if self._subject is LOG else HAS_FAILED
+                return _Aggregate("avgWeighted", f"{is_error}, {weight}")
+            case "distinct" if measure.argument:
+                value = self._value(measure.argument)
+                hashed = f"if({value} = '', NULL, cityHash64(substring({value}, 2)))"
+                return _Aggregate("uniqCombined64" if self._estimates else "uniqExact", hashed)
+            case "sum":
+                return _Aggregate("sum", f"{self._number(measure)} * {weight}")
+            case "avg":
+                return _Aggregate("avgWeighted", f"{self._number(measure)}, {weight}")
+            case "quantile" if self._estimates or self._is_sampled:
+                function = "quantileBFloat16Weighted" if self._estimates else "quantileExactWeightedInterpolated"
+                return _Aggregate(function, f"{self._number(measure)}, {SPAN_WEIGHT if self._is_sampled else 1}", level)
+            case "quantile":
+                return _Aggregate("quantileExactInclusive", self._number(measure), level)
+            case function:
+                return _Aggregate(function, self._number(measure))
+
+    def _join(self) -> str:
+        """Return the table of the subject, with the columns that come from other spans of each row's trace."""
+        source = f"{self._subject.table} AS own_rows{_CHILDREN * self._has_own_time}"
+        if not self._trace_columns:
+            return source
+        columns, conditions = [], []
+        for name, column in self._trace_columns.items():
+            value = value_of(name.target, self.bind, SPAN)
+            conditions.append(f"{_IS_ROOT} AND {value} != ''" if name.owner == "root" else f"{value} != ''")
+            columns.append(f"argMinIf({value}, (NOT {_IS_ROOT}, ts, span_id), {conditions[-1]}) AS {column}")
+        only_roots = all(name.owner == "root" for name in self._trace_columns)
+        return f"""{source}
+    ANY LEFT JOIN (
+        SELECT trace_id AS trace_key, {", ".join(columns)}
+        FROM all_spans WHERE {SPANS_NEAR_RANGE} AND ({_IS_ROOT if only_roots else " OR ".join(conditions)})
+        GROUP BY trace_key
+    ) AS t ON trace_key = trace_id"""
+
+
+def _without_type(value: str) -> str:
+    """Return the expression that turns a number or a boolean into the equal string. Lists and maps keep their type."""
+    return f"if(left({value}, 1) IN {('', *NESTED_TYPES)}, {value}, concat('s', substring({value}, 2)))"
+
+
+def _array(expressions: Iterable[str]) -> str:
+    return f"[{', '.join(expressions)}]::Array(String)"
