@@ -18,6 +18,10 @@ FILTERS = ["status = error", *(f"{{kind = server}} {sign} {{status = error}}" fo
 TRACEQL = ["{span:childCount > 0}", "{kind = client} >> {status = error}", "{} | count() > 1"]
 REQUESTS = [
     *(("/api/v1/traces", {"q": q, "sort": sort}) for q in FILTERS for sort in ("recent", "duration")),
+    (
+        "/api/v1/analyze",
+        {"group_by": "root.http.route", "measure": "sum(own_time)", "q": 'trace."a" exists or duration > 0s'},
+    ),
     *((f"/api/v1/{path}", {"q": FILTERS[0]}) for path in ("service-map", "errors", "latency", "latency/heatmap")),
     *((f"/api/v1/{path}", {}) for path in ("attributes", "errors", "service-map", "services", "topology")),
     ("/api/v1/select/critical-path", {"q": FILTERS[0]}),

@@ -1,1 +1,1 @@
-"""Measures of spans or log records, grouped by any fields and attributes (docs/guides/analyze.md)."""
+"""Measures of spans or log records, grouped by any fields and attributes."""

@@ -60,6 +60,8 @@ class AnalyzeParameters(RangeParameters):
 
 
 class AnalysisMeasure(Answer):
+    """A requested measure."""
+
     name: str
     unit: Literal["ns", "/s", "ratio", ""]
     is_estimate: bool = Field(description="Whether spans were sampled, or an exact value needed too much memory.")

@@ -230,7 +230,7 @@ def test_numbers_group_with_equal_strings_and_other_values_are_no_numbers(servic
 
     answer = analyze(service, tenant, group_by="code", measure=["sum(code)", "count"])
 
-    expected = {"200": [400, 2], "": [None, 1], '["a", "b"]': [None, 1], "inf": [None, 1]}
+    expected = {"200": [400, 2], "": [None, 1], '["a","b"]': [None, 1], "inf": [None, 1]}
     assert values_by_key(answer) == expected
     assert {row["q"] for row in answer["groups"]} == {'code = "200"', 'code = ""', 'code = "inf"', None}
     assert analyze(service, tenant, q='code = "200"')["total"]["n"] == 2

@@ -32,6 +32,7 @@ PATHS = {
     "/api/v1/queues": {},
     "/api/v1/queues/{name}": {"name": "orders"},
     "/api/v1/latency": {},
+    "/api/v1/analyze": {},
     "/api/v1/latency/heatmap": {},
     "/api/v1/traces": {},
     "/api/v1/traces/compare": {},

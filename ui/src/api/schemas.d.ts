@@ -56,6 +56,17 @@ export type AlertStatus = {
     mutedBy: string[];
 };
 
+export type AlertingAnalysisAnswer = {
+    /** Whether one runs or waits, because an alert has joined or a user has asked. */
+    pending: boolean;
+    /** When one last succeeded. */
+    succeeded: string | null;
+    /** Set if the last one did not succeed. */
+    failure: ("timed out" | "failed") | null;
+    /** When the next attempt follows that failure. */
+    retry: string | null;
+};
+
 export type AlertingSummaryAnswer = {
     failing_receivers: FailingReceiver[];
     /** Why the files are not in use; the previous ones still are. */
@@ -148,15 +159,31 @@ export type Analysis = {
     edges_left_out: number;
 };
 
-export type AnalysisAnswer = {
-    /** Whether one runs or waits, because an alert has joined or a user has asked. */
-    pending: boolean;
-    /** When one last succeeded. */
-    succeeded: string | null;
-    /** Set if the last one did not succeed. */
-    failure: ("timed out" | "failed") | null;
-    /** When the next attempt follows that failure. */
-    retry: string | null;
+export type AnalysisMeasure = {
+    name: string;
+    unit: "ns" | "/s" | "ratio" | "";
+    /** Whether spans were sampled, or an exact value needed too much memory. */
+    is_estimate: boolean;
+};
+
+export type AnalysisRow = {
+    /** The value of each name of `group_by`; null if it is missing. */
+    keys: (string | null)[];
+    /** The keys as written in a filter; null also for lists and maps. */
+    literals: (string | null)[];
+    /** The filter for this group; null if it has a list or map, or is no group. */
+    q: string | null;
+    /** For log records, the part of that filter for the parameter `traces`. */
+    traces: string | null;
+    /** Number of stored spans or records. */
+    n: number;
+    /** One for each measure; null without numbers. */
+    values: (number | null)[];
+    /** For each measure, the value of each step. */
+    series: (number | null)[][] | null;
+    /** The same as `values` for the previous period. */
+    previous: (number | null)[] | null;
+    previous_series: (number | null)[][] | null;
 };
 
 export type AttemptAnswer = {
@@ -1555,7 +1582,7 @@ export type IncidentAnswer = {
     acknowledged: AcknowledgementAnswer | null;
     silenced: SilencedAnswer | null;
     cause: CauseAnswer | null;
-    analysis: AnalysisAnswer;
+    analysis: AlertingAnalysisAnswer;
     /** Id of the incident that took over its alerts. */
     merged_into: string | null;
 };
@@ -2735,6 +2762,22 @@ export type Query = {
     expr: string;
     /** Name of a series, with `{{label}}` for its labels. Default: all labels. */
     legend: string;
+};
+
+export type QueryAnalysisAnswer = {
+    group_by: string[];
+    measures: AnalysisMeasure[];
+    step_ns: number | null;
+    /** Start of each step, in nanoseconds since 1970. The range cuts the first and the last step. */
+    times: string[];
+    groups: AnalysisRow[];
+    /** The groups beyond the limit. */
+    other: AnalysisRow | null;
+    /** Number of these groups. */
+    other_groups: number;
+    total: AnalysisRow;
+    previous_range: RangeAnswer | null;
+    meta: Meta;
 };
 
 export type QueryPlaceAnswer = {
