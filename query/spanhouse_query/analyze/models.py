@@ -40,7 +40,7 @@ class AnalyzeParameters(RangeParameters):
         examples=[["p99(duration)"]],
     )
     sort: str | None = Field(
-        None, description="The measure that orders the groups. The default is the first.", examples=["p99(duration)"]
+        None, description="The measure that orders the groups. The default is the first.", examples=["count"]
     )
     order: Literal["desc", "asc"] = Field("desc", description="Whether the greatest or the least value comes first.")
     limit: int = Field(10, ge=1, le=1000, description="Maximum number of groups. The others become one row.")
