@@ -23,7 +23,7 @@ from spanhouse_storage.damage.inspection import Inspection
 from spanhouse_storage.damage.register import DamageRegister
 from spanhouse_storage.deep_maps import without_deep_maps
 from spanhouse_storage.embedded import EmbeddedEngine
-from spanhouse_storage.engine import LOAD_SETTINGS, LOGS, METRICS, TRACES, Engine, Settings, Signal
+from spanhouse_storage.engine import LOAD_SETTINGS, LOGS, METRICS, SPAN_LOAD_SETTINGS, TRACES, Engine, Settings, Signal
 from spanhouse_storage.errors import StoreUnavailable, insert_error, query_error
 from spanhouse_storage.expiry_hold import ExpiryHold
 from spanhouse_storage.frame import encode_frame
@@ -236,7 +236,7 @@ class Store:
             raise StoreUnavailable("the store is closed")
         try:
             if (signal, inserter, shard) not in self._loaders:
-                settings = {**LOAD_SETTINGS, "log_comment": inserter}
+                settings = {**LOAD_SETTINGS, "log_comment": inserter} | (SPAN_LOAD_SETTINGS if signal is TRACES else {})
                 settings |= shard.insert_settings if self.layout.is_cluster else {}
                 self._loaders[signal, inserter, shard] = self._engine.client(settings)
             with self.spare_space.ordinary_write() if self.spare_space else nullcontext():
