@@ -11,6 +11,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import IO, Any
 
+import clickhouse_connect
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
 
@@ -103,12 +104,10 @@ class EmbeddedEngine:
             return self._connect(settings)
 
     def _connect(self, settings: Settings | None) -> Client:
-        from spanhouse_storage.embedded_client import EmbeddedClient
-
         self._path.mkdir(parents=True, exist_ok=True)
         try:
-            client = EmbeddedClient(
-                self._clients[0] if self._clients else None,
+            client = clickhouse_connect.get_client(
+                interface="chdb",
                 path=str(self._path),
                 chdb_options=self._options,
                 settings={**_SETTINGS, **(settings or {})},

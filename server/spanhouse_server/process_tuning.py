@@ -12,8 +12,6 @@ from contextlib import contextmanager, suppress
 
 from spanhouse_runtime.resources import own_resources
 
-from spanhouse_server.dataclass_methods import deferred_dataclass_methods
-
 _MIB = 1 << 20
 _SWITCH_SECONDS = 0.0002
 _BLAS_THREADS = "OPENBLAS_NUM_THREADS"
@@ -54,8 +52,7 @@ def cheap_imports() -> Iterator[None]:
     os.environ.setdefault(_BLAS_THREADS, "1")
     gc.disable()
     try:
-        with deferred_dataclass_methods():
-            yield
+        yield
     finally:
         freeze_imports()
         gc.enable()
