@@ -29,7 +29,6 @@ from spanhouse_query.traces.empty_results import explain_result
 
 _MAX_VALUES = 500_000
 _FOREIGN_PARAMETERS = {"spans": ("traces",), "logs": ("operation", "kind", "spans", "checks")}
-_ESTIMATED_FUNCTIONS = ("quantile", "distinct")
 
 
 async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> AnalysisAnswer:
@@ -94,8 +93,7 @@ def _find_period(parameters: AnalyzeParameters) -> Period:
 
 
 def _describe_measure(measure: Measure, results: list[Result]) -> AnalysisMeasure:
-    may_be_estimated = measure.function in _ESTIMATED_FUNCTIONS
-    is_estimate = any(result.is_sampled or (result.has_estimates and may_be_estimated) for result in results)
+    is_estimate = any(result.is_sampled or result.estimates(measure) for result in results)
     return AnalysisMeasure(name=measure.text, unit=measure.unit, is_estimate=is_estimate)
 
 

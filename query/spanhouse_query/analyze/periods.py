@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from spanhouse_storage import QueryTooLarge
+from spanhouse_storage.engine import Settings
 
 from spanhouse_query.analyze.models import AnalyzeParameters
 from spanhouse_query.analyze.names import Measure, Name
@@ -20,6 +21,27 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
 Cell = dict[str, Any]
+
+# Exact percentiles keep several copies of each value, and own times the children of each span.
+_BYTES_PER_VALUE = 200
+
+
+class _Plan(NamedTuple):
+    """How to save memory.
+
+    one_in: own times come from one of so many traces. Above 1, percentiles are estimated too.
+    is_frugal: whether to estimate distinct values too, to let joins use the disk, and to rank the groups first.
+    """
+
+    one_in: int
+    is_frugal: bool = False
+
+    @property
+    def estimated(self) -> tuple[str, ...]:
+        return ("quantile", "distinct") if self.is_frugal else ("quantile",) * (self.one_in > 1)
+
+    def estimates(self, measure: Measure) -> bool:
+        return measure.function in self.estimated or (measure.is_own_time and self.one_in > 1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +72,7 @@ class Result:
     cells: dict[tuple[int, int], Cell]
     groups: int
     is_sampled: bool
-    has_estimates: bool
+    estimates: Callable[[Measure], bool]
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,28 +91,39 @@ class Analysis:
         """Compute the measures. hashes: of the groups that get a place, instead of the first ones."""
         where = await self._select(period.time_range)
         is_sampled = self.subject is not LOG and await has_sampled_spans(self.reader, where)
+        plan = _Plan(await self._measure_excess(where))
         try:
-            return await self._read(period, where, hashes, is_sampled=is_sampled, saves_memory=False)
+            return await self._read(period, where, hashes, plan, is_sampled=is_sampled)
         except QueryTooLarge:
-            return await self._read(period, where, hashes, is_sampled=is_sampled, saves_memory=True)
+            return await self._read(period, where, hashes, plan._replace(is_frugal=True), is_sampled=is_sampled)
+
+    async def _measure_excess(self, where: SpanFilter) -> int:
+        """Return how many times `query_memory` the exact measures may need, at least 1."""
+        if not any(measure.function == "quantile" or measure.is_own_time for measure in self.measures):
+            return 1
+        (row,) = await self.reader.rows(
+            f"SELECT count() AS n FROM {self.subject.table} WHERE {where.sql}", where.parameters
+        )
+        return 1 + int(row["n"]) * _BYTES_PER_VALUE // self.reader.pool.limits.memory
 
     async def _read(
-        self, period: Period, where: SpanFilter, hashes: Sequence[int] | None, *, is_sampled: bool, saves_memory: bool
+        self, period: Period, where: SpanFilter, hashes: Sequence[int] | None, plan: _Plan, *, is_sampled: bool
     ) -> Result:
-        """saves_memory: whether to estimate, and to find the first groups with a statement of their own."""
-        build = Statements(self.subject, self.groups, self.measures, is_sampled=is_sampled, estimates=saves_memory)
+        build = Statements(self.subject, self.groups, self.measures, is_sampled=is_sampled, estimated=plan.estimated)
         order, groups = self.parameters.order.upper(), None
-        bound = where.parameters | build.bind.parameters | {"limit": self.parameters.limit}
-        if saves_memory and hashes is None:
-            rows = await self.reader.rows(build.largest_groups(where.sql, self.sort, order), bound)
+        settings = _spill_settings(self.reader.pool.limits.memory) if plan.is_frugal else {}
+        bound = where.parameters | build.bind.parameters | {"limit": self.parameters.limit, "one_in": plan.one_in}
+        if plan.is_frugal and hashes is None:
+            rows = await self.reader.rows_with(settings, build.largest_groups(where.sql, self.sort, order), bound)
             hashes, groups = [int(row["hash"]) for row in rows], int(rows[0]["groups"]) if rows else 0
         sql = build.values(where.sql, self.sort, order, has_steps=bool(period.steps), has_hashes=hashes is not None)
-        steps = {"first_step": period.steps.start, "step": period.steps.step}
-        rows = await self.reader.rows(sql, bound | steps, hashes=list(hashes or ()))
-        cells = {(int(row["place"]), int(row["step"])): row for row in rows}
+        bound |= {"first_step": period.steps.start, "step": period.steps.step, "hashes": list(hashes or ())}
+        cells = {
+            (int(row["place"]), int(row["step"])): row for row in await self.reader.rows_with(settings, sql, bound)
+        }
         if groups is None:
             groups = int(cells[ALL, ALL]["groups"]) if cells else 0
-        return Result(period, cells, groups, is_sampled, saves_memory)
+        return Result(period, cells, groups, is_sampled, plan.estimates)
 
     async def _select(self, time_range: TimeRange) -> SpanFilter:
         parameters, node = self.parameters, self.search.node if self.search else None
@@ -106,3 +139,12 @@ class Analysis:
         conditions += [IS_ENTRY_SPAN] * (parameters.spans == "entry")
         conditions += [IS_NO_CHECK] * (parameters.checks == "false" and not is_narrowed)
         return replace(where, sql=" AND ".join(conditions))
+
+
+def _spill_settings(memory: int) -> Settings:
+    return {
+        "max_bytes_before_external_group_by": memory // 4,
+        "join_algorithm": "grace_hash",
+        "grace_hash_join_initial_buckets": 8,
+        "max_bytes_in_join": memory // 4,
+    }

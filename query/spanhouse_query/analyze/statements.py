@@ -6,7 +6,7 @@ others together, and for all.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
 from spanhouse_storage.span_columns import HAS_FAILED, START_NS
@@ -26,10 +26,13 @@ ALL = -1
 _IS_ROOT = "parent_span_id = toFixedString('', 8)"
 _STEP = "intDiv(toUnixTimestamp64Nano(ts) - {first_step:Int64}, {step:Int64})"
 _END_NS = f"{START_NS} + toInt64(least(duration, {MAX_DURATION}))"
+_IS_IN_SAMPLE = "cityHash64(trace_id) % {one_in:UInt32} = 0"
+_PARENTS = f"SELECT cityHash64(trace_id, span_id) FROM all_spans WHERE {_IS_IN_SAMPLE} AND <condition>"
 _CHILDREN = f"""
     ANY LEFT JOIN (
         SELECT cityHash64(trace_id, parent_span_id) AS parent_key, groupArray(({START_NS}, {_END_NS})) AS children
-        FROM all_spans WHERE {SPANS_NEAR_RANGE} AND NOT {_IS_ROOT} GROUP BY parent_key
+        FROM all_spans WHERE {SPANS_NEAR_RANGE} AND {_IS_IN_SAMPLE} AND parent_key IN ({_PARENTS})
+        GROUP BY parent_key
     ) AS c ON parent_key = cityHash64(trace_id, span_id)"""
 _WITHIN_SPAN = f"arrayMap(child -> least(greatest(child.%d, {START_NS}), {_END_NS}), children)"
 _OWN_TIME = f"""toFloat64(least(duration, {MAX_DURATION})
@@ -52,7 +55,8 @@ class _Aggregate:
 class Statements:
     """Builds the statements of one analysis. `bind` has their parameters, except those of the range and the steps.
 
-    estimates: whether percentiles and distinct values are estimated, which needs little memory.
+    estimated: which of the functions `quantile` and `distinct` to estimate, which needs little memory.
+    Own times come from one of {one_in} traces.
     """
 
     def __init__(
@@ -62,12 +66,12 @@ class Statements:
         measures: Sequence[Measure],
         *,
         is_sampled: bool,
-        estimates: bool,
+        estimated: Collection[str],
     ) -> None:
         self.bind = Bindings("name")
         self._subject = subject
         self._is_sampled = is_sampled
-        self._estimates = estimates
+        self._estimated = estimated
         self._trace_columns: dict[Name, str] = {}
         self._has_own_time = any(measure.is_own_time for measure in measures)
         self._keys = [self._value(name) for name in groups]
@@ -78,7 +82,7 @@ class Statements:
         """Return the query for the hashes of the first {limit} groups, and for the number of all groups."""
         return f"""
 SELECT cityHash64({_array(map(_without_type, self._keys))}) AS hash, count() OVER () AS groups
-FROM {self._source}
+FROM {self._source.replace("<condition>", condition)}
 WHERE {condition}
 GROUP BY hash
 ORDER BY {self._aggregates[sort].sql()} {order} NULLS LAST, hash
@@ -118,7 +122,7 @@ FROM
     (
         WITH {", ".join([*aliases, f"{_STEP if has_steps else 'materialize(0)'} AS own_step"])}
         SELECT {", ".join([*group_columns, "own_step", "count() AS stored", *columns])}
-        FROM {self._source}
+        FROM {self._source.replace("<condition>", condition)}
         WHERE {condition}
         GROUP BY {", ".join([*groups, "own_step"])}
     )
@@ -136,7 +140,7 @@ GROUP BY place, step
 
     def _number(self, measure: Measure) -> str:
         if measure.argument is None:
-            return _OWN_TIME
+            return f"if({_IS_IN_SAMPLE}, {_OWN_TIME}, NULL)"
         if measure.argument.target == Field("duration") and not measure.argument.owner:
             return f"toFloat64(least(duration, {MAX_DURATION}))"
         number = f"toFloat64OrNull(substring({self._value(measure.argument)}, 2))"
@@ -145,6 +149,7 @@ GROUP BY place, step
     def _aggregate(self, measure: Measure) -> _Aggregate:
         # With an unsigned weight, avgWeighted takes negative numbers for huge ones.
         weight, level = "toFloat64(adjusted_count)" if self._is_sampled else "1.0", f"({measure.quantile!r})"
+        estimates = measure.function in self._estimated
         match measure.function:
             case "count" | "rate":
                 return _Aggregate("sum", weight)
@@ -154,13 +159,15 @@ GROUP BY place, step
             case "distinct" if measure.argument:
                 value = self._value(measure.argument)
                 hashed = f"if({value} = '', NULL, cityHash64(substring({value}, 2)))"
-                return _Aggregate("uniqCombined64" if self._estimates else "uniqExact", hashed)
+                return _Aggregate("uniqCombined64" if estimates else "uniqExact", hashed)
             case "sum":
-                return _Aggregate("sum", f"{self._number(measure)} * {weight}")
+                return _Aggregate(
+                    "sum", f"{self._number(measure)} * {weight}" + " * {one_in:UInt32}" * measure.is_own_time
+                )
             case "avg":
                 return _Aggregate("avgWeighted", f"{self._number(measure)}, {weight}")
-            case "quantile" if self._estimates or self._is_sampled:
-                function = "quantileBFloat16Weighted" if self._estimates else "quantileExactWeightedInterpolated"
+            case "quantile" if estimates or self._is_sampled:
+                function = "quantileBFloat16Weighted" if estimates else "quantileExactWeightedInterpolated"
                 return _Aggregate(function, f"{self._number(measure)}, {SPAN_WEIGHT if self._is_sampled else 1}", level)
             case "quantile":
                 return _Aggregate("quantileExactInclusive", self._number(measure), level)

@@ -233,7 +233,11 @@ class Reader:
 
     async def few_rows(self, sql: str, parameters: Mapping[str, Any]) -> list[dict[str, Any]]:
         """Run a query like `rows`, with the settings SMALL_READ."""
-        return await self._rows(sql, {"tenant": self.tenant, **parameters}, self.tenant, SMALL_READ)
+        return await self.rows_with(SMALL_READ, sql, parameters)
+
+    async def rows_with(self, settings: Settings, sql: str, parameters: Mapping[str, Any]) -> list[dict[str, Any]]:
+        """Run a query like `rows`, with some settings of ClickHouse."""
+        return await self._rows(sql, {"tenant": self.tenant, **parameters}, self.tenant, settings)
 
     async def rows_of_all_tenants(self, sql: str) -> list[dict[str, Any]]:
         """Run a query that sees all tenants. The caller decides who may see its result."""

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 import numpy as np
 import pytest
+from spanhouse_query.analyze import periods
 from spanhouse_query.analyze.periods import Analysis
 from spanhouse_storage import QueryTooLarge
 
@@ -94,10 +95,10 @@ def measure(calls, start, length):
 def needs_too_much_memory(monkeypatch):
     read = Analysis._read
 
-    async def fail_first(*arguments, saves_memory, **options):
-        if not saves_memory:
+    async def fail_first(*arguments, **options):
+        if not arguments[-1].is_frugal:
             raise QueryTooLarge("memory limit exceeded")
-        return await read(*arguments, saves_memory=saves_memory, **options)
+        return await read(*arguments, **options)
 
     monkeypatch.setattr(Analysis, "_read", fail_first)
 
@@ -203,10 +204,22 @@ def test_own_time_leaves_out_the_time_in_which_a_child_runs(service, tenant):
     children = [span("call", parent=root, start=START + start, duration=30) for start in (10, 20, 90)]
     service.feed([request({"web": [root, *children]})], tenant=tenant)
 
-    answer = analyze(service, tenant, group_by="operation", measure=["sum(own_time)", "max(own_time)", "rate"])
+    answer = analyze(service, tenant, group_by="operation", measure=["sum(own_time)", "p100(own_time)", "rate"])
 
     assert values_by_key(answer) == {"call": [90, 30, 3 / 600], "request": [50, 50, 1 / 600]}
     assert [measure["unit"] for measure in answer["measures"]] == ["ns", "ns", "/s"]
+
+
+def test_own_time_and_percentiles_of_many_spans_are_estimated(service, tenant, monkeypatch):
+    roots = [span(trace_id=number.to_bytes(16), start=START, duration=1000 + number) for number in range(1, 1001)]
+    children = [span("call", parent=root, start=START, duration=600) for root in roots]
+    service.feed([request({"web": [*roots, *children]})], tenant=tenant)
+    monkeypatch.setattr(periods, "_BYTES_PER_VALUE", service.store.queries.limits.memory // 400)
+
+    answer = analyze(service, tenant, operation="operation", measure=["sum(own_time)", "p99", "sum(duration)"])
+
+    assert answer["total"]["values"] == [pytest.approx(900_500, rel=0.1), pytest.approx(1990, rel=0.01), 1_500_500]
+    assert [measure["is_estimate"] for measure in answer["measures"]] == [True, True, False]
 
 
 def test_counts_respect_sampling(service, tenant):
