@@ -236,7 +236,11 @@ class Store:
             raise StoreUnavailable("the store is closed")
         try:
             if (signal, inserter, shard) not in self._loaders:
-                settings = {**LOAD_SETTINGS, "log_comment": inserter} | (SPAN_LOAD_SETTINGS if signal is TRACES else {})
+                settings = {
+                    **LOAD_SETTINGS,
+                    **(SPAN_LOAD_SETTINGS if signal is TRACES else {}),
+                    "log_comment": inserter,
+                }
                 settings |= shard.insert_settings if self.layout.is_cluster else {}
                 self._loaders[signal, inserter, shard] = self._engine.client(settings)
             with self.spare_space.ordinary_write() if self.spare_space else nullcontext():
