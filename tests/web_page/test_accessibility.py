@@ -48,6 +48,7 @@ def page(browser: Browser) -> Iterator[Page]:
         "/map?chosen=service:cart",
         "/traces",
         "/traces?q=service%20=",
+        "/traces?view=analyze&group_by=service,http.route&measure=count&measure=p99(duration)&limit=1&compare=true",
         TRACE,
         f"{TRACE}?view=logs",
         f"{TRACE}?view=flame",
@@ -86,5 +87,14 @@ def test_dialog_has_no_violations(server: RunningServer, page: Page, key: str) -
     wait_until_loaded(page)
     page.keyboard.press(key)
     page.get_by_role("dialog").wait_for()
+
+    assert violations(page) == []
+
+
+def test_open_picker_has_no_violations(server: RunningServer, page: Page) -> None:
+    page.goto(f"http://{server.addresses['http']}/traces?view=analyze")
+    wait_until_loaded(page)
+    page.get_by_role("combobox", name="Group by").click()
+    page.get_by_role("listbox").wait_for()
 
     assert violations(page) == []

@@ -25,10 +25,12 @@ interface Props<Row> {
   columns: readonly Column<Row>[];
   rows: readonly Row[];
   rowKey: (row: Row) => string;
+  /** Rows that stay at the end, such as a total. */
+  footer?: readonly Row[];
 }
 
 /** A table that users sort by clicking on column headers. The URL keeps the order. */
-export function Table<Row>({ caption, columns, rows, rowKey }: Props<Row>) {
+export function Table<Row>({ caption, columns, rows, rowKey, footer = [] }: Props<Row>) {
   const name = `sort-${caption.toLowerCase().replaceAll(" ", "-")}`;
   const [title = "", reversed] = parameter(name).split("!");
   const column = columns.find((candidate) => candidate.sortValue && namesColumn(title, candidate.title));
@@ -41,7 +43,7 @@ export function Table<Row>({ caption, columns, rows, rowKey }: Props<Row>) {
   );
   return (
     <div class="table" ref={containerRef}>
-      <table aria-rowcount={rows.length + 1}>
+      <table aria-rowcount={rows.length + footer.length + 1}>
         <caption>{caption}</caption>
         <thead>
           <tr>
@@ -68,6 +70,15 @@ export function Table<Row>({ caption, columns, rows, rowKey }: Props<Row>) {
           </tr>
         </thead>
         <Rows columns={columns} classes={classes} rows={sorted} rowKey={rowKey} />
+        {footer.length > 0 && (
+          <tfoot>
+            {footer.map((row, index) => (
+              <tr key={rowKey(row)} aria-rowindex={rows.length + index + 2}>
+                {cells(columns, classes, row)}
+              </tr>
+            ))}
+          </tfoot>
+        )}
       </table>
     </div>
   );
@@ -87,16 +98,20 @@ function Rows<Row>({ columns, classes, rows, rowKey }: RowsProps<Row>) {
       {first > 0 && <SpacerRow key="above" height={first * height} />}
       {ordered.slice(first, last).map((row, offset) => (
         <tr key={rowKey(row)} aria-rowindex={first + offset + 2}>
-          {columns.map((column, index) => (
-            <td key={column.title} class={classes[index]}>
-              {column.cell(row)}
-            </td>
-          ))}
+          {cells(columns, classes, row)}
         </tr>
       ))}
       {last < rows.length && <SpacerRow key="below" height={(rows.length - last) * height} />}
     </tbody>
   );
+}
+
+function cells<Row>(columns: readonly Column<Row>[], classes: readonly string[], row: Row) {
+  return columns.map((column, index) => (
+    <td key={column.title} class={classes[index]}>
+      {column.cell(row)}
+    </td>
+  ));
 }
 
 function SpacerRow({ height }: { height: number }) {

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 
 import {
   attributeCondition,
+  attributeName,
   extractScope,
   isTraceFilter,
   requestsOnly,
@@ -128,4 +129,13 @@ test.each([
   ["service=cart || x", undefined],
 ])("the service of %s is %s", (filter, service) => {
   expect(serviceInFilter(filter)).toBe(service);
+});
+
+test("conditions on the root span or on any span of the trace stay intact", () => {
+  const conditions = ['root."tenant id" = "a and b"', "root.service = web", "not trace.user.id exists"];
+  const filter = conditions.join(" and ");
+  expect(splitConditions(filter)).toEqual(conditions);
+  expect(extractScope(filter)).toEqual({ q: filter });
+  expect(isTraceFilter(filter)).toBe(false);
+  expect(attributeName("span", "root.cause")).toBe('span."root.cause"');
 });

@@ -2,7 +2,7 @@
 import type { AnyValue } from "../pages/trace/otlp";
 
 /** Attribute names that need no quotes. Names without a dot could be keywords. */
-const UNQUOTED_NAME = /^(?!span\.|resource\.)[a-z_]\w*(\.\w+)+$/i;
+const UNQUOTED_NAME = /^(?!span\.|resource\.|root\.|trace\.)[a-z_]\w*(\.\w+)+$/i;
 /** A string in any quotes. An apostrophe within a word starts none. */
 export const STRING = String.raw`"(?:[^"\\]|\\.)*"|(?<![\p{L}\d])(?:'(?:[^'\\]|\\.)*'|\x60[^\x60]*\x60)`;
 const TOKEN = new RegExp(String.raw`${STRING}|[(){}]|&&|\|\||(?:(?!${STRING}|&&|\|\|)[^\s"(){}])+|\s+|"`, "gu");
@@ -31,6 +31,12 @@ const UNITS: readonly (readonly [number, string])[] = [
 /** Return an attribute name with the scope and quotes that a filter needs. */
 export function attributeName(scope: string, key: string): string {
   return UNQUOTED_NAME.test(key) ? key : `${scope}.${JSON.stringify(key)}`;
+}
+
+/** Split names at their commas. Commas in quotes belong to the name. */
+export function splitNames(list: string): string[] {
+  const names = list.match(/(?:"(?:[^"\\]|\\.)*"|[^,])+/g) ?? [];
+  return [...new Set(names.map((name) => name.trim()))].filter(Boolean);
 }
 
 /**

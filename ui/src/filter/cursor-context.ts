@@ -15,7 +15,7 @@ export interface CursorContext {
 type State = Pick<CursorContext, "expected" | "name" | "operator"> & { isList: boolean };
 
 const TOKEN =
-  /\d[\d.]*\s(?:[nuµm]?s|min|[mhdwy])(?![\w.])|(?:span|log|resource|point|event|link|instrumentation)\."(?:[^"\\]|\\.)*"?|"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?|==|<>|=~|!~|!=|<=|>=|>>|<<|[=<>~]|[(){},]|!|[^\s"(){},=<>~!]+/g;
+  /\d[\d.]*\s(?:[nuµm]?s|min|[mhdwy])(?![\w.])|(?:span|root|trace|log|resource|point|event|link|instrumentation)\."(?:[^"\\]|\\.)*"?|"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?|==|<>|=~|!~|!=|<=|>=|>>|<<|[=<>~]|[(){},]|!|[^\s"(){},=<>~!]+/g;
 const COMPLETE_TOKEN = /^(?:[=<>~(){},]|!.|.*[^\\]"$|'.*'$)/s;
 const OPERATOR = /^(?:[=<>!~]+|in|has|exists)$/i;
 const CONNECTIVE = /^(?:and|or|&&|\|\|)$/i;

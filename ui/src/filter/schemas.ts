@@ -16,6 +16,8 @@ export interface FilterSchema {
   attributesPath: string;
   /** The parameter `signal` of that path. */
   signal?: string;
+  /** Whether to suggest attributes of the root span and of the trace. */
+  hasTraceNames?: boolean;
 }
 
 const EQUALITY_OPERATORS = ["=", "!=", "in"];
@@ -55,6 +57,7 @@ export const SPAN_SCHEMA: FilterSchema = {
 
 export const TRACE_SCHEMA: FilterSchema = {
   ...SPAN_SCHEMA,
+  hasTraceNames: true,
   fields: {
     ...SPAN_SCHEMA.fields,
     "trace.duration": {

@@ -32,20 +32,34 @@ export function useSuggestions(
   const field = schema.fields[context?.name.toLowerCase() ?? ""];
   const name = field ? context?.name.toLowerCase() : context?.name;
   const loadsValues = context?.expected === "value" && !field?.values && !context.operator.endsWith("~");
-  const parameters = { ...range.value, ...(name === "service" ? {} : valueParameters), signal: schema.signal, limit: MAX_LOADED };
-  const path = `${schema.attributesPath}/${encodeURIComponent(field?.attribute ?? name ?? "")}/values`;
+  // The root span and the other spans of a trace can belong to any service.
+  const spanName = name?.replace(/^(?:root|trace)\.(?=")/, "span.").replace(/^(?:root|trace)\./, "");
+  const isOfAnyService = name === "service" || spanName !== name;
+  const parameters = { ...range.value, ...(isOfAnyService ? {} : valueParameters), signal: schema.signal, limit: MAX_LOADED };
+  const path = `${schema.attributesPath}/${encodeURIComponent(field?.attribute ?? spanName ?? "")}/values`;
   const attributesQuery = useQuery<AttributesResponse>(
     context?.expected === "name" ? schema.attributesPath : "",
     parameters,
     { refetchOnUpdate: false },
   );
+  const needsAllServices = context?.expected === "name" && schema.hasTraceNames && Boolean(valueParameters["service"]);
+  const allServicesQuery = useQuery<AttributesResponse>(
+    needsAllServices ? schema.attributesPath : "",
+    { ...range.value, limit: MAX_LOADED },
+    { refetchOnUpdate: false },
+  );
   const valuesQuery = useQuery<ValuesResponse>(loadsValues ? path : "", parameters, { refetchOnUpdate: false });
   const attributes = attributesQuery.isLoading ? undefined : attributesQuery.data;
+  const traceAttributes = needsAllServices ? allServicesQuery.data : attributes;
   const values = valuesQuery.isLoading ? undefined : valuesQuery.data;
   return useMemo(() => {
     switch (context?.expected) {
       case "name":
-        return matchingOptions(context.prefix, [...fieldOptions(schema), ...attributeOptions(attributes)]);
+        return matchingOptions(context.prefix, [
+          ...fieldOptions(schema),
+          ...attributeOptions(attributes),
+          ...(schema.hasTraceNames ? traceOptions(traceAttributes) : []),
+        ]);
       case "operator":
         return matchingOptions(
           context.prefix,
@@ -61,7 +75,7 @@ export function useSuggestions(
       default:
         return [];
     }
-  }, [context?.expected, name, context?.prefix, attributes, values, schema]);
+  }, [context?.expected, name, context?.prefix, attributes, traceAttributes, values, schema]);
 }
 
 /**
@@ -77,16 +91,26 @@ export function matchingOptions(prefix: string, options: readonly Option[]): rea
   return sorted.length === 1 && sorted[0]?.text === prefix ? [] : sorted.slice(0, MAX_SHOWN);
 }
 
-function fieldOptions({ fields }: FilterSchema): Option[] {
+export function fieldOptions({ fields }: FilterSchema): Option[] {
   return Object.entries(fields).map(([text, { description }]) => ({ text, description }));
 }
 
-function attributeOptions(response: AttributesResponse | undefined): Option[] {
+export function attributeOptions(response: AttributesResponse | undefined): Option[] {
   const options = response?.attributes.map(({ scope, name, key = name }) => ({
     text: attributeName(scope, key),
     description: `${scope} attribute`,
   }));
   return [...new Map(options?.map((option) => [option.text, option])).values()];
+}
+
+/** Return the names that refer to the root span, or to any span of the trace. */
+export function traceOptions(response: AttributesResponse | undefined): Option[] {
+  const attributes = response?.attributes.filter(({ scope }) => scope === "span") ?? [];
+  const keys = attributes.map(({ name }) => attributeName("span", name).replace(/^span\./, ""));
+  return [
+    ...["service", "operation", ...keys].map((key) => ({ text: `root.${key}`, description: "of the trace’s root span" })),
+    ...keys.map((key) => ({ text: `trace.${key}`, description: "of any span in the trace" })),
+  ];
 }
 
 function valueOptions(response: ValuesResponse | undefined): Option[] {

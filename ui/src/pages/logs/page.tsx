@@ -1,20 +1,20 @@
 import { useLayoutEffect, useMemo } from "preact/hooks";
 
+import { useAnalysis } from "../../analyze/query";
+import { AnalyzeTab, analysisInUrl } from "../../analyze/tab";
 import { useQuery } from "../../api/query";
 import { useReleases } from "../../api/releases";
 import type { CountsAnswer } from "../../api/schemas";
 import { Chart, ChartPlaceholder } from "../../components/chart";
-import { Icon } from "../../components/icon";
-import { Menu } from "../../components/menu";
 import { ErrorNotice } from "../../components/query-content";
 import { Tabs } from "../../components/tabs";
+import { FacetLayout, FacetMenu } from "../../facets/facets";
 import { joinConditions, serviceInFilter, spanFilter } from "../../filter/conditions";
 import { FilterField } from "../../filter/field";
 import { LOG_SCHEMA } from "../../filter/schemas";
 import { linkHere, parameter, setParameters } from "../../state/location";
-import { mediaSignal } from "../../state/media";
 import { range, selectTimeRange } from "../../state/range";
-import { Facets } from "./facets";
+import { LogFacets } from "./facets";
 import { COUNTS_PATH, severityChart } from "./histogram";
 import { NoLogsYet } from "./no-logs";
 import { Patterns } from "./patterns";
@@ -22,7 +22,7 @@ import { Records } from "./records";
 import type { Selection } from "./selection";
 import { Tail } from "./tail";
 
-const VIEWS = { "": "Records", patterns: "Patterns", tail: "Live tail" } as const;
+const VIEWS = { "": "Records", patterns: "Patterns", analyze: "Analyze", tail: "Live tail" } as const;
 const EXAMPLES = [
   ["text in a message or attribute", "order 4711"],
   ["without noise", "GET -healthz"],
@@ -33,8 +33,6 @@ const EXAMPLES = [
 ] as const;
 const TITLE = "Log records";
 const CHART_HEIGHT = 130;
-
-const isNarrow = mediaSignal("(max-width: 1000px)");
 
 /** Links can name a service. It becomes a condition, so that the filter shows all that is selected. */
 export function LogsPage() {
@@ -52,9 +50,11 @@ function Logs({ selection }: { selection: Selection }) {
   const service = serviceInFilter(q);
   const { releases } = useReleases(service ? [service] : []);
   const view = Object.hasOwn(VIEWS, parameter("view")) ? parameter("view") : "";
+  const analysisParameters = analysisInUrl("logs");
+  const analysis = useAnalysis(view === "analyze" ? analysisParameters : undefined);
   const filterError = counts.error?.parameter === "q" ? counts.error : undefined;
   if (counts.data?.meta.freshness === null) return <NoLogsYet />;
-  const facets = <Facets selection={selection} counts={counts} />;
+  const facets = <LogFacets selection={selection} counts={counts} />;
   const tabs = Object.entries(VIEWS).map(([name, title]) => ({ title, href: linkHere({ view: name }), isCurrent: name === view }));
   return (
     <>
@@ -66,36 +66,30 @@ function Logs({ selection }: { selection: Selection }) {
         error={filterError}
         hints={counts.isLoading ? undefined : counts.data?.meta.hints}
       >
-        {isNarrow.value && (
-          <Menu label="Facets" button={[<Icon name="filter" />, traces ? "Facets · some traces" : "Facets"]} isForm>
-            {facets}
-          </Menu>
-        )}
+        <FacetMenu title={traces ? "Facets · some traces" : "Facets"} facets={facets} />
       </FilterField>
       {!filterError && (
-        <div class="logs-layout">
-          {!isNarrow.value && facets}
-          <div class="stack">
-            {counts.error && !counts.error.parameter && <ErrorNotice error={counts.error} />}
-            {!chart && !counts.error && <ChartPlaceholder title={TITLE} height={CHART_HEIGHT} />}
-            {chart && chart.series.length > 0 && (
-              <div class={counts.isLoading ? "query-content stale" : "query-content"} aria-busy={counts.isLoading}>
-                <Chart
-                  {...chart}
-                  title={TITLE}
-                  height={CHART_HEIGHT}
-                  releases={releases}
-                  onSelect={selectTimeRange}
-                  {...(!traces && { panel: { type: "logs", q, display: "counts" } })}
-                />
-              </div>
-            )}
-            <Tabs tabs={tabs} />
-            {view === "" && <Records selection={selection} total={counts.isLoading ? undefined : counts.data?.total} />}
-            {view === "patterns" && <Patterns selection={selection} />}
-            {view === "tail" && <Tail key={JSON.stringify(selection)} selection={selection} />}
-          </div>
-        </div>
+        <FacetLayout facets={facets}>
+          {counts.error && !counts.error.parameter && <ErrorNotice error={counts.error} />}
+          {!chart && !counts.error && <ChartPlaceholder title={TITLE} height={CHART_HEIGHT} />}
+          {chart && chart.series.length > 0 && (
+            <div class={counts.isLoading ? "query-content stale" : "query-content"} aria-busy={counts.isLoading}>
+              <Chart
+                {...chart}
+                title={TITLE}
+                height={CHART_HEIGHT}
+                releases={releases}
+                onSelect={selectTimeRange}
+                {...(!traces && { panel: { type: "logs", q, display: "counts" } })}
+              />
+            </div>
+          )}
+          <Tabs tabs={tabs} />
+          {view === "" && <Records selection={selection} total={counts.isLoading ? undefined : counts.data?.total} />}
+          {view === "patterns" && <Patterns selection={selection} />}
+          {view === "tail" && <Tail key={JSON.stringify(selection)} selection={selection} />}
+          {view === "analyze" && <AnalyzeTab parameters={analysisParameters} query={analysis} />}
+        </FacetLayout>
       )}
     </>
   );

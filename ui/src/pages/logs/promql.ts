@@ -1,5 +1,5 @@
 import { joinConditions } from "../../filter/conditions";
-import { extractValues } from "./selection";
+import { extractValues } from "../../filter/values";
 import { SEVERITY_NAMES, type Severity } from "./severity";
 
 /** Return PromQL that counts the records of a filter, its name, and the conditions that the counters cannot express. */

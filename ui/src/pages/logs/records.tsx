@@ -3,12 +3,11 @@ import { useRef, useState } from "preact/hooks";
 import { type ApiError, type QueryParameters, fetchJson } from "../../api/client";
 import type { LogsAnswer } from "../../api/schemas";
 import { Card } from "../../components/card";
-import { Icon } from "../../components/icon";
+import { ExportItem } from "../../components/export-item";
 import { type PagedSource, usePagedList } from "../../components/paged-list";
 import { QueryContent } from "../../components/query-content";
 import { showToast } from "../../components/toast";
 import { formatCount, plural } from "../../format";
-import { PageMenuItems } from "../../shell/slots";
 import { parameter, setParameters } from "../../state/location";
 import { range } from "../../state/range";
 import { downloadCsv } from "../dashboards/csv";
@@ -110,16 +109,6 @@ export function Records({ selection, total = 0 }: { selection: Selection; total:
       <ExportItem run={() => void exportRecords(parameters, sort, list.isLoading ? undefined : list.data)} />
       <QueryContent query={list}>{content}</QueryContent>
     </>
-  );
-}
-
-export function ExportItem({ run }: { run: () => void }) {
-  return (
-    <PageMenuItems>
-      <button type="button" onClick={run}>
-        <Icon name="download" /> Export as CSV
-      </button>
-    </PageMenuItems>
   );
 }
 

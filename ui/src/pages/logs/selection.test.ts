@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 
 import { countQuery } from "./promql";
-import { extractValues, withValues } from "./selection";
+import { extractValues, withValues } from "../../filter/values";
 
 vi.mock("../../state/location", () => ({}));
 

@@ -4,6 +4,7 @@ import { ApiError, fetchJson } from "../../api/client";
 import { liveUpdates } from "../../api/live-updates";
 import type { LogRecord, TailAnswer } from "../../api/schemas";
 import { Badge } from "../../components/badge";
+import { ExportItem } from "../../components/export-item";
 import { Card } from "../../components/card";
 import { EmptyState } from "../../components/empty-state";
 import { Icon } from "../../components/icon";
@@ -12,7 +13,6 @@ import { ErrorNotice } from "../../components/query-content";
 import { plural } from "../../format";
 import { downloadCsv } from "../dashboards/csv";
 import { LogList } from "./log-list";
-import { ExportItem } from "./records";
 import type { Selection } from "./selection";
 import { recordRows } from "./text";
 

@@ -30,7 +30,7 @@ export function p95Change({ latency_ns: { p95 }, previous }: Numbers): Change | 
   return p95 !== null && before ? relativeChange(p95 / before, formatDuration(before)) : undefined;
 }
 
-function relativeChange(factor: number, before: string): Change {
+export function relativeChange(factor: number, before: string): Change {
   const percent = Math.round(100 * (factor - 1));
   return { text: factor >= 2 ? formatFactor(factor) : signed(percent, "%"), before, hasRisen: percent > 0 };
 }

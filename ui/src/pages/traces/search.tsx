@@ -1,18 +1,23 @@
 import "./traces.css";
 
+import type { RefObject } from "preact";
 import { useRef } from "preact/hooks";
 
+import { useAnalysis } from "../../analyze/query";
+import { AnalyzeTab, analysisInUrl } from "../../analyze/tab";
 import { useReleases } from "../../api/releases";
 import type { Traces } from "../../api/types";
 import { displayName, formatCount, formatDuration } from "../../format";
 import { Card } from "../../components/card";
 import { ChartMenu } from "../../components/chart-menu";
 import { ExplainLink } from "../../components/explain-link";
-import { type PagedSource, usePagedList } from "../../components/paged-list";
+import { type PagedList, type PagedSource, usePagedList } from "../../components/paged-list";
 import { Placeholder } from "../../components/placeholder";
 import { ErrorNotice, Loading } from "../../components/query-content";
+import { Tabs } from "../../components/tabs";
+import { FacetLayout, FacetMenu } from "../../facets/facets";
 import { PageActions } from "../../shell/slots";
-import { link, parameter, setParameters } from "../../state/location";
+import { link, linkHere, parameter, setParameters } from "../../state/location";
 import { range } from "../../state/range";
 import { isTraceFilter, serviceInFilter } from "../../filter/conditions";
 import { FilterField } from "../../filter/field";
@@ -20,6 +25,7 @@ import { TRACE_SCHEMA } from "../../filter/schemas";
 import { OpenFileButton } from "../trace-file/open-file";
 import { ColumnPicker } from "./column-picker";
 import { addedColumns } from "./columns";
+import { SpanFacets } from "./facets";
 import { useHeatMap } from "./heat-map-query";
 import { HeatMapView } from "./heat-map-view";
 import { NoTraces } from "./no-traces";
@@ -53,25 +59,20 @@ function otherHints({ hints, meta }: Traces): string[] {
 export function SearchPage() {
   const filter = parameter("q");
   const sort = parameter("sort") || "recent";
-  const service = serviceInFilter(filter);
-  const heatMap = useHeatMap(filter);
+  const showsAnalysis = parameter("view") === "analyze";
+  const analysisParameters = analysisInUrl("spans");
+  const analysis = useAnalysis(showsAnalysis ? analysisParameters : undefined);
   const listRef = useRef<HTMLDivElement>(null);
   const details = { columns: addedColumns().join(","), matching_span: filter && "true" };
-  const traces = usePagedList(TRACES, { ...range.value, q: filter, sort, limit: PAGE_SIZE, ...details }, listRef);
-  const showNewTraces = () => {
-    traces.reset();
-    window.scrollTo(0, 0);
-  };
-  const { data, error, isLoading } = traces;
+  const source = showsAnalysis ? { ...TRACES, path: "" } : TRACES;
+  const traces = usePagedList(source, { ...range.value, q: filter, sort, limit: PAGE_SIZE, ...details }, listRef);
+  const { data, error, isLoading } = showsAnalysis ? analysis : traces;
   const hasFilterError = error?.parameter === "q";
-  const { releases } = useReleases(service ? [service] : []);
-  const title = service ? `Latency of requests to ${displayName(service)}` : "Request latency";
-  const heatMapActions = (
-    <>
-      <ExplainLink service={service} operation={heatMap.selection.operation} />
-      <ChartMenu title="Heat map" panel={{ type: "heatmap", ...heatMap.selection }} />
-    </>
-  );
+  const facets = <SpanFacets q={filter} />;
+  const tabs = [
+    { title: "List", href: linkHere({ view: "" }), isCurrent: !showsAnalysis },
+    { title: "Analyze", href: linkHere({ view: "analyze" }), isCurrent: showsAnalysis },
+  ];
   return (
     <>
       <PageActions>
@@ -84,7 +85,40 @@ export function SearchPage() {
         examples={EXAMPLES}
         error={hasFilterError ? error : undefined}
         hints={isLoading ? undefined : data?.meta.hints}
-      />
+      >
+        <FacetMenu facets={facets} />
+      </FilterField>
+      {!hasFilterError && (
+        <FacetLayout facets={facets}>
+          <Tabs tabs={tabs} />
+          {showsAnalysis ? (
+            <AnalyzeTab parameters={analysisParameters} query={analysis} />
+          ) : (
+            <div>
+              <Latency filter={filter} />
+              <TraceList {...{ filter, sort, traces, listRef }} />
+            </div>
+          )}
+        </FacetLayout>
+      )}
+    </>
+  );
+}
+
+/** The heat map, and what the selected spans have in common. */
+function Latency({ filter }: { filter: string }) {
+  const service = serviceInFilter(filter);
+  const heatMap = useHeatMap(filter);
+  const { releases } = useReleases(service ? [service] : []);
+  const title = service ? `Latency of requests to ${displayName(service)}` : "Request latency";
+  const heatMapActions = (
+    <>
+      <ExplainLink service={service} operation={heatMap.selection.operation} />
+      <ChartMenu title="Heat map" panel={{ type: "heatmap", ...heatMap.selection }} />
+    </>
+  );
+  return (
+    <>
       {!heatMap.data && !heatMap.error && !isTraceFilter(filter) && (
         <Card title={title} class="latency loading">
           <Placeholder height={HEAT_MAP_HEIGHT} />
@@ -95,17 +129,36 @@ export function SearchPage() {
           <HeatMapView map={heatMap.data} filter={heatMap.filter} releases={releases} />
         </Card>
       )}
-      {!hasFilterError && !isTraceFilter(filter) && (
+      {!isTraceFilter(filter) && (
         <SpanDifferences filter={filter} heatMap={heatMap.isLoading ? undefined : heatMap.data} />
       )}
-      {error && !hasFilterError && <ErrorNotice error={error} />}
+    </>
+  );
+}
+
+interface ListProps {
+  filter: string;
+  sort: string;
+  traces: PagedList<Traces>;
+  listRef: RefObject<HTMLDivElement | null>;
+}
+
+function TraceList({ filter, sort, traces, listRef }: ListProps) {
+  const { data, error, isLoading } = traces;
+  const showNewTraces = () => {
+    traces.reset();
+    window.scrollTo(0, 0);
+  };
+  return (
+    <>
+      {error && <ErrorNotice error={error} />}
       {error?.parameter === "columns" && (
         <button type="button" onClick={() => setParameters({ columns: addedColumns().slice(0, -1).join(",") })}>
           Remove the last column
         </button>
       )}
       {!data && !error && <Loading>Searching for traces…</Loading>}
-      {data && !hasFilterError && (
+      {data && (
         <section
           class={isLoading ? "query-content stale" : "query-content"}
           aria-busy={isLoading}

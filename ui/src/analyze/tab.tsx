@@ -1,0 +1,121 @@
+import { useMemo } from "preact/hooks";
+
+import type { QueryResult } from "../api/query";
+import { ExportItem } from "../components/export-item";
+import { Icon } from "../components/icon";
+import { Name } from "../components/name";
+import { type Choice, Picker } from "../components/picker";
+import { QueryContent } from "../components/query-content";
+import { InlineSelect } from "../components/select";
+import { splitNames } from "../filter/conditions";
+import { downloadCsv } from "../pages/dashboards/csv";
+import { parameter, parameterValues, setParameters } from "../state/location";
+import { measureChoices, useNames } from "./choices";
+import { analysisRows } from "./groups";
+import { measureTitle } from "./measures";
+import { MissingAttributes } from "./missing-attributes";
+import type { Analysis, AnalysisParameters, Signal } from "./query";
+import { AnalysisResult, SORT } from "./result";
+
+const [MAX_NAMES, MAX_MEASURES] = [3, 8];
+const LIMITS = ["10", "25", "100"];
+
+type TabParameters = AnalysisParameters & { signal: Signal; group_by: string; measure: readonly string[]; limit: string };
+
+/** Return the analysis that the URL describes. */
+export function analysisInUrl(signal: Signal): TabParameters {
+  const listed = [...new Set(parameterValues("measure"))];
+  const measure = listed.length ? listed : ["count"];
+  const [title, reversed] = parameter(SORT).split("!");
+  const sort = measure.find((name) => measureTitle(name) === title);
+  return {
+    signal,
+    q: parameter("q"),
+    traces: signal === "logs" ? parameter("traces") : "",
+    group_by: parameter("group_by"),
+    measure,
+    sort,
+    order: sort && reversed !== undefined ? "asc" : undefined,
+    limit: parameter("limit") || "10",
+    compare: parameter("compare") === "true" ? "true" : undefined,
+  };
+}
+
+/** Groups the current search. `query`: the response to the parameters. */
+export function AnalyzeTab({ parameters, query }: { parameters: TabParameters; query: QueryResult<Analysis> }) {
+  const { signal, measure, limit, compare } = parameters;
+  const names = useNames(signal);
+  const measures = useMemo(() => names && measureChoices(signal, names), [names]);
+  const setMeasures = (next: readonly string[]) => {
+    const isAdded = next.length > measure.length;
+    setParameters({ measure: next, ...(isAdded && { [SORT]: measureTitle(next.at(-1)!) }) });
+  };
+  return (
+    <>
+      <div class="analysis-form">
+        <ChosenList
+          label="Group by"
+          placeholder="Add a field or attribute"
+          chosen={splitNames(parameters.group_by)}
+          choices={names}
+          max={MAX_NAMES}
+          set={(next) => setParameters({ group_by: next.join(",") })}
+        />
+        <ChosenList
+          label="Measures"
+          placeholder={signal === "logs" ? "Add one, such as distinct users" : "Add one, such as p99"}
+          chosen={measure}
+          choices={measures}
+          max={MAX_MEASURES}
+          set={setMeasures}
+          title={measureTitle}
+        />
+        <div class="tools">
+          <InlineSelect
+            label="Groups"
+            value={limit}
+            set={(next) => setParameters({ limit: next })}
+            options={[...new Set([...LIMITS, limit])].map((count) => [count, `First ${count}`])}
+          />
+          <button type="button" aria-pressed={Boolean(compare)} onClick={() => setParameters({ compare: compare ? "" : "true" })}>
+            Compare with the previous period
+          </button>
+        </div>
+      </div>
+      <QueryContent query={query}>
+        {(answer) => (
+          <>
+            {!query.isLoading && <ExportItem run={() => downloadCsv("analysis", analysisRows(answer))} />}
+            <MissingAttributes {...{ parameters, answer }} />
+            <AnalysisResult {...{ parameters, answer }} />
+          </>
+        )}
+      </QueryContent>
+    </>
+  );
+}
+
+interface ListProps {
+  label: string;
+  placeholder: string;
+  chosen: readonly string[];
+  choices: readonly Choice[] | undefined;
+  max: number;
+  set: (values: readonly string[]) => void;
+  title?: (value: string) => string;
+}
+
+/** Buttons that remove the chosen values, and an input that adds another. */
+function ChosenList({ label, placeholder, chosen, choices, max, set, title = String }: ListProps) {
+  return (
+    <div class="tools" role="group" aria-label={label}>
+      <span class="quiet">{label}</span>
+      {chosen.map((value) => (
+        <button key={value} type="button" aria-label={`Remove ${title(value)}`} onClick={() => set(chosen.filter((other) => other !== value))}>
+          <Name value={title(value)} /> <Icon name="close" />
+        </button>
+      ))}
+      {chosen.length < max && <Picker key="" {...{ label, placeholder, choices, chosen }} add={(value) => set([...chosen, value])} />}
+    </div>
+  );
+}
