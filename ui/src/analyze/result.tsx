@@ -14,7 +14,7 @@ import { formatValue, measureTitle } from "./measures";
 import type { Analysis, AnalysisParameters, AnalysisRow } from "./query";
 
 /** In rem. A table with more columns than fit scrolls to the side. */
-const [MIN_KEY_WIDTH, MIN_MEASURE_WIDTH] = [8, 5.5];
+const [MIN_KEY_WIDTH, MIN_MEASURE_WIDTH] = [8, 6.25];
 /** The table with the default caption keeps the title of its sorted column in this parameter. */
 export const SORT = "sort-groups";
 
