@@ -80,3 +80,14 @@ def humanize_duration(nanoseconds: int | None) -> str:
         if (value := nanoseconds / length) >= 0.9995:
             return f"{value:.3g} {unit}" if value < 100 else f"{value:.0f} {unit}"
     return f"{nanoseconds} ns"
+
+
+def humanize_measure(value: float | None, unit: str) -> str:
+    """Return a value of an analysis as rounded text. unit: `ns`, `ratio`, `/s` or empty."""
+    if value is None:
+        return "-"
+    if unit == "ns":
+        return f"{'-' * (value < 0)}{humanize_duration(round(abs(value)))}"
+    if unit == "ratio":
+        return f"{value * 100:.3g}%"
+    return (f"{value:,.0f}" if abs(value) >= 1000 else f"{value:.4g}") + unit

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from http.client import HTTPResponse
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Any
 from urllib.error import HTTPError
 from urllib.parse import quote, urlencode
@@ -134,6 +135,17 @@ class Spanhouse:
         response = self.get("/api/v1/logs/counts", **parameters)
         return Rows(response["groups"], {**response["meta"], "total": response["total"], "times": response["times"]})
 
+    def analyze(self, *, group_by: str | Iterable[str] = (), **parameters: Any) -> Rows:
+        """Return measures of spans or log records, with a row for each group and a column for each name and measure.
+
+        The groups beyond `limit` are one row with `is_other`. With `series=True`, a group has a row for each step.
+        """
+        names = group_by if isinstance(group_by, str) else ",".join(group_by)
+        response = self.get("/api/v1/analyze", group_by=names or None, **parameters)
+        details = {key: response[key] for key in ("measures", "other_groups", "previous_range")}
+        total = _name_values(response, response["total"]["values"], response["total"]["previous"])
+        return Rows(_analysis_rows(response), {**response["meta"], **details, "total": total})
+
     def explain(self, **parameters: Any) -> dict[str, Any]:
         """Return what changed between a window and a baseline, with `verdict`, `summary`, `causes` and `triggers`.
 
@@ -161,6 +173,26 @@ class Spanhouse:
             limit, cursor = limit - len(page[name]), page["cursor"]
             if limit <= 0 or cursor is None:
                 return
+
+
+def _analysis_rows(response: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+    names = response["group_by"]
+    if reserved := {"t", "is_other", *(measure["name"] for measure in response["measures"])}.intersection(names):
+        raise ValueError(f"two columns would be named {min(reserved)}; write the attribute with its scope or in quotes")
+    groups = [*response["groups"], response["other"]] if names else [response["total"]]
+    for group in filter(None, groups):
+        keys = {**dict(zip_longest(names, group["keys"])), "is_other": group is response["other"]}
+        if group["series"] is None:
+            yield {**keys, **_name_values(response, group["values"], group["previous"])}
+        for step, time in enumerate(response["times"]):
+            values, previous = ([line[step] for line in group[key] or ()] for key in ("series", "previous_series"))
+            yield {**keys, "t": time, **_name_values(response, values, previous)}
+
+
+def _name_values(response: Mapping[str, Any], values: list[Any], previous: list[Any] | None) -> dict[str, Any]:
+    names = [measure["name"] for measure in response["measures"]]
+    previous_values = {f"previous.{name}": value for name, value in zip(names, previous or (), strict=False)}
+    return {**dict(zip(names, values, strict=True)), **previous_values}
 
 
 def _format(value: Any) -> str:

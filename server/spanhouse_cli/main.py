@@ -9,6 +9,7 @@ import click
 from spanhouse_server.errors import ConfigurationError, ServerError
 
 from spanhouse_cli.commands.alerts import alerts
+from spanhouse_cli.commands.analyze import analyze
 from spanhouse_cli.commands.audit import audit
 from spanhouse_cli.commands.backup import backup, restore
 from spanhouse_cli.commands.checks import agent, checks, nodes
@@ -64,7 +65,7 @@ def main() -> None:
 
 
 for command in (
-    *(up, demo, status, explain, logs, send_logs, alerts, checks, nodes, primary, users, tokens, audit),
+    *(up, demo, status, explain, analyze, logs, send_logs, alerts, checks, nodes, primary, users, tokens, audit),
     *(backup, restore, verify, delete, mcp),
     *(config, migrate, promote, shards, keys, quarantine, collector, query, agent, witness),
 ):

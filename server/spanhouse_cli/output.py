@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import shlex
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
+from typing import Any
 
 import click
 from spanhouse_server.terminal import escape_control_characters
@@ -17,6 +19,15 @@ _AGE_UNITS = (("d", 86_400), ("h", 3600), ("min", 60), ("s", 1))
 def echo_line(line: str, *, err: bool = False) -> None:
     """Print a line, with `err` to standard error. Control characters are escaped."""
     click.echo(escape_control_characters(line), err=err)
+
+
+def echo_hints(hints: Iterable[Mapping[str, Any]]) -> None:
+    """Print the hints of an answer to standard error."""
+    for hint in hints:
+        option = "" if hint["parameter"] == "q" else f"--{hint['parameter']} "
+        lines = [f"Hint: {hint['message']}.", *(f"  Try: {option}{shlex.quote(text)}" for text in hint["suggestions"])]
+        for line in lines:
+            echo_line(line, err=True)
 
 
 def format_table(rows: Sequence[Sequence[str]]) -> str:

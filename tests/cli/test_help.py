@@ -8,7 +8,7 @@ from spanhouse_cli.main import main
 from spanhouse_server.configuration.settings import OPTIONS
 
 COMMANDS = [
-    *("up", "demo", "status", "explain", "logs", "send-logs", "alerts", "checks", "nodes", "primary"),
+    *("up", "demo", "status", "explain", "analyze", "logs", "send-logs", "alerts", "checks", "nodes", "primary"),
     *("users", "tokens", "audit", "backup", "restore", "verify", "delete", "mcp"),
     *("config", "migrate", "promote", "shards", "keys", "quarantine", "collector", "query", "agent", "witness"),
 ]

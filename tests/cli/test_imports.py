@@ -20,7 +20,9 @@ def server(tmp_path_factory):
         yield server
 
 
-@pytest.mark.parametrize("arguments", [["status"], ["logs", "--tenant=shop"], ["alerts", "list"]], ids=" ".join)
+@pytest.mark.parametrize(
+    "arguments", [["status"], ["logs", "--tenant=shop"], ["alerts", "list"], ["analyze"]], ids=" ".join
+)
 def test_client_imports_neither_the_server_nor_the_engine(server, arguments):
     command = [sys.executable, "-X", "importtime", "-m", "spanhouse_cli", *arguments, f"--data-dir={server.data_dir}"]
     output = subprocess.run(command, capture_output=True, text=True, check=True).stderr

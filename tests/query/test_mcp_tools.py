@@ -25,6 +25,7 @@ from starlette.testclient import TestClient
 from tests.query.metrics.ingest import feed
 from tests.query.service import Service
 from tests.support.clock import current_time, simulated_clock, using_clock
+from tests.support.customers import customer_requests
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
@@ -293,3 +294,19 @@ def test_overview_puts_the_change_first_and_usual_errors_last(service, tenant, c
     assert re.search(r'Failing, silent or slower services [^"]*: "search"\. ', overview)
     assert re.search(r'What changed:\nfrom \S+; likely cause "search"', overview)
     assert re.search(r'\n"search" \[slower\].*\n"ads" \[usual errors\].*\n"auth" .* 0% failed, 50% 4xx', overview)
+
+
+def test_analysis_names_its_groups_and_what_is_beyond_the_limit(service, tenant, call, start):
+    service.feed([customer_requests(start, ('a"\n', 300), (None, 40), ("b", 20), ("c", 10))], tenant=tenant)
+
+    text = call("analyze", q="kind = client", group_by="root.tenant.id", measures="sum(duration), count", limit=2)
+
+    assert text.splitlines()[0].endswith(": sum(duration) 370 ms, count 4.")
+    assert text.splitlines()[1:6] == [
+        "The 2 groups beyond limit together: sum(duration) 30 ms, count 2.",
+        "",
+        "By root.tenant.id:",
+        r'"a\"\n": sum(duration) 300 ms, count 1',
+        "missing: sum(duration) 40 ms, count 1",
+    ]
+    assert "most is no measure" in call("analyze", measures="most")

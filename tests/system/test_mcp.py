@@ -114,6 +114,7 @@ async def test_official_client_calls_every_tool(installation, failure, transport
         ("list_errors", {"file": "src/payment/bank.py:7"}, '1x [open] "payment" "TimeoutError" "no answer"'),
         ("list_errors", {"file": "cart.py"}, "1 of 1 groups were searched. They can all be in a library"),
         ("search_logs", {"traces": "status = error", "service": None}, '1x error "payment" "declined'),
+        ("analyze", {"group_by": "service", "measures": "count, max(duration)"}, '"web": count 32, max(duration) 1 s'),
         ("query_metrics", {"promql": "max_over_time(queue_size[1h])"}, "max 1234567, last 1234567;"),
         ("list_names", {"key": "order.id"}, '"4711" number'),
         ("list_names", {"signal": "metrics", "prefix": "queue"}, '"queue_size"'),
@@ -139,7 +140,7 @@ async def test_definitions_are_short_flat_and_read_only(installation):
     text = tools.model_dump_json(by_alias=True, exclude_none=True)
     assert len(text) + len(instructions) < 8000
     assert not re.search(r"\$ref|anyOf|tenant", text)
-    assert [tool.annotations.read_only_hint for tool in tools.tools] == [True] * 9
+    assert [tool.annotations.read_only_hint for tool in tools.tools] == [True] * 10
 
 
 @pytest.mark.parametrize(
@@ -340,7 +341,7 @@ def test_command_without_a_server_prints_only_messages_and_says_how_to_start_one
             return json.loads(process.stdout.readline())["result"]
 
         ask("initialize", **start)
-        assert len(ask("tools/list")["tools"]) == 9
+        assert len(ask("tools/list")["tools"]) == 10
         assert "spanhouse up" in ask("tools/call", name="overview")["content"][0]["text"]
         assert process.communicate()[0] == ""
     assert process.returncode == 0

@@ -12,10 +12,10 @@ from spanhouse_query.interface.metric_sources import (
     MAX_CLOCK_SKEW,
     SEEN_TABLES,
     SPAN_METRICS,
+    MetricsAndAnalyses,
     NamedPart,
     Signal,
     SpanMetrics,
-    metrics_of,
     named_parts,
     read_catalogue,
 )
@@ -82,7 +82,7 @@ class Catalogue:
 
     def source(self, context: RequestContext, name: str) -> SeriesSource:
         """Return the source of a metric, or of all metrics if the name is empty."""
-        return SpanMetrics(context) if self.is_from_spans(name) else metrics_of(context)
+        return SpanMetrics(context) if self.is_from_spans(name) else MetricsAndAnalyses(context)
 
 
 async def read_series_version(context: RequestContext) -> SeriesVersion:

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import promql_parser as nodes
 from spanhouse_query.interface.logql import LOG_RANGE, Language, parse_rule
-from spanhouse_query.interface.metric_sources import SPAN_METRICS
+from spanhouse_query.interface.metric_sources import ANALYSIS_GAUGE, SPAN_METRICS
 from spanhouse_query.interface.promql import (
     COMPARISON,
     FUNCTIONS,
@@ -29,7 +29,8 @@ from spanhouse_alerting.evaluation.promql import as_matrix
 _SET_OPERATORS = ("and", "or", "unless")
 _FUNCTIONS_OF_NOTHING = ("absent", "absent_over_time", "scalar", "vector")
 _LABEL_FUNCTIONS = ("label_replace", "label_join")
-_LOG_NAMES = {LOG_RANGE, *(name for name, metric in SPAN_METRICS.items() if metric.signal == "logs")}
+_SEARCHES = {LOG_RANGE, ANALYSIS_GAUGE}
+_LOG_NAMES = {*_SEARCHES, *(name for name, metric in SPAN_METRICS.items() if metric.signal == "logs")}
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -69,9 +70,9 @@ class Expression:
         targets = (strip_parentheses(args[1]) for name, args in calls if name in _LABEL_FUNCTIONS)
         return cls(
             tree,
-            tuple(sorted(set(names) - {LOG_RANGE})) if all(names) else None,
-            # If no records match any more, an alert has recovered.
-            needs_data=bool(names) and not creates_series and LOG_RANGE not in names,
+            tuple(sorted(set(names) - _SEARCHES)) if all(names) else None,
+            # If no records or spans match any more, an alert has recovered.
+            needs_data=bool(names) and not creates_series and _SEARCHES.isdisjoint(names),
             has_comparison=any(map(_is_comparison, parts)),
             written_labels=tuple(target.val for target in targets),
             has_fixed_times=any(map(_has_fixed_times, parts)),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from spanhouse_query.interface.metric_sources import match_groups, metrics_of
+from spanhouse_query.interface.metric_sources import MetricsAndAnalyses, match_groups
 from spanhouse_query.interface.promql import BadExpression, QueryError, Scalar, String, Value, parse, run_query
 from spanhouse_query.interface.series import DuplicateLabels, Matrix, Steps
 from spanhouse_query.interface.tenant_data import ComputationTooLarge, TenantQueries, TooManyComputations
@@ -18,7 +18,7 @@ async def evaluate_expression(queries: TenantQueries, expr: str, steps: Steps, n
     """Return the series of an expression. A scalar is one series without labels. Raises one of QUERY_ERRORS."""
     with queries.context(now) as context:
         return await run_query(
-            metrics_of(context),
+            MetricsAndAnalyses(context),
             partial(match_groups, context.reader),
             steps,
             lambda evaluator: as_matrix(evaluator.evaluate(parse(expr), steps)),

@@ -11,7 +11,13 @@ from collections.abc import Iterable, Sequence
 
 import anyio
 from spanhouse_query.interface.logql import LOG_RANGE, read_log_range
-from spanhouse_query.interface.metric_sources import GROWTH_FUNCTIONS, SPAN_METRICS, StoredMetrics, windows_of
+from spanhouse_query.interface.metric_sources import (
+    ANALYSIS_GAUGE,
+    GROWTH_FUNCTIONS,
+    SPAN_METRICS,
+    StoredMetrics,
+    windows_of,
+)
 from spanhouse_query.interface.promql import EventLoopCaller, run_in_worker
 from spanhouse_query.interface.series import POINT_LABELS, Matrix, Selection, Selector, named_labels, with_labels
 from spanhouse_query.interface.tenant_data import TenantQueries
@@ -70,7 +76,7 @@ class SharedReader:
     async def read(self, read: Read) -> Matrix:
         """Read the series of one selector, as a query of the API does."""
         name, query = read.selector.metric_name, read.query
-        if name not in ("", LOG_RANGE) and name not in self.catalogue:
+        if name not in ("", LOG_RANGE, ANALYSIS_GAUGE) and name not in self.catalogue:
             return Matrix.empty(query.steps.count)
         with self._queries.context(self._now) as context, anyio.fail_after(self._max_seconds):
             if name == LOG_RANGE:

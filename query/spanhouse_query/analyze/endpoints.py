@@ -32,7 +32,7 @@ _FOREIGN_PARAMETERS = {"spans": ("traces",), "logs": ("operation", "kind", "span
 
 
 async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> AnalysisAnswer:
-    analysis, period = _prepare(context, parameters), _find_period(parameters)
+    analysis, period = prepare_analysis(context, parameters), _find_period(parameters)
     current, previous = await analysis.read(period), None
     places = range(min(current.groups, parameters.limit))
     if parameters.compare == "true":
@@ -59,7 +59,7 @@ async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> Ana
     )
 
 
-def _prepare(context: RequestContext, parameters: AnalyzeParameters) -> Analysis:
+def prepare_analysis(context: RequestContext, parameters: AnalyzeParameters) -> Analysis:
     for name in _FOREIGN_PARAMETERS[parameters.signal]:
         if getattr(parameters, name) != AnalyzeParameters.model_fields[name].default:
             raise invalid_parameter(name, f"{name} does not apply to signal={parameters.signal}")
@@ -103,7 +103,7 @@ def _describe(analysis: Analysis, place: int, current: Result, previous: Result 
     keys = dict(zip(analysis.groups, cell["keys"], strict=True)) if cell and is_group else {}
 
     def values(result: Result, step: int) -> list[float | None]:
-        return [_value(result, place, step, number, measure) for number, measure in enumerate(measures)]
+        return [measure_value(result, place, step, number, measure) for number, measure in enumerate(measures)]
 
     def series(result: Result) -> list[list[float | None]] | None:
         by_step = [values(result, step) for step in range(len(result.period.steps))]
@@ -137,7 +137,7 @@ def _describe_keys(analysis: Analysis, keys: dict[Name, str]) -> dict[str, Any]:
     }
 
 
-def _value(result: Result, place: int, step: int, number: int, measure: Measure) -> float | None:
+def measure_value(result: Result, place: int, step: int, number: int, measure: Measure) -> float | None:
     cell = result.cells.get((place, step))
     value: float | None = cell["measures"][number] if cell else None
     if value is None or not math.isfinite(value):

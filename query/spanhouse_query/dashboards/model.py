@@ -149,6 +149,25 @@ class HeatmapPanel(SpanPanel):
     type: Literal["heatmap"] = "heatmap"
 
 
+class AnalyzePanel(SpanPanel):
+    """Measures of spans or log records by group. The fields are parameters of /api/v1/analyze."""
+
+    type: Literal["analyze"] = "analyze"
+    signal: Literal["spans", "logs"] = "spans"
+    q: Text = Field("", description="A filter on spans or log records.")
+    spans: Literal["entry", "all"] = Field("all", description="Only requests, or all spans.")
+    kind: Line = ""
+    checks: bool = False
+    traces: Text = ""
+    group_by: Line = ""
+    measures: list[Line] = Field(["count"], min_length=1, max_length=8)
+    sort: Line = Field("", description="The measure that orders the groups, and that a chart or value shows.")
+    order: Literal["desc", "asc"] = "desc"
+    limit: int = Field(10, ge=1, le=1000)
+    compare: bool = False
+    display: Display = Field("chart", description="value and table show the result for the whole time range.")
+
+
 class LogsPanel(BasePanel):
     """The log records that match a filter."""
 
@@ -196,6 +215,7 @@ Panel = Annotated[
     | MetricPanel
     | LatencyPanel
     | HeatmapPanel
+    | AnalyzePanel
     | LogsPanel
     | ServiceMapPanel
     | TopologyPanel

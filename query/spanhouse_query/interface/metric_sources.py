@@ -1,5 +1,6 @@
 """The sources of metric series: stored points, their rollups, and spans."""
 
+from spanhouse_query.analyze.gauge import ANALYSIS_GAUGE, MetricsAndAnalyses
 from spanhouse_query.metrics.clickhouse import StoredMetrics
 from spanhouse_query.metrics.clickhouse.catalogue import NamedPart, named_parts, read_catalogue
 from spanhouse_query.metrics.clickhouse.matchers import filter_values, match_groups

@@ -17,7 +17,7 @@ from spanhouse_query.mcp.arguments import MIN_CHARS, Arguments
 from spanhouse_query.mcp.report import Report
 from spanhouse_query.mcp.source import Source
 from spanhouse_query.mcp.text import escape
-from spanhouse_query.mcp.tools import explain, metrics, names, searches, services, trace
+from spanhouse_query.mcp.tools import analyze, explain, metrics, names, searches, services, trace
 from spanhouse_query.metrics.promql.errors import QueryError
 
 INSTRUCTIONS = (
@@ -75,6 +75,7 @@ TOOLS = {
         ),
         Tool(searches.list_errors, "List groups of exceptions with their stack frames, versions and a trace."),
         Tool(searches.search_logs, "Search logs, and show their patterns or the newest records."),
+        Tool(analyze.analyze, "Group spans or logs by attributes, and compute counts, sums or percentiles."),
         Tool(metrics.query_metrics, "Evaluate PromQL, and summarize each series."),
         Tool(names.list_names, "List the attributes or metrics that exist, or the values of an attribute or label."),
     )

@@ -70,11 +70,11 @@ class Source:
             )
         return document
 
-    def link(self, path: str, /, **parameters: str) -> str:
+    def link(self, path: str, /, **parameters: str | list[str]) -> str:
         """Return the address of a page in the web UI. It leaves out a very long filter."""
         origin, tenant = self._context.origin, self._context.reader.tenant
         base = origin.config.public_url or f"{'https' if origin.is_https else 'http'}://{origin.host}"
         parameters["tenant"] = "" if tenant == DEFAULT_TENANT else tenant
-        pairs = (urlencode({name: value}) for name, value in parameters.items() if value)
+        pairs = (urlencode({name: value}, doseq=True) for name, value in parameters.items() if value)
         query = "&".join(pair for pair in pairs if len(pair) <= _MAX_QUERY_LENGTH)
         return f"{base.rstrip('/')}{path}?{query}".removesuffix("?")

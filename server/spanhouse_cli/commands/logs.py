@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shlex
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -14,7 +13,7 @@ import click
 
 from spanhouse_cli.api import Api, with_api
 from spanhouse_cli.flags import GroupedCommand
-from spanhouse_cli.output import echo_line, format_time
+from spanhouse_cli.output import echo_hints, echo_line, format_time
 
 EXAMPLES = """
 spanhouse logs --service checkout 'severity >= warn'
@@ -125,7 +124,7 @@ def _read_pages(api: Api, path: str, limit: int, parameters: dict[str, str]) -> 
     while missing:
         page = api.request(path, None, **parameters, limit=str(min(missing, _MAX_PAGE_SIZE)))
         new_hints = [hint for hint in page["meta"].get("hints") or [] if hint not in hints]
-        _print_hints(new_hints)
+        echo_hints(new_hints)
         hints += new_hints
         yield page
         if page["cursor"] is None:
@@ -134,14 +133,6 @@ def _read_pages(api: Api, path: str, limit: int, parameters: dict[str, str]) -> 
         parameters = {**parameters, "cursor": page["cursor"]}
     verb = "may match" if page["searched_until"] else "match"
     click.echo(f"More than {limit:,} records {verb}. Use --limit to see more.", err=True)
-
-
-def _print_hints(hints: Iterable[Record]) -> None:
-    for hint in hints:
-        option = "" if hint["parameter"] == "q" else f"--{hint['parameter']} "
-        lines = [f"Hint: {hint['message']}.", *(f"  Try: {option}{shlex.quote(text)}" for text in hint["suggestions"])]
-        for line in lines:
-            echo_line(line, err=True)
 
 
 def _print(records: Iterable[Record], as_json: bool) -> None:

@@ -97,7 +97,14 @@ def test_invalid_logql_gets_advice(expr, advice):
 
 @pytest.mark.anyio
 @pytest.mark.parametrize(
-    ("expr", "reads_logs"), [("up == 0", False), (ERRORS, True), ("logs_records_total", True), ('{job="a"}', True)]
+    ("expr", "reads_logs"),
+    [
+        ("up == 0", False),
+        (ERRORS, True),
+        ("logs_records_total", True),
+        ('{job="a"}', True),
+        ('spanhouse_analyze{signal="logs"}', True),
+    ],
 )
 async def test_only_rules_on_logs_have_recent_logs_stored(scenario, expr, reads_logs):
     scenario.groups["shop"] = group({"alert": "Other", "expr": "up == 1"})

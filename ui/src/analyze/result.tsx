@@ -26,10 +26,12 @@ interface Props {
   caption?: string;
   /** Further properties of the chart, such as the `panel` that its menu saves. */
   chart?: Partial<ChartProps>;
+  /** A panel shows only the chart or the table, or neither beside its own values. */
+  display?: "chart" | "table" | "value";
 }
 
 /** A chart of the measure by which the groups are sorted, and a table of all measures. */
-export function AnalysisResult({ parameters, answer, caption = "Groups", chart }: Props) {
+export function AnalysisResult({ parameters, answer, caption = "Groups", chart, display }: Props) {
   const { group_by, measures, groups, other, total } = answer;
   const sortIndex = Math.max(0, measures.findIndex(({ name }) => name === parameters.sort));
   const lines = useMemo(() => analysisChart(answer, sortIndex), [answer, sortIndex]);
@@ -41,8 +43,8 @@ export function AnalysisResult({ parameters, answer, caption = "Groups", chart }
   return (
     <div class="analysis" style={{ "--min-width": `${minWidth}rem` }}>
       {isEmpty && <p class="notice">No {noun} in this time range matches the search.</p>}
-      {!isEmpty && <Chart {...lines} onSelect={selectTimeRange} {...chart} />}
-      {!isEmpty && (
+      {!isEmpty && (!display || display === "chart") && <Chart {...lines} onSelect={selectTimeRange} {...chart} />}
+      {!isEmpty && (!display || display === "table") && (
         <Table
           {...{ caption, columns }}
           {...(group_by.length ? { rows: groups, footer: summary } : { rows: summary })}

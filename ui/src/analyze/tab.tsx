@@ -1,6 +1,7 @@
 import { useMemo } from "preact/hooks";
 
 import type { QueryResult } from "../api/query";
+import { useSaveActions } from "../components/chart-menu";
 import { ExportItem } from "../components/export-item";
 import { Icon } from "../components/icon";
 import { Name } from "../components/name";
@@ -9,6 +10,7 @@ import { QueryContent } from "../components/query-content";
 import { InlineSelect } from "../components/select";
 import { splitNames } from "../filter/conditions";
 import { downloadCsv } from "../pages/dashboards/csv";
+import type { PanelDraft } from "../pages/dashboards/types";
 import { parameter, parameterValues, setParameters } from "../state/location";
 import { measureChoices, useNames } from "./choices";
 import { analysisRows } from "./groups";
@@ -46,6 +48,7 @@ export function AnalyzeTab({ parameters, query }: { parameters: TabParameters; q
   const { signal, measure, limit, compare } = parameters;
   const names = useNames(signal);
   const measures = useMemo(() => names && measureChoices(signal, names), [names]);
+  const { buttons, dialog } = useSaveActions(toPanel(parameters));
   const setMeasures = (next: readonly string[]) => {
     const isAdded = next.length > measure.length;
     setParameters({ measure: next, ...(isAdded && { [SORT]: measureTitle(next.at(-1)!) }) });
@@ -80,8 +83,10 @@ export function AnalyzeTab({ parameters, query }: { parameters: TabParameters; q
           <button type="button" aria-pressed={Boolean(compare)} onClick={() => setParameters({ compare: compare ? "" : "true" })}>
             Compare with the previous period
           </button>
+          {buttons}
         </div>
       </div>
+      {dialog}
       <QueryContent query={query}>
         {(answer) => (
           <>
@@ -93,6 +98,14 @@ export function AnalyzeTab({ parameters, query }: { parameters: TabParameters; q
       </QueryContent>
     </>
   );
+}
+
+/** Return the panel for an analysis. Only a table shows several measures. */
+function toPanel({ signal, q = "", traces = "", group_by, measure, sort = "", order, limit, compare }: TabParameters): PanelDraft {
+  return {
+    ...{ type: "analyze", signal, q, traces, group_by, measures: [...measure], sort, limit: Number(limit) },
+    ...{ order: order === "asc" ? "asc" : "desc", compare: Boolean(compare), display: measure.length > 1 ? "table" : "chart" },
+  };
 }
 
 interface ListProps {

@@ -186,6 +186,39 @@ export type AnalysisRow = {
     previous_series: (number | null)[][] | null;
 };
 
+export type AnalyzePanel = {
+    /** Unique in the dashboard. Assigned if it is empty. */
+    id: string;
+    title: string;
+    description: string;
+    /** In columns. */
+    width: number;
+    /** In rows of 48 pixels. */
+    height: number;
+    /** Default: all services. */
+    service: string;
+    operation: string;
+    /** A filter on spans or log records. */
+    q: string;
+    /** Only requests, or all spans. */
+    spans: "entry" | "all";
+    /** discriminator enum property added by openapi-typescript */
+    type: "analyze";
+    signal: "spans" | "logs";
+    kind: string;
+    checks: boolean;
+    traces: string;
+    group_by: string;
+    measures: string[];
+    /** The measure that orders the groups, and that a chart or value shows. */
+    sort: string;
+    order: "desc" | "asc";
+    limit: number;
+    compare: boolean;
+    /** value and table show the result for the whole time range. */
+    display: "chart" | "value" | "table";
+};
+
 export type AttemptAnswer = {
     /** Entry of the receiver, such as webhook[0]. */
     integration: string;
@@ -756,7 +789,7 @@ export type Dashboard = {
     /** Minimum time between two refreshes while data arrives. 0: no refresh. */
     refresh_seconds: number;
     variables: Variable[];
-    panels: (PromqlPanel | GaugePanel | TablePanel | MetricPanel | LatencyPanel | HeatmapPanel | LogsPanel | ServiceMapPanel | TopologyPanel | AlertsPanel | TextPanel)[];
+    panels: (PromqlPanel | GaugePanel | TablePanel | MetricPanel | LatencyPanel | HeatmapPanel | AnalyzePanel | LogsPanel | ServiceMapPanel | TopologyPanel | AlertsPanel | TextPanel)[];
 };
 
 export type DashboardAnswer = {

@@ -13,7 +13,7 @@ import { Menu } from "./menu";
 const AddDialog = lazy(async () => (await import("../pages/dashboards/add-dialog")).AddDialog, { isDialog: true });
 const CreateAlert = lazy(async () => (await import("../pages/rules/create-alert")).CreateAlert, { isDialog: true });
 
-const MEASURED_PANELS: readonly string[] = ["latency", "heatmap", "logs", "metric", "promql", "gauge", "table"];
+const MEASURED_PANELS: readonly string[] = ["latency", "heatmap", "analyze", "logs", "metric", "promql", "gauge", "table"];
 
 interface Props {
   title: string;
@@ -26,30 +26,12 @@ interface Props {
 
 /** The actions that every chart has. */
 export function ChartMenu({ title, panel, traces, children }: Props) {
-  const [dialog, setDialog] = useState<"alert" | "dashboard">();
-  const close = () => setDialog(undefined);
+  const { buttons, dialog } = useSaveActions(panel);
   const filter = traces ?? (panel && spanFilterOf(panel));
   return (
     <>
       <Menu label={`Menu of ${title}`}>
-        {panel && MEASURED_PANELS.includes(panel.type) && alertSummary.value && (
-          <button
-            type="button"
-            {...(!alertSummary.value.can_write && { disabled: true, title: describeRequirement("create alerts") })}
-            onClick={() => setDialog("alert")}
-          >
-            <Icon name="alerts" /> Create alert
-          </button>
-        )}
-        {panel && (
-          <button
-            type="button"
-            {...dashboardButtonAttributes("add charts to dashboards")}
-            onClick={() => setDialog("dashboard")}
-          >
-            <Icon name="add-panel" /> Add to dashboard
-          </button>
-        )}
+        {buttons}
         {filter !== undefined && (
           <a href={link("/traces", { q: filter })}>
             <Icon name="traces" /> View traces
@@ -57,10 +39,33 @@ export function ChartMenu({ title, panel, traces, children }: Props) {
         )}
         {children}
       </Menu>
-      {panel && dialog === "alert" && <CreateAlert panel={panel} close={close} />}
-      {panel && dialog === "dashboard" && <AddDialog panel={panel} close={close} />}
+      {dialog}
     </>
   );
+}
+
+/** Return the buttons that save a chart as a rule or a panel, and the dialog that one of them has opened. */
+export function useSaveActions(panel: PanelDraft | undefined) {
+  const [opened, open] = useState<"alert" | "dashboard">();
+  if (!panel) return {};
+  const Dialog = opened === "alert" ? CreateAlert : AddDialog;
+  const buttons = (
+    <>
+      {MEASURED_PANELS.includes(panel.type) && alertSummary.value && (
+        <button
+          type="button"
+          {...(!alertSummary.value.can_write && { disabled: true, title: describeRequirement("create alerts") })}
+          onClick={() => open("alert")}
+        >
+          <Icon name="alerts" /> Create alert
+        </button>
+      )}
+      <button type="button" {...dashboardButtonAttributes("add charts to dashboards")} onClick={() => open("dashboard")}>
+        <Icon name="add-panel" /> Add to dashboard
+      </button>
+    </>
+  );
+  return { buttons, dialog: opened && <Dialog panel={panel} close={() => open(undefined)} /> };
 }
 
 /** Return the filter for the spans of a panel, or undefined if it shows something else. */

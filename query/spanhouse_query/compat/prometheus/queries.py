@@ -8,6 +8,7 @@ from typing import Any
 
 import promql_parser as nodes
 
+from spanhouse_query.analyze.gauge import MetricsAndAnalyses
 from spanhouse_query.compat.prometheus.parameters import (
     FormatParameters,
     QueryParameters,
@@ -19,7 +20,6 @@ from spanhouse_query.compat.prometheus.parameters import (
 from spanhouse_query.compat.prometheus.responses import instant_response, range_response, raw_response
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.clickhouse.matchers import match_groups
-from spanhouse_query.metrics.from_spans import metrics_of
 from spanhouse_query.metrics.promql import LOOKBACK, BadExpression, parse, run_query
 from spanhouse_query.metrics.promql.evaluator import Evaluator
 from spanhouse_query.metrics.promql.parser import is_range_vector, strip_parentheses
@@ -74,7 +74,7 @@ async def _run(
     max_timeout = context.reader.store.queries.limits.seconds
     timeout = parse_duration("timeout", parameters.timeout, 0) / 1000
     response = await run_query(
-        metrics_of(context),
+        MetricsAndAnalyses(context),
         partial(match_groups, context.reader),
         steps,
         evaluate,

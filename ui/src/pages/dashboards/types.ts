@@ -23,7 +23,7 @@ export type Panel = Dashboard["panels"][number];
 export type PanelOf<Type extends Panel["type"]> = Extract<Panel, { type: Type }>;
 export type PanelSize = Pick<Panel, "width" | "height">;
 export type QueryPanel = PanelOf<"promql" | "gauge" | "table">;
-export type SpanPanel = PanelOf<"latency" | "heatmap">;
+export type SpanPanel = PanelOf<"latency" | "heatmap" | "analyze">;
 
 /** Only the queries of tables have a unit. */
 export type Query = QueryPanel["queries"][number] & Partial<Column>;

@@ -2,7 +2,7 @@ import { useQuery } from "../../api/query";
 import type { MetricPromqlAnswer } from "../../api/schemas";
 import type { PanelDraft, PanelOf } from "../dashboards/types";
 import { countQuery } from "../logs/promql";
-import { type Draft, NEW_RULE, draftOfRequests, draftsOfQueries } from "./draft";
+import { type Draft, NEW_RULE, draftOfRequests, draftsOfAnalysis, draftsOfQueries } from "./draft";
 import { RuleForm } from "./rule-form";
 
 /** The form for a new rule, filled in from a chart. */
@@ -15,6 +15,10 @@ export function CreateAlert({ panel, close }: { panel: PanelDraft; close: () => 
     case "table": {
       const drafts = draftsOfQueries(panel);
       return <RuleForm initial={drafts[0] ?? NEW_RULE} alternatives={drafts} close={close} />;
+    }
+    case "analyze": {
+      const drafts = draftsOfAnalysis(panel);
+      return <RuleForm initial={drafts[0]!} alternatives={drafts} close={close} />;
     }
     case "latency":
     case "heatmap": {

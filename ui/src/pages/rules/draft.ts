@@ -1,4 +1,5 @@
 /** A rule while it is edited. */
+import { measureTitle, parseMeasure } from "../../analyze/measures";
 import type { Severity } from "../../api/alert-summary";
 import type { Series } from "../../components/chart-series";
 import type { PanelDraft, PanelOf } from "../dashboards/types";
@@ -116,4 +117,28 @@ export function draftsOfQueries(panel: Extract<PanelDraft, { type: "promql" | "g
     query: expandQuery(expr, TIME_VALUES),
     unit: ("unit" in panel && panel.unit) || "",
   }));
+}
+
+/** Return a rule for each measure of an analysis, beginning with the one that its chart shows. */
+export function draftsOfAnalysis(panel: Partial<PanelOf<"analyze">>): Draft[] {
+  const { signal, group_by, q, traces, service, operation, kind, sort, measures = [] } = panel;
+  const options = { spans: panel.spans === "entry" && "entry", checks: panel.checks && "true", window: NEW_RULE.window };
+  return [...new Set([sort || measures[0] || "count", ...measures])].map((measure) => {
+    const parameters = Object.entries({ signal, measure, group_by, q, traces, service, operation, kind, ...options });
+    const matchers = parameters.flatMap(([name, value]) => (value ? `${name}=${JSON.stringify(value)}` : []));
+    return {
+      ...NEW_RULE,
+      name: measureTitle(measure) + (group_by ? ` by ${group_by}` : ""),
+      measure: "promql",
+      query: `spanhouse_analyze{${matchers.join(", ")}}`,
+      unit: gaugeUnit(measure),
+    };
+  });
+}
+
+function gaugeUnit(measure: string): string {
+  const [name, argument] = parseMeasure(measure);
+  if (name === "rate") return "/s";
+  if (name === "error_ratio") return "ratio";
+  return name !== "distinct" && /^(?:(?:root\.)?duration|own_time)$/.test(argument) ? "s" : "";
 }

@@ -79,8 +79,8 @@ export function RuleForm({ initial, isStored = false, alternatives = [], note, c
     </>
   );
   const chooseLine = (index: string) => {
-    const { name, query } = alternatives[Number(index)]!;
-    set({ name, query, threshold: undefined });
+    const { name, query, unit } = alternatives[Number(index)]!;
+    set({ name, query, unit, threshold: undefined });
   };
   const line = alternatives.findIndex(({ query }) => query === draft.query);
   return (

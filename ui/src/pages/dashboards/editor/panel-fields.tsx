@@ -11,7 +11,7 @@ import { FilterInput } from "../../../filter/input";
 import { type FilterSchema, LOG_SCHEMA, METRIC_SCHEMA, SPAN_SCHEMA } from "../../../filter/schemas";
 import { displayName } from "../../../format";
 import { range } from "../../../state/range";
-import type { LatencyPanel, MetricPanel, Panel, SpanPanel } from "../types";
+import type { LatencyPanel, MetricPanel, Panel, PanelOf, SpanPanel } from "../types";
 import { NumberInput, Select, TextArea, TextInput } from "../../../components/inputs";
 import { GaugeFields, QueryFields } from "./query-fields";
 
@@ -27,6 +27,14 @@ const PERCENTILES = ["50", "90", "95", "99", "50,95,99"];
 const SPAN_OPTIONS = [
   ["entry", "Requests"],
   ["all", "All spans"],
+] as const;
+const SIGNAL_OPTIONS = [
+  ["spans", "Spans"],
+  ["logs", "Logs"],
+] as const;
+const ORDER_OPTIONS = [
+  ["desc", "Highest first"],
+  ["asc", "Lowest first"],
 ] as const;
 
 const toOptions = (names: readonly string[]) => [...new Set(names)].map((name) => [name, displayName(name)] as const);
@@ -45,6 +53,8 @@ export function PanelFields({ panel, ...props }: Omit<FieldsProps<Panel>, "set">
       return [<SpanFields panel={panel} {...props} />, <LatencyFields panel={panel} {...props} />];
     case "heatmap":
       return <SpanFields panel={panel} {...props} />;
+    case "analyze":
+      return <AnalyzeFields panel={panel} {...props} />;
     case "logs":
       return <FilterField panel={panel} {...props} schema={LOG_SCHEMA} />;
     case "service_map":
@@ -134,6 +144,39 @@ function LatencyFields({ panel, set }: FieldsProps<LatencyPanel>) {
   );
 }
 
+function AnalyzeFields(props: FieldsProps<PanelOf<"analyze">>) {
+  const { panel, set, variables } = props;
+  const setSignal = (signal: typeof panel.signal) =>
+    set({ signal, q: "", operation: "", kind: "", spans: "all", checks: false, traces: "" });
+  const setMeasures = (text: string) => {
+    const measures = text.split("\n");
+    set({ measures, sort: measures.includes(panel.sort) ? panel.sort : "" });
+  };
+  const sortOptions = [["", "The first measure"] as const, ...toOptions(panel.measures.filter(Boolean))];
+  return (
+    <>
+      <Select label="Signal" value={panel.signal} set={setSignal} options={SIGNAL_OPTIONS} />
+      {panel.signal === "spans" ? (
+        <SpanFields {...props} />
+      ) : (
+        <>
+          <ServiceSelect value={panel.service} set={(service) => set({ service })} variables={variables} />
+          <FilterField {...props} schema={LOG_SCHEMA} />
+          <TextInput label="Of traces that match" placeholder="All" value={panel.traces} set={(traces) => set({ traces })} />
+        </>
+      )}
+      <TextInput label="Group by" placeholder="service, root.tenant.id" value={panel.group_by} set={(group_by) => set({ group_by })} />
+      <TextArea label="Measures, one per line" placeholder="p99(duration)" value={panel.measures.join("\n")} set={setMeasures} />
+      <Select label="Sort by" value={panel.sort} set={(sort) => set({ sort })} options={sortOptions} />
+      <Select label="Order" value={panel.order} set={(order) => set({ order })} options={ORDER_OPTIONS} />
+      {panel.group_by && <LimitInput value={panel.limit} max={1000} set={set} />}
+      <label class="checkbox whole-row">
+        <input type="checkbox" checked={panel.compare} onChange={() => set({ compare: !panel.compare })} /> Compare with the previous period
+      </label>
+    </>
+  );
+}
+
 function MetricFields(props: FieldsProps<MetricPanel>) {
   const { panel, set } = props;
   const metrics = useQuery<Metrics>("/api/v1/metrics", { ...range.value, limit: 1000 }, ONCE).data?.metrics;
@@ -217,12 +260,12 @@ function GroupSelect({
   return <Select label="Group by" value={value} set={(group_by) => set({ group_by })} options={options} />;
 }
 
-function LimitInput({ value, set }: { value: number; set: (keys: { limit: number }) => void }) {
+function LimitInput({ value, max = 100, set }: { value: number; max?: number; set: (keys: { limit: number }) => void }) {
   return (
     <NumberInput
       label="Maximum groups"
       min={1}
-      max={100}
+      max={max}
       value={value}
       set={(limit) => set({ limit: limit ?? value })}
     />

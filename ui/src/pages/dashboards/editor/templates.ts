@@ -1,5 +1,5 @@
 /** The panels with which the editor starts. Each shows something useful for any traces, without further input. */
-import type { LatencyPanel, MetricPanel, Panel, Query } from "../types";
+import type { LatencyPanel, MetricPanel, Panel, PanelOf, Query } from "../types";
 
 const REQUESTS = 'traces_spanmetrics_calls_total{span_kind=~"SPAN_KIND_(SERVER|CONSUMER)"}';
 const FAILURES = REQUESTS.replace("}", ', status_code="STATUS_CODE_ERROR"}');
@@ -11,6 +11,10 @@ const METRIC: Omit<MetricPanel, "display"> = {
   ...{ ...BASE, type: "metric", metric: "", metric_type: "", metric_unit: "", monotonic: "" },
   ...{ aggregation: "", group_by: "service", q: "", limit: 8 },
 };
+const ANALYSIS: Omit<PanelOf<"analyze">, "display"> = {
+  ...{ ...SPANS, type: "analyze", signal: "spans", spans: "all", kind: "", checks: false, traces: "" },
+  ...{ group_by: "service", measures: ["count"], sort: "", order: "desc", limit: 10, compare: false },
+};
 const LOGS = { ...BASE, type: "logs", q: "" } as const;
 const PROMQL = { ...BASE, own_metrics: false };
 const GAUGE = { ...PROMQL, type: "gauge", width: 3, reduce: "last", min: 0 } as const;
@@ -20,7 +24,7 @@ const query = (expr: string, legend = ""): Query => ({ expr, legend });
 export type Shape = "Chart" | "Number" | "Gauge" | "Table" | "Heat map" | "Records" | "Patterns";
 type Shapes = Partial<Record<Shape, Panel>>;
 
-const shapesOf = (panel: Omit<LatencyPanel, "display"> | Omit<MetricPanel, "display">): Shapes => ({
+const shapesOf = (panel: Omit<LatencyPanel, "display"> | typeof METRIC | typeof ANALYSIS): Shapes => ({
   Chart: { ...panel, display: "chart" },
   Number: { ...panel, display: "value", group_by: "", width: 3, height: 3 },
   Table: { ...panel, display: "table" },
@@ -38,6 +42,7 @@ export const TEMPLATES = {
     Records: { ...LOGS, display: "records", width: 12 },
     Patterns: { ...LOGS, display: "patterns", width: 12 },
   },
+  Analysis: shapesOf(ANALYSIS),
   Metric: shapesOf(METRIC),
   PromQL: {
     Chart: {

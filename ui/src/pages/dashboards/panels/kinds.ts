@@ -1,6 +1,7 @@
 import type { Panel, PanelOf } from "../types";
 import { type Values, expandText } from "../variables";
 import { alertsKind } from "./alerts";
+import { analyzeKind } from "./analyze";
 import { latencyKind, metricKind, promqlKind } from "./charts";
 import { gaugeKind } from "./gauge";
 import { heatMapKind } from "./heat-map";
@@ -18,6 +19,7 @@ const KINDS: { [Type in Panel["type"]]: PanelKind<PanelOf<Type>, any> } = {
   metric: metricKind,
   latency: latencyKind,
   heatmap: heatMapKind,
+  analyze: analyzeKind,
   logs: logsKind,
   service_map: serviceMapKind,
   topology: topologyKind,
