@@ -9,7 +9,7 @@ from typing import Any
 from anyio import to_thread
 from spanhouse_access.roles import Action
 
-from spanhouse_query.analyze.models import AnalysisAnswer, AnalysisMeasure, AnalysisRow, AnalyzeParameters
+from spanhouse_query.analyze.models import AnalysisMeasure, AnalysisRow, AnalyzeAnswer, AnalyzeParameters
 from spanhouse_query.analyze.names import COUNTS, Measure, Name, parse_groups, parse_measure
 from spanhouse_query.analyze.periods import Analysis, Period, Result
 from spanhouse_query.analyze.statements import ALL
@@ -31,7 +31,7 @@ _MAX_VALUES = 500_000
 _FOREIGN_PARAMETERS = {"spans": ("traces",), "logs": ("operation", "kind", "spans", "checks")}
 
 
-async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> AnalysisAnswer:
+async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> AnalyzeAnswer:
     analysis, period = prepare_analysis(context, parameters), _find_period(parameters)
     current, previous = await analysis.read(period), None
     places = range(min(current.groups, parameters.limit))
@@ -45,7 +45,7 @@ async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> Ana
     await explain_result(
         context.reader, search, period.time_range, service=parameters.service, is_empty=not current.cells
     )
-    return AnalysisAnswer(
+    return AnalyzeAnswer(
         group_by=[name.text for name in analysis.groups],
         measures=[_describe_measure(measure, results) for measure in analysis.measures[:-1]],
         step_ns=period.steps.step if period.steps else None,

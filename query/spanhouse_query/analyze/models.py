@@ -81,7 +81,7 @@ class AnalysisRow(Answer):
     previous_series: list[list[float | None]] | None
 
 
-class AnalysisAnswer(Answer):
+class AnalyzeAnswer(Answer):
     """Measures by group."""
 
     group_by: list[str]

@@ -1,6 +1,6 @@
 /** Requests to the endpoint that groups spans or log records. */
 import { type QueryResult, useQuery } from "../api/query";
-import type { QueryAnalysisAnswer as Analysis, AnalysisRow } from "../api/schemas";
+import type { AnalyzeAnswer as Analysis, AnalysisRow } from "../api/schemas";
 import { range } from "../state/range";
 
 export type { Analysis, AnalysisRow };

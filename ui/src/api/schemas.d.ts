@@ -56,17 +56,6 @@ export type AlertStatus = {
     mutedBy: string[];
 };
 
-export type AlertingAnalysisAnswer = {
-    /** Whether one runs or waits, because an alert has joined or a user has asked. */
-    pending: boolean;
-    /** When one last succeeded. */
-    succeeded: string | null;
-    /** Set if the last one did not succeed. */
-    failure: ("timed out" | "failed") | null;
-    /** When the next attempt follows that failure. */
-    retry: string | null;
-};
-
 export type AlertingSummaryAnswer = {
     failing_receivers: FailingReceiver[];
     /** Why the files are not in use; the previous ones still are. */
@@ -159,6 +148,17 @@ export type Analysis = {
     edges_left_out: number;
 };
 
+export type AnalysisAnswer = {
+    /** Whether one runs or waits, because an alert has joined or a user has asked. */
+    pending: boolean;
+    /** When one last succeeded. */
+    succeeded: string | null;
+    /** Set if the last one did not succeed. */
+    failure: ("timed out" | "failed") | null;
+    /** When the next attempt follows that failure. */
+    retry: string | null;
+};
+
 export type AnalysisMeasure = {
     name: string;
     unit: "ns" | "/s" | "ratio" | "";
@@ -184,6 +184,22 @@ export type AnalysisRow = {
     /** The same as `values` for the previous period. */
     previous: (number | null)[] | null;
     previous_series: (number | null)[][] | null;
+};
+
+export type AnalyzeAnswer = {
+    group_by: string[];
+    measures: AnalysisMeasure[];
+    step_ns: number | null;
+    /** Start of each step, in nanoseconds since 1970. The range cuts the first and the last step. */
+    times: string[];
+    groups: AnalysisRow[];
+    /** The groups beyond the limit. */
+    other: AnalysisRow | null;
+    /** Number of these groups. */
+    other_groups: number;
+    total: AnalysisRow;
+    previous_range: RangeAnswer | null;
+    meta: Meta;
 };
 
 export type AnalyzePanel = {
@@ -1615,7 +1631,7 @@ export type IncidentAnswer = {
     acknowledged: AcknowledgementAnswer | null;
     silenced: SilencedAnswer | null;
     cause: CauseAnswer | null;
-    analysis: AlertingAnalysisAnswer;
+    analysis: AnalysisAnswer;
     /** Id of the incident that took over its alerts. */
     merged_into: string | null;
 };
@@ -2795,22 +2811,6 @@ export type Query = {
     expr: string;
     /** Name of a series, with `{{label}}` for its labels. Default: all labels. */
     legend: string;
-};
-
-export type QueryAnalysisAnswer = {
-    group_by: string[];
-    measures: AnalysisMeasure[];
-    step_ns: number | null;
-    /** Start of each step, in nanoseconds since 1970. The range cuts the first and the last step. */
-    times: string[];
-    groups: AnalysisRow[];
-    /** The groups beyond the limit. */
-    other: AnalysisRow | null;
-    /** Number of these groups. */
-    other_groups: number;
-    total: AnalysisRow;
-    previous_range: RangeAnswer | null;
-    meta: Meta;
 };
 
 export type QueryPlaceAnswer = {
