@@ -55,6 +55,7 @@ from spanhouse_query.traces.analysis.selection import sizes_sql, values_sql
 from spanhouse_query.traces.analysis.tree import TREE_SQL
 from spanhouse_query.traces.attribute_sample import values_sql as attribute_values_sql
 from spanhouse_query.traces.attributes import names_sql
+from spanhouse_query.traces.entries import entries_sql
 from spanhouse_query.traces.extent import EXTENTS_SQL, ID_PREFIX_SQL, TRACE_ID_IN, TraceExtent
 from spanhouse_query.traces.matches import matches_sql
 from spanhouse_query.traces.recent_traces import latest_sql
@@ -143,6 +144,7 @@ STATEMENTS = {
     "traces_latest_backwards": latest_sql(FILTERED, 42, reads_backwards=True),
     "service_minute_versions": VERSIONS_SQL,
     "service_minutes": MINUTES_SQL,
+    "traces_entries": entries_sql(TraceExtent({}, 0, 1), in_intervals=True),
     "traces_matches": matches_sql(TraceExtent({}, 0, 1), FILTERED, [value_of(Attribute("span", "n"), Bindings())]),
     "filter_plain_text": compile_filter(parse_search("4711abcd"), STORED).sql,
     "traces_page": page_sql(FILTERED, "duration", 21),

@@ -14,8 +14,11 @@ from tests.support.metrics import counter, gauge, metrics_request, number
 from tests.support.polling import eventually
 from tests.web_page.browsing import BrowserSession
 from tests.web_page.conftest import PROTOBUF
+from tests.web_page.page_checks import choose, select, violations
 
 pytestmark = pytest.mark.slow
+
+NO_VALUE = "\N{EN DASH}"
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -100,3 +103,31 @@ def test_metric_from_prometheus_is_grouped_by_job(server: RunningServer, session
     page.get_by_role("row").filter(has_text="(Prometheus)").get_by_role("link", name="heap_bytes").click()
 
     expect(page.get_by_role("listitem").filter(has_text="printer")).to_be_visible()
+
+
+def test_metric_is_compared_averaged_and_continued(server: RunningServer, session: BrowserSession) -> None:
+    minute = 60 * 10**9
+    end = time.time_ns() // minute * minute - 10 * minute
+    # It grows by 2 a minute, and is 300 in the last minute of the range.
+    levels = [number(300.0 - 2 * age, {}, at=end - age * minute - minute // 2) for age in range(30)]
+    export = metrics_request({"cart": [gauge("backlog", *reversed(levels))]})
+    assert server.post("/v1/metrics", export.SerializeToString(), {**PROTOBUF, "X-Scope-OrgID": "trends"})[0] == 200
+    eventually(lambda: server.get_json("/api/v1/metrics", "trends")["metrics"])
+    page = session.open(f"/metric?name=backlog&tenant=trends&from={end - 15 * minute}&to={end}")
+
+    select(page, "Compare with", "previous 15 min")
+    select(page, "Moving average", "5 minutes")
+    select(page, "Forecast", "5 minutes")
+    page.get_by_role("button", name="Trend", exact=True).click()
+    expect(page).to_have_url(re.compile("compare=previous&moving_average=5m&horizon=5m&trend=1"))
+    page.reload()
+
+    trend = page.get_by_role("table", name="Trends").get_by_role("cell")
+    expect(trend).to_have_text(["cart", "up", "+120", NO_VALUE, "310", "310 to 310"])
+    expect(page.get_by_text("Dashed: previous 15 min. Dotted: trend and forecast.")).to_be_visible()
+    assert violations(page) == []
+    choose(page, "Menu of avg", "Show as table")
+    rows = page.get_by_role("table", name="avg, moving average of 5 minutes").get_by_role("row")
+    expect(rows.first).to_have_text("Timecartcart, previous 15 mincart, trendcart, forecast")
+    expect(rows.nth(1).get_by_role("cell")).to_have_text([NO_VALUE, NO_VALUE, NO_VALUE, "310 (expected 310 to 310)"])
+    expect(rows.nth(6).get_by_role("cell")).to_have_text(["296", "266", "300", NO_VALUE])

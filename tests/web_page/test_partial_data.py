@@ -90,12 +90,13 @@ def test_trace_updates_when_root_span_arrives(session: BrowserSession, server: R
     post(server, {"reports": [span("read", parent=root), span("write", parent=root)]})
     eventually(lambda: server.get(f"/api/v1/traces/{root.trace_id.hex()}")[0] == 200)
     page = session.open(f"/traces/{root.trace_id.hex()}")
-    expect(page.get_by_text("The root span is missing")).to_be_visible()
+    notice = page.get_by_text(re.compile("Still arriving|The root span is missing"))  # the latter after a minute
+    expect(notice).to_be_visible()
 
     post(server, {"reports": [root]})
 
     expect(page.get_by_role("heading", name="reports GET /report")).to_be_visible()
-    expect(page.get_by_text("The root span is missing")).to_be_hidden()
+    expect(notice).to_be_hidden()
 
 
 def test_heat_map_selection_finds_only_selected_requests(session: BrowserSession) -> None:

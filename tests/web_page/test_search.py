@@ -237,7 +237,7 @@ def test_arriving_trace_updates_and_keeps_its_state(session: BrowserSession, ser
     page.keyboard.press("ArrowLeft")
     post(server, {"jobs": [span("early", parent=root, start=start + 1, error=True)]})
 
-    expect(page.get_by_role("list", name="Findings")).to_contain_text("Failed jobs early")
+    expect(page.get_by_role("list", name="Findings")).to_contain_text("Failed Began in jobs early")
     expect(page.get_by_role("row", selected=True, expanded=False)).to_contain_text("step")
 
 

@@ -11,6 +11,7 @@ from typing import Any
 from spanhouse_runtime.units import humanize_duration
 
 from spanhouse_query.filters import FilterError, parse
+from spanhouse_query.traces.analysis.calls import Call
 from spanhouse_query.traces.normalization import omit_columns
 
 Json = Mapping[str, Any]
@@ -63,11 +64,10 @@ def operation(row: Json) -> str:
     return f"{quote(row['service'])} {quote(row['operation'])}"
 
 
-def call_details(status_code: str, peer: str, statement: str) -> str:
+def call_details(call: Call) -> str:
     """Return the texts that are set, each after a space. A long statement loses its columns, so that its table fits."""
-    if len(statement) > _MAX_CALL_TEXT_LENGTH:
-        statement = omit_columns(statement)
-    texts = {"code": status_code, "peer": peer, "statement": statement}
+    statement = omit_columns(call.statement) if len(call.statement) > _MAX_CALL_TEXT_LENGTH else call.statement
+    texts = {"code": call.status_code, "peer": call.peer, "statement": statement}
     return "".join(f" {name}={quote(text, _MAX_CALL_TEXT_LENGTH)}" for name, text in texts.items() if text)
 
 

@@ -12,10 +12,10 @@ from spanhouse_query.filters.nested_values import shown_value
 from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import MAX_STORED_TIME
 from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH
+from spanhouse_query.traces.entries import TraceEntry
 from spanhouse_query.traces.extent import TraceExtent
-from spanhouse_query.traces.summaries import TraceSummary
+from spanhouse_query.traces.summaries import TraceSummary, extent_of
 
 
 class MatchingTrace(TraceSummary):
@@ -29,6 +29,7 @@ class MatchingTrace(TraceSummary):
         description=f"The first {MAX_VALUE_LENGTH} characters of each of `columns`, from the first matching span that "
         "has it, or else from the first other span. null if no span has it.",
     )
+    entry: TraceEntry | None = Field(None, description="Null without the parameter entry, or without a server span.")
 
 
 def matches_sql(extent: TraceExtent, where: SpanFilter, values: Sequence[str]) -> str:
@@ -47,9 +48,8 @@ async def add_matches(
     reader: Reader, traces: Sequence[MatchingTrace], where: SpanFilter, columns: Sequence[ast.Field | ast.Attribute]
 ) -> list[MatchingTrace]:
     """Return the traces with their matching span and values. This reads only the time that they cover."""
-    first = min(int(trace.start) for trace in traces)
-    last = min(MAX_STORED_TIME, max(int(trace.start) + trace.duration_ns for trace in traces))
-    extent, bind = TraceExtent({trace.trace_id: trace.spans for trace in traces}, first, last), Bindings("column")
+    extent, bind = extent_of(traces), Bindings("column")
+    first, last = extent.first, extent.last
     sql = matches_sql(extent, where, [value_of(column, bind) for column in columns])
     # Conditions on related spans read the whole time range of the filter.
     time_range = {"from": max(first, where.parameters["from"]), "to": min(last + 1, where.parameters["to"])}

@@ -12,8 +12,8 @@ from spanhouse_runtime.units import DAY_NS
 from spanhouse_query.filters.span_filter import SpanFilter, keep_on_shards
 from spanhouse_query.http_api.cursor import TracePosition
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.time_range import DAYS_OF_LONG_SPANS, MAX_INT64, TimeRange
-from spanhouse_query.traces.extent import CORRECTED_SPANS, TRACE_ID_IN, TRUNCATED_SPANS, bind_trace_ids
+from spanhouse_query.store_access.time_range import DAYS_OF_LONG_SPANS, MAX_INT64, MAX_STORED_TIME, TimeRange
+from spanhouse_query.traces.extent import CORRECTED_SPANS, TRACE_ID_IN, TRUNCATED_SPANS, TraceExtent, bind_trace_ids
 
 T = TypeVar("T")
 Sort = Literal["recent", "duration", "errors", "spans"]
@@ -94,6 +94,13 @@ class TracePage(Generic[T]):
     traces: Mapping[str, T]
     total: int
     is_exact: bool
+
+
+def extent_of(traces: Sequence[TraceSummary]) -> TraceExtent:
+    """Return the time that some traces cover."""
+    first = min(int(trace.start) for trace in traces)
+    last = min(MAX_STORED_TIME, max(int(trace.start) + trace.duration_ns for trace in traces))
+    return TraceExtent({trace.trace_id: trace.spans for trace in traces}, first, last)
 
 
 def _index_parameters(time_range: TimeRange, durations: DurationRange) -> dict[str, int]:

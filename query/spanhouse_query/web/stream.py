@@ -36,8 +36,13 @@ _NEWEST = """
 SELECT
     (SELECT toUnixTimestamp64Milli(max(last_seen)) FROM resources WHERE tenant = {tenant:String}) AS spans,
     (SELECT toUnixTimestamp64Milli(max(last_seen)) FROM metric_series WHERE tenant = {tenant:String}) AS metrics,
-    %s AS logs
+    %s AS logs,
+    %s AS first
 """
+# It does not change, so it is only read until the tenant has data.
+_FIRST_ARRIVAL = """(SELECT toUnixTimestamp64Milli(min(first_seen)) FROM (
+    SELECT first_seen FROM resources WHERE tenant = {tenant:String}
+    UNION ALL SELECT first_seen FROM log_resources WHERE tenant = {tenant:String}))"""
 # Live tail follows this time. The bound lets an index skip all older rows.
 _LOGS_STORED = """(SELECT toUnixTimestamp64Milli(max(stored)) FROM log_arrivals
     WHERE tenant = {tenant:String} AND stored >= fromUnixTimestamp64Milli({logs:Int64}, 'UTC'))"""
@@ -102,9 +107,9 @@ class FreshnessCache:
     async def get(self, tenant: str) -> Freshness:
         """Return when the newest spans, metrics and logs of a tenant arrived, in nanoseconds since 1970.
 
-        The result is like `{"spans": "1767182400000000000", "metrics": None, "logs": None}`. `spans` also changes
-        with new metrics, because both update the times of resources, and nothing else records the arrival of all
-        spans. Raises StoreError.
+        The result is like `{"spans": "1767182400000000000", "metrics": None, "logs": None}`, and `first` is when the
+        first data arrived. `spans` also changes with new metrics, because both update the times of resources, and
+        nothing else records the arrival of all spans. Raises StoreError.
         """
         async with self._lock:
             entry = self._entries.pop(tenant, _Entry({}))
@@ -113,8 +118,10 @@ class FreshnessCache:
             if not entry.times or (may_have_changed and time.monotonic() - entry.read_at >= _INTERVAL / 2):
                 log_writes = self._store.write_count("log_arrivals")
                 has_same_logs = log_writes is not None and log_writes == entry.log_writes
-                sql = _NEWEST % ("{logs:Int64}" if has_same_logs else _LOGS_STORED)
-                values = {"tenant": tenant, "logs": entry.times.get("logs") or 0}
+                logs, first = entry.times.get("logs") or 0, entry.times.get("first") or 0
+                first_sql = "{first:Int64}" if first else _FIRST_ARRIVAL
+                sql = _NEWEST % ("{logs:Int64}" if has_same_logs else _LOGS_STORED, first_sql)
+                values = {"tenant": tenant, "logs": logs, "first": first}
                 (row,) = (await self._store.queries.rows(sql, values)).rows
                 entry = _Entry(row, time.monotonic(), inserts, log_writes)
             self._entries[tenant] = entry
@@ -146,7 +153,7 @@ async def _events(
 ) -> AsyncIterator[bytes]:
     """Generate an event at once and after each change. Comments keep the connection alive."""
     last_content, last_sent = b"", time.monotonic()
-    arrivals: Freshness = {"spans": None, "metrics": None, "logs": None}
+    arrivals: Freshness = {"spans": None, "metrics": None, "logs": None, "first": None}
     while True:
         with suppress(StoreError):  # the next query may succeed, and alerting reports a store that is unavailable
             arrivals = await freshness.get(tenant)

@@ -6,7 +6,7 @@ FROM
         toValidUTF8(substringUTF8(arrayFirst(v -> v != '', [attributes['db.query.text'], attributes['db.statement'], attributes['db.query.summary']]), 1, 4096)) AS text,
         arrayMap(
             key -> (key::String, substringUTF8(attributes[key], 1, 256)),
-            arrayFilter(key -> key IN ('rpc.grpc.status_code', 'rpc.response.status_code', 'rpc.status_code', 'http.response.status_code', 'http.status_code', 'messaging.destination.template', 'messaging.destination.name', 'messaging.destination', 'service.peer.name', 'peer.service', 'server.address', 'net.peer.name', 'peer.hostname', 'server.port', 'net.peer.port', 'url.full', 'http.url', 'http.host', 'rpc.service', 'upstream_cluster', 'db.system.name', 'db.system', 'db.namespace', 'db.name', 'db.collection.name', 'db.mongodb.collection'), mapKeys(attributes))
+            arrayFilter(key -> key IN ('rpc.grpc.status_code', 'rpc.response.status_code', 'rpc.status_code', 'http.response.status_code', 'http.status_code', 'messaging.destination.template', 'messaging.destination.name', 'messaging.destination', 'service.peer.name', 'peer.service', 'server.address', 'net.peer.name', 'peer.hostname', 'server.port', 'net.peer.port', 'url.full', 'http.url', 'url.path', 'http.target', 'http.host', 'rpc.service', 'upstream_cluster', 'db.system.name', 'db.system', 'db.namespace', 'db.name', 'db.collection.name', 'db.mongodb.collection'), mapKeys(attributes))
         ) AS pairs
     FROM all_spans
     WHERE trace_id IN {trace_ids:Array(FixedString(16))}

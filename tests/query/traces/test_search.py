@@ -133,6 +133,7 @@ def test_trace_has_summary(service, tenant):
         "truncated_spans": 0,
         "matching_span": None,
         "values": [],
+        "entry": None,
     }
 
 

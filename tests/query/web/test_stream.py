@@ -29,12 +29,16 @@ def test_first_event_has_arrival_of_newest_data(service, tenant):
     def read_events():
         return events(service.response("/api/v1/stream", {"lasting": "1ms"}, tenant=tenant).text)
 
-    assert read_events() == [{"spans": None, "metrics": None, "logs": None, "alerts": None}]
+    assert read_events() == [{"spans": None, "metrics": None, "logs": None, "first": None, "alerts": None}]
 
     service.feed([request({"web": [span("GET /")]})], tenant=tenant)
     newest = eventually(lambda: read_events()[0]["spans"])  # the arrival is cached for half a second
 
     assert newest == service.get("/api/v1/services", tenant=tenant)["meta"]["freshness"]
+
+    service.feed([request({"cart": [span("GET /")]})], tenant=tenant, received_at=int(newest) + 10**9)
+    eventually(lambda: read_events()[0]["spans"] != newest)
+    assert read_events()[0]["first"] == newest
 
 
 @pytest.mark.slow

@@ -3,6 +3,7 @@ import type { StreamState } from "./live-updates";
 
 interface Change {
   alerts: string | null;
+  first?: string | null;
   history_since?: string;
   damage?: string;
 }
@@ -37,7 +38,8 @@ function connect(): void {
   });
   stream.addEventListener("changed", (event) => {
     const { alerts, ...arrivals } = JSON.parse((event as MessageEvent<string>).data) as Change;
-    broadcast({ revision: JSON.stringify(arrivals), alerts, historySince: arrivals.history_since, damage: arrivals.damage });
+    const { first, history_since: historySince, damage } = arrivals;
+    broadcast({ revision: JSON.stringify(arrivals), alerts, first, historySince, damage });
   });
 }
 

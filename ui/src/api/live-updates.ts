@@ -15,6 +15,7 @@ export interface LiveUpdates {
 export interface StreamState extends LiveUpdates {
   /** Changes with the state of alerting; null without alerting. */
   alerts: string | null;
+  first?: string | null | undefined;
   historySince?: string | undefined;
   damage?: string | undefined;
 }
@@ -24,6 +25,8 @@ const FALLBACK_INTERVAL_MS = 5000;
 export const liveUpdates = signal<LiveUpdates>({ isConnected: true, revision: "" });
 /** Separate from `liveUpdates`, so that a change of alerting does not load the data of every chart again. */
 export const alertsRevision = signal<string | null>(null);
+/** When the first data of the tenant arrived, in seconds since 1970; 0 if that is unknown. */
+export const firstArrival = signal(0);
 /** While `spanhouse promote` copies the history: the time from which it is complete. */
 export const historyStart = signal<string | undefined>(undefined);
 /** While files of the store are damaged: a sentence that says which data may be missing. */
@@ -49,10 +52,11 @@ export function repeatLastUpdate(): void {
   if (last.revision) liveUpdates.value = { ...last };
 }
 
-function update({ isConnected, revision, alerts, historySince, damage }: StreamState): void {
+function update({ isConnected, revision, alerts, first, historySince, damage }: StreamState): void {
   const last = liveUpdates.peek();
   if (isConnected !== last.isConnected || revision !== last.revision) liveUpdates.value = { isConnected, revision };
   alertsRevision.value = alerts;
+  firstArrival.value = Number(first ?? 0) / 1e9;
   historyStart.value = historySince;
   damageMessage.value = damage;
 }

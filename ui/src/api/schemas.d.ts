@@ -409,6 +409,8 @@ export type CallGroup = {
     statement: string;
     /** Such as `HTTP 429` or `gRPC 14`, or an empty text. */
     status_code: string;
+    /** The path of the called URL without its query, or an empty text. */
+    path: string;
     /** Span ids. */
     spans: string[];
 };
@@ -1315,6 +1317,7 @@ export type FileTrace = {
         [key: string]: unknown;
     };
     analysis: TraceFindings;
+    calls: CallGroup[];
 };
 
 export type FileTraceSummary = {
@@ -2109,6 +2112,8 @@ export type MatchingTrace = {
     matching_span: string | null;
     /** The first 256 characters of each of `columns`, from the first matching span that has it, or else from the first other span. null if no span has it. */
     values: (string | null)[];
+    /** Null without the parameter entry, or without a server span. */
+    entry: TraceEntry | null;
 };
 
 export type Me = {
@@ -3950,6 +3955,15 @@ export type TraceAnalysis = {
     /** Null without the parameter `calls`. */
     calls: CallGroup[] | null;
     meta: Meta;
+};
+
+export type TraceEntry = {
+    service: string;
+    /** Its name, such as `GET /items/{id}`. A mere method gets the route or the path. */
+    route: string;
+    /** Such as `HTTP 429` or `gRPC 14`, or an empty text. */
+    status_code: string;
+    is_root: boolean;
 };
 
 export type TraceFileAnswer = {

@@ -8,7 +8,7 @@ import { createTimeFormatter, timeLabelSpace } from "./axis-time";
 import { axisLabel, axisRange, stackedTotals, valueSteps } from "./axis-value";
 import { drawBackground, resolveColour } from "./chart-background";
 import { drawForeground } from "./chart-foreground";
-import { COMPARISON_DASH, type ChartProps, type PlotProps, type StyledSeries } from "./chart-series";
+import { type ChartProps, type PlotProps, type StyledSeries, dashPattern } from "./chart-series";
 import { thresholdPlugin } from "./chart-threshold";
 import { tooltipPlugin } from "./tooltip";
 
@@ -57,7 +57,7 @@ export function Plot(props: PlotProps) {
 }
 
 function data({ times, series }: ChartProps): uPlot.AlignedData {
-  return [[...times], ...series.map((line) => [...line.values])];
+  return [[...times], ...series.map((line) => times.map((_, index) => line.values[index] ?? null))];
 }
 
 function plotOptions(element: HTMLElement, latestProps: { readonly current: PlotProps }): uPlot.Options {
@@ -158,7 +158,7 @@ function seriesOptions(element: HTMLElement, line: StyledSeries, { series, isCou
     label,
     stroke,
     width: isMuted ? 1 : isReference ? 1.25 : 1.5,
-    dash: isReference ? COMPARISON_DASH.map((length) => length * uPlot.pxRatio) : [],
+    dash: isReference ? dashPattern(line).map((length) => length * uPlot.pxRatio) : [],
     ...(series.length === 1 && !line.expected
       ? { fill: resolveColour(element, `color-mix(in srgb, ${colour} 10%, transparent)`) }
       : {}),

@@ -13,6 +13,10 @@ export interface Series {
   colour?: string;
   /** Whether it is a comparison, such as an earlier period. Only comparisons are dashed. */
   isReference?: boolean;
+  /** Whether a reference is a trend or a forecast, which is dotted. */
+  isEstimate?: boolean;
+  /** The name of the line that a reference belongs to. The legend lists only that line, and selects both. */
+  derivedFrom?: string;
   /** Whether to draw it thin and grey until it is hovered, because other series have a problem. */
   isMuted?: boolean;
   /** Whether its values come from so few requests that they do not set the axis. */
@@ -41,7 +45,7 @@ export interface ChartProps {
   title: string;
   /** Formats a value with its unit. */
   format: (value: number) => string;
-  /** Seconds since 1970, ascending. Each series has one value or null per time. */
+  /** Seconds since 1970, ascending. Each series has one value or null per time, or ends earlier. */
   times: readonly number[];
   series: readonly Series[];
   /** Whether the values are counts, which are drawn as stacked bars. */
@@ -66,6 +70,8 @@ export interface ChartProps {
   explain?: ExplainSubject;
   /** Whether to show it as a table, for a page that has its own menu for the chart. */
   isTable?: boolean;
+  /** A text below the legend that explains the lines. */
+  footnote?: string;
   /** Buttons for the caption. */
   actions?: ComponentChildren;
 }
@@ -82,8 +88,8 @@ export interface PlotProps extends ChartProps {
 }
 
 export const ERROR_COLOUR = "var(--bad-mark)";
-/** The lengths of a dash and a gap in pixels. */
-export const COMPARISON_DASH = [4, 3] as const;
+/** Return the lengths of a dash and a gap of a reference in pixels. */
+export const dashPattern = ({ isEstimate }: Series): [dash: number, gap: number] => (isEstimate ? [1.5, 2] : [4, 3]);
 /** The last value of a line is current if it is in one of this many last steps. */
 const CURRENT_STEPS = 3;
 
@@ -129,8 +135,9 @@ export function stepRemarks({ times, coverage, releases = [] }: ChartProps, inde
 }
 
 /** Return the CSS background of a short sample of a line. */
-export function lineSample({ colour, isMuted, isReference }: StyledSeries): string {
-  const [dash, gap] = COMPARISON_DASH;
+export function lineSample(line: StyledSeries): string {
+  const { colour, isMuted, isReference } = line;
+  const [dash, gap] = dashPattern(line);
   if (isReference) return `repeating-linear-gradient(90deg, ${colour} 0 ${dash}px, transparent 0 ${dash + gap}px)`;
   return isMuted ? "var(--muted)" : colour;
 }

@@ -7,13 +7,17 @@ import { Plot } from "./chart-plot";
 import { type ChartProps, type Series, currentValue, styleSeries } from "./chart-series";
 import { ChartTable } from "./chart-table";
 import "./chart.css";
+import { countEmptySteps, dropSteps } from "./empty-start";
 import { ExplainLink, explainSubject } from "./explain-link";
 import { Icon } from "./icon";
 import { Legend } from "./legend";
 import { Placeholder } from "./placeholder";
 
 /** A chart over time with a tooltip, which can also be shown as a table. */
-export function Chart(props: ChartProps) {
+export function Chart(whole: ChartProps) {
+  const emptySteps = countEmptySteps(whole.times, whole.series.map(({ values }) => values));
+  const shortened = useMemo(() => (emptySteps ? dropSteps(whole, emptySteps) : {}), [whole.times, whole.series, emptySteps]);
+  const props = { ...whole, ...shortened };
   const { title, times, format, panel } = props;
   const [isFullScale, setFullScale] = useState(false);
   const [showsTable, setTable] = useState(false);
@@ -22,10 +26,11 @@ export function Chart(props: ChartProps) {
   const [hovered, setHovered] = useState("");
   const allSeries = useMemo(() => styleSeries(props.series), [props.series]);
   const series = useMemo(() => {
-    const line = allSeries.find(({ name }) => name === selected);
-    return line ? [{ ...line, isMuted: false }] : allSeries;
+    const lines = allSeries.filter(({ name, derivedFrom = name }) => derivedFrom === selected);
+    return lines.length ? lines.map((line) => ({ ...line, isMuted: false })) : allSeries;
   }, [allSeries, selected]);
-  const ceiling = useMemo(() => (props.isCount || props.threshold?.onChange ? undefined : outlierCeiling(series)), [series]);
+  const showsAllValues = props.isCount || props.threshold?.onChange || series.some(({ isEstimate }) => isEstimate);
+  const ceiling = useMemo(() => (showsAllValues ? undefined : outlierCeiling(series)), [series]);
   const service = panel?.type === "latency" && !props.releases ? panel.service : undefined;
   const { releases } = useReleases(service ? [service] : []);
   const explain = props.explain ?? explainSubject(panel);
@@ -33,7 +38,8 @@ export function Chart(props: ChartProps) {
     const value = currentValue(line, props);
     return value === null ? "–" : format(value);
   };
-  const [onlyLine] = allSeries.length === 1 && times.length > 0 ? allSeries : [];
+  const mainSeries = allSeries.filter(({ derivedFrom }) => derivedFrom === undefined);
+  const [onlyLine] = mainSeries.length === 1 && times.length > 0 ? mainSeries : [];
   return (
     <figure class="chart card" aria-label={title}>
       <figcaption>
@@ -66,9 +72,10 @@ export function Chart(props: ChartProps) {
           ceiling={isFullScale ? undefined : ceiling}
         />
       )}
-      {!isTable && times.length > 0 && allSeries.length > 1 && (
-        <Legend series={allSeries} {...{ selected, select }} value={valueText} onHover={setHovered} />
+      {!isTable && times.length > 0 && mainSeries.length > 1 && (
+        <Legend series={mainSeries} {...{ selected, select }} value={valueText} onHover={setHovered} />
       )}
+      {!isTable && props.footnote && <p class="chart-footnote quiet">{props.footnote}</p>}
     </figure>
   );
 }

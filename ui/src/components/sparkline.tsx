@@ -3,6 +3,7 @@ import { useMemo } from "preact/hooks";
 import type { Service } from "../api/types";
 import { formatCount } from "../format";
 import { rangeBounds } from "../state/range";
+import { countEmptySteps } from "./empty-start";
 import type { Tone } from "./state";
 import { projectCount, stepCoverage } from "./time-series";
 
@@ -19,7 +20,11 @@ interface Props {
 }
 
 /** A small line chart without axes. The counts of incomplete steps are projected to whole steps, and faded. */
-export function Sparkline({ values, coverage = [], width = 120, height = 24, tone, format = formatCount }: Props) {
+export function Sparkline({ width = 120, height = 24, tone, format = formatCount, ...whole }: Props) {
+  const [from, to] = rangeBounds();
+  const times = whole.values.map((_, index) => from + ((to - from) * index) / whole.values.length);
+  const emptySteps = countEmptySteps(times, [whole.values]);
+  const [values, coverage] = [whole.values.slice(emptySteps), whole.coverage?.slice(emptySteps) ?? []];
   const steps = values.flatMap((count, index) => {
     if (count === null) return [];
     const share = coverage[index] ?? 1;

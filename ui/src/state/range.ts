@@ -61,6 +61,9 @@ export const hasTimeRange = computed(() => {
   return !PAGES_WITHOUT_TIME.includes(page) || parameter("check") !== "" || parameter("view") === "audit";
 });
 
+/** Whether the page shows a time range that the user has not chosen. */
+export const isDefaultRange = computed(() => hasTimeRange.value && !(start.value || end.value || length.value));
+
 export const isLive = computed(() => range.value.to === undefined);
 
 /** The length of a live range, such as "1h"; "" for a fixed range. */

@@ -55,7 +55,7 @@ def _fold(siblings: Sequence[Span], priorities: dict[str, int], calls: Calls) ->
 
 def _row(span: Span, call: Call, group: Sequence[Span], start: int) -> str:
     text = f"{span.id} {quote(span.service)} {quote(span.name)} {span.kind} +{duration(span.start - start)}"
-    text += f" {duration(span.duration_ns)}{' FAILED' if span.status == 'error' else ''}{call_details(*call)}"
+    text += f" {duration(span.duration_ns)}{' FAILED' if span.status == 'error' else ''}{call_details(call)}"
     if len(group) > 1:
         text += f" (the longest of {len(group):,}, together {duration(sum(span.duration_ns for span in group))})"
     return text

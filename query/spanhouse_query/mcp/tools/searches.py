@@ -51,7 +51,8 @@ class LogsArguments(RangeArguments):
 
 async def search_traces(source: Source, arguments: TracesArguments) -> Report:
     selection = {**arguments.bounds, "q": arguments.q, "sort": arguments.sort}
-    answer = await source.get("search", limit=arguments.limit, matching_span=arguments.q and "true", **selection)
+    details = {"matching_span": arguments.q and "true", "entry": "true"}
+    answer = await source.get("search", limit=arguments.limit, **details, **selection)
     finding = f"Matching traces {arguments.describe(answer)}: {'' if answer['total_exact'] else 'at least '}"
     finding += f"{answer['total']:,}."
     if not answer["traces"]:
@@ -129,6 +130,9 @@ def _has_frame(group: Json, file: str) -> bool:
 
 def _trace_row(trace: Json) -> str:
     root = f"{quote(trace['root_service'])} {quote(trace['root_operation'])}"
+    if entry := trace.get("entry"):
+        root += "" if entry["is_root"] else f" -> {quote(entry['service'])} {quote(entry['route'])}"
+        root += f" {quote(entry['status_code'])}" if entry["status_code"] else ""
     figures = f"{duration(trace['duration_ns'])}, {trace['spans']:,} spans, {trace['errors']:,} failed"
     span = f" span_id={trace['matching_span']}" if trace.get("matching_span") else ""
     return f"{instant(trace['start'])} {root} {figures} trace_id={trace['trace_id']}{span}"

@@ -131,14 +131,14 @@ def _has_root_succeeded(columns: Json, calls: Calls) -> bool:
 def _failure_row(failure: Json, calls: Calls, root_succeeded: bool) -> str:
     span_id = failure["origin"]["span_id"]
     message = f": {quote(failure['message'])}" if failure["message"] else ""
-    text = f"{operation(failure['origin'])} span_id={span_id}{call_details(*calls.get(span_id, NO_CALL))}{message}"
+    text = f"{operation(failure['origin'])} span_id={span_id}{call_details(calls.get(span_id, NO_CALL))}{message}"
     if failure["reached_root"]:
         return f"{text}; the root failed too"
     return f"{text}; it did not reach the root" if root_succeeded else text
 
 
 def _target(row: Json) -> str:
-    return operation(row) + call_details("", row["peer"], row["statement"])
+    return operation(row) + call_details(Call("", row["peer"], row["statement"]))
 
 
 def _findings(analysis: Json) -> Iterator[str]:

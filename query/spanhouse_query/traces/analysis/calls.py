@@ -1,4 +1,4 @@
-"""The status code, peer and statement of the spans of a trace, which tell calls with the same name apart.
+"""The status code, peer, statement and path of the spans of a trace, which tell calls with the same name apart.
 
 The peer comes from attributes, because the spans of a file have no stored peer.
 """
@@ -50,16 +50,17 @@ _NAME_KEYS = (
 _HOST_KEYS = ("server.address", "net.peer.name", "peer.hostname")
 _PORT_KEYS = ("server.port", "net.peer.port")
 _URL_KEYS = ("url.full", "http.url")
+_PATH_KEYS = ("url.path", "http.target")
 _OTHER_PEER_KEYS = ("http.host", "rpc.service", "upstream_cluster")
 _NAMESPACE_KEYS = ("db.namespace", "db.name")
 _KEYS = (
-    *(*_PROTOCOLS, *_NAME_KEYS, *_HOST_KEYS, *_PORT_KEYS, *_URL_KEYS, *_OTHER_PEER_KEYS),
+    *(*_PROTOCOLS, *_NAME_KEYS, *_HOST_KEYS, *_PORT_KEYS, *_URL_KEYS, *_PATH_KEYS, *_OTHER_PEER_KEYS),
     *(*SYSTEM_KEYS, *_NAMESPACE_KEYS, *COLLECTION_KEYS),
 )
 _MAX_VALUE_LENGTH = 256
 # Python normalizes a statement far more slowly than ClickHouse, which in turn needs long to plan the query.
 _MAX_SPANS_IN_PYTHON = 100
-_URL_HOST = re.compile(r"[\w+.-]+://(?:[^/?#]*@)?([^/?#]*)")
+_URL = re.compile(r"[\w+.-]+://(?:[^/?#]*@)?(?P<host>[^/?#]*)(?P<path>[^?#]*)")
 
 
 class Call(NamedTuple):
@@ -68,6 +69,7 @@ class Call(NamedTuple):
     status_code: str = ""
     peer: str = ""
     statement: str = ""
+    path: str = ""
 
 
 NO_CALL = Call()
@@ -132,11 +134,23 @@ def calls_of(spans: Iterable[StoredSpan]) -> Calls:
 
 
 def _describe(kind: str, attributes: Mapping[str, str], statement: str) -> Call:
-    codes = (f"{protocol} {attributes[key]}" for key, protocol in _PROTOCOLS.items() if attributes.get(key))
     # The query of a document store need not name its collection.
     if _first(attributes, SYSTEM_KEYS) in DOCUMENTS.systems:
         statement = f"{_first(attributes, COLLECTION_KEYS)} {statement}".strip()
-    return Call(next(codes, ""), "" if kind in ("server", "consumer") else _peer(attributes), statement)
+    if kind in ("server", "consumer"):
+        return Call(status_code_of(attributes), "", statement)
+    return Call(status_code_of(attributes), _peer(attributes), statement, path_of(attributes))
+
+
+def status_code_of(attributes: Mapping[str, str]) -> str:
+    """Return a text such as `HTTP 429`, or an empty one."""
+    return next((f"{protocol} {attributes[key]}" for key, protocol in _PROTOCOLS.items() if attributes.get(key)), "")
+
+
+def path_of(attributes: Mapping[str, str]) -> str:
+    """Return the path of a request without its query, which can contain secrets."""
+    url = _URL.match(_first(attributes, _URL_KEYS))
+    return url["path"] if url else _first(attributes, _PATH_KEYS).partition("?")[0]
 
 
 def _peer(attributes: Mapping[str, str]) -> str:
@@ -145,8 +159,8 @@ def _peer(attributes: Mapping[str, str]) -> str:
     address = _first(attributes, _HOST_KEYS)
     if address and (port := _first(attributes, _PORT_KEYS)) not in ("", "80", "443"):
         address += f":{port}"
-    if not address and (url := _URL_HOST.match(_first(attributes, _URL_KEYS))):
-        address = url[1]
+    if not address and (url := _URL.match(_first(attributes, _URL_KEYS))):
+        address = url["host"]
     database = ":".join(filter(None, (_first(attributes, SYSTEM_KEYS), _first(attributes, _NAMESPACE_KEYS))))
     return "@".join(filter(None, (database, address))) or _first(attributes, _OTHER_PEER_KEYS)
 

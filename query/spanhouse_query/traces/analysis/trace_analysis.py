@@ -34,7 +34,7 @@ _MAX_PATH_LENGTH = 1_000
 class AnalysisParameters(Parameters):
     trace_id: TraceIdPrefix
     calls: Literal["true", "false"] = Field(
-        "false", description="true: add the status code, peer and statement of each span."
+        "false", description="true: add the status code, peer, statement and path of each span."
     )
 
 
@@ -70,9 +70,10 @@ class CallTarget(BaseModel):
 
 
 class CallGroup(CallTarget):
-    """Spans with the same peer, statement and status code."""
+    """Spans with the same peer, statement, path and status code."""
 
     status_code: str = Field(description="Such as `HTTP 429` or `gRPC 14`, or an empty text.")
+    path: str = Field(description="The path of the called URL without its query, or an empty text.")
     spans: list[str] = Field(description="Span ids.")
 
 
@@ -142,7 +143,7 @@ async def trace_analysis(context: RequestContext, parameters: AnalysisParameters
     extent = await locate_trace(context.reader, parameters.trace_id)
     tree, calls = await run_both(read_tree(context.reader, extent), read_calls(context, extent))
     analysis = await to_thread.run_sync(analyse_tree, tree, calls)
-    groups = await to_thread.run_sync(_group_calls, tree, calls) if parameters.calls == "true" else None
+    groups = await to_thread.run_sync(group_calls, tree, calls) if parameters.calls == "true" else None
     meta = await context.reader.meta(truncated=extent.spans > MAX_SPANS)
     return TraceAnalysis(trace_id=extent.trace_ids[0], **analysis, calls=groups, meta=meta)
 
@@ -208,7 +209,7 @@ def _call_names(span: Span, calls: Calls) -> dict[str, str]:
     return {"service": span.service, "operation": span.operation, "peer": call.peer, "statement": call.statement}
 
 
-def _group_calls(tree: SpanTree, calls: Calls) -> list[CallGroup]:
+def group_calls(tree: SpanTree, calls: Calls) -> list[CallGroup]:
     span_ids: dict[Call, list[str]] = defaultdict(list)
     for span in tree.spans:
         span_ids[calls.get(span.id, NO_CALL)].append(span.id)

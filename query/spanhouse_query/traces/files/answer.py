@@ -10,7 +10,7 @@ from pydantic import BaseModel, Field
 
 from spanhouse_query.http_api.problems import body_too_large, not_found
 from spanhouse_query.traces.analysis.calls import calls_of
-from spanhouse_query.traces.analysis.trace_analysis import TraceFindings, analyse_tree
+from spanhouse_query.traces.analysis.trace_analysis import CallGroup, TraceFindings, analyse_tree, group_calls
 from spanhouse_query.traces.files.spans import FileSpan, group_by_trace
 from spanhouse_query.traces.files.tree import tree_of
 from spanhouse_query.traces.merged_spans import merge_traces
@@ -40,6 +40,7 @@ class FileTrace(BaseModel):
     columns: dict[str, Any]
     otlp: dict[str, Any] = Field(description="Scopes have only their name and version.")
     analysis: TraceFindings
+    calls: list[CallGroup]
 
 
 class TraceFileAnswer(BaseModel):
@@ -82,6 +83,7 @@ def _describe_trace(trace: Sequence[FileSpan], resources: Mapping[int, StoredRes
     if sum(item.span.ByteSize() for item in trace) > _MAX_TRACE_MIB << 20:
         raise body_too_large(f"the trace has more than {_MAX_TRACE_MIB} MiB as protobuf; import it at /v1/traces")
     spans = merge_traces([span.complete() for span in trace])
-    analysis = TraceFindings(trace_id=spans[0].trace_id, **analyse_tree(tree_of(spans, resources), calls_of(spans)))
+    tree, calls = tree_of(spans, resources), calls_of(spans)
+    analysis = TraceFindings(trace_id=spans[0].trace_id, **analyse_tree(tree, calls))
     otlp = encode_json(group_by_resource(spans, resources))
-    return FileTrace(columns=to_columns(spans), otlp={}, analysis=analysis), otlp
+    return FileTrace(columns=to_columns(spans), otlp={}, analysis=analysis, calls=group_calls(tree, calls)), otlp

@@ -63,6 +63,12 @@ def test_calls_follow_stable_and_earlier_conventions(analyse, use_views):
     assert [(row["status_code"], row["peer"], row["statement"]) for row in groups] == [call for _, call in CONVENTIONS]
 
 
+def test_path_of_a_call_has_no_query(analyse):
+    urls = [{"url.full": "https://me:secret@ads/a/7?key=b#c"}, {"http.target": "/b?key=c"}, {"url.path": "/c"}]
+
+    assert [row["path"] for row in analyse(calls_in_sequence(urls))["calls"]] == ["/a/7", "/b", "/c"]
+
+
 def test_file_has_the_same_repeated_calls_as_the_stored_trace(analyse):
     spans = calls_in_sequence(values for values, _ in CONVENTIONS * 5)
 

@@ -1,27 +1,30 @@
+import { useMemo } from "preact/hooks";
+
 import { type QueryResult, useQuery } from "../../api/query";
 import { useReleases } from "../../api/releases";
-import type { MetricAttributesAnswer, MetricPanel } from "../../api/schemas";
+import type { MetricAttributesAnswer, MetricPanel, TrendAnswer } from "../../api/schemas";
 import type { MetricSeries } from "../../api/types";
 import { serviceInFilter } from "../../filter/conditions";
 import { useFilterDraft } from "../../filter/draft";
 import { FilterInput } from "../../filter/input";
 import { METRIC_SCHEMA } from "../../filter/schemas";
 import { FilterError } from "../../filter/error";
-import { describeUnit, metricFormat } from "../../format";
+import { describeLength, describeUnit, metricFormat } from "../../format";
 import { Chart, ChartPlaceholder } from "../../components/chart";
 import { range, selectTimeRange } from "../../state/range";
 import { Name } from "../../components/name";
-import { QueryContent } from "../../components/query-content";
+import { ErrorNotice, QueryContent } from "../../components/query-content";
 import { InlineSelect } from "../../components/select";
-import { finiteOrNull, groupColour, groupName, timeAxis } from "../../components/time-series";
 import { parameter, setParameters } from "../../state/location";
 import { BaselineCharts } from "./baseline-charts";
+import { metricLines, withoutNegativeForecasts } from "./derived-series";
+import { OverTimeControls, TrendTable, comparedPeriod } from "./over-time";
 
 const PERCENTILES = ["p50", "p90", "p95", "p99"];
 
-/** A metric over time. The URL selects its aggregation, grouping and filter. */
+/** A metric over time. The URL selects its aggregation, grouping and filter, and what to derive from it. */
 export function MetricView({ name }: { name: string }) {
-  const query = useQuery<MetricSeries>("/api/v1/metrics/query_range", {
+  const selection = {
     ...range.value,
     metric: name,
     type: parameter("type"),
@@ -31,7 +34,18 @@ export function MetricView({ name }: { name: string }) {
     group_by: parameter("group_by") || "service",
     q: parameter("q"),
     limit: 8,
+  };
+  const offset = comparedPeriod()?.offset;
+  const query = useQuery<MetricSeries>("/api/v1/metrics/query_range", {
+    ...selection,
+    compare: offset ? `${Math.round(offset * 1000)}ms` : parameter("compare"),
+    moving_average: parameter("moving_average"),
   });
+  // Trends are fitted to the original values, because averaged ones would make them look too certain.
+  const trendPath = parameter("trend") || parameter("horizon") ? "/api/v1/metrics/trend" : "";
+  const trendQuery = useQuery<TrendAnswer>(trendPath, { ...selection, horizon: parameter("horizon") });
+  const answer = trendPath && !trendQuery.isLoading && !query.isLoading ? trendQuery.data : undefined;
+  const trends = useMemo(() => answer && withoutNegativeForecasts(answer), [answer]);
   const hasFilterError = query.error?.parameter === "q";
   return (
     <section class="metric-view">
@@ -44,33 +58,43 @@ export function MetricView({ name }: { name: string }) {
         <GroupBySelect metric={name} />
         <SeriesFilter metric={name} query={query} />
       </div>
+      <OverTimeControls />
       {!hasFilterError && (
         <QueryContent query={query} placeholder={<ChartPlaceholder title="" height={260} />}>
-          {(data) => <MetricChart data={data} />}
+          {(data) => <MetricChart data={data} trends={trends} />}
         </QueryContent>
       )}
+      {trendQuery.error && !query.error && <ErrorNotice error={trendQuery.error} />}
+      {trends && trends.trends.length > 0 && <TrendTable answer={trends} />}
       <BaselineCharts metric={name} />
     </section>
   );
 }
 
-function MetricChart({ data: { metric, series, step_ns } }: { data: MetricSeries }) {
+function MetricChart({ data, trends }: { data: MetricSeries; trends: TrendAnswer | undefined }) {
+  const { metric, series, averaged_steps, compared_with } = data;
+  const earlier = compared_with ? comparedPeriod()?.name : undefined;
+  const [showsLine, showsForecast] = [parameter("trend") !== "", parameter("horizon") !== ""];
+  const lines = useMemo(
+    () => metricLines(data, { earlier, trends: trends?.trends ?? [], showsLine, showsForecast }),
+    [data, trends, earlier, showsLine, showsForecast],
+  );
   const onlyGroup = series.length === 1 ? series[0]?.group["service"] : undefined;
   const service = serviceInFilter(parameter("q")) ?? onlyGroup;
   const { releases } = useReleases(service ? [service] : []);
   if (series.length === 0) return <p class="notice">This metric has no values in this time range.</p>;
   const { format, suffix } = metricFormat(metric.value_unit);
+  const average = averaged_steps > 1 && `moving average of ${describeLength(parameter("moving_average"))}`;
+  const hasEarlierValues = series.some(({ points }) => points.some(({ previous }) => previous !== null));
+  const estimates = [showsLine && "trend", showsForecast && "forecast"].filter(Boolean).join(" and ");
+  const key = [earlier && (hasEarlierValues ? `Dashed: ${earlier}.` : `No values to compare with (${earlier}).`), estimates && `Dotted: ${estimates}.`];
   return (
     <Chart
-      title={[metric.aggregation, describeUnit(suffix)].filter(Boolean).join(", ")}
+      title={[metric.aggregation, describeUnit(suffix), average].filter(Boolean).join(", ")}
       format={format}
-      {...timeAxis(series[0]?.points ?? [], step_ns)}
+      {...lines}
+      footnote={key.filter(Boolean).join(" ")}
       releases={releases}
-      series={series.map((line) => ({
-        name: groupName(line.group),
-        ...groupColour(line.group),
-        values: line.points.map((point) => finiteOrNull(point.value)),
-      }))}
       onSelect={selectTimeRange}
       height={260}
       panel={{

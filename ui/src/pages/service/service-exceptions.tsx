@@ -17,15 +17,19 @@ const [SUMMARY_GROUPS, MAX_GROUPS] = [3, 50];
 const COLUMNS: readonly Column<ErrorGroup>[] = [
   {
     title: "Exception",
-    cell: ({ id, type }) => (
-      <a href={link(`/errors/${id}`)}>
-        <Name value={type || "Exception"} />
-      </a>
+    cell: (row) => (
+      <>
+        <a href={link(`/errors/${row.id}`)}>
+          <Name value={row.type || "Exception"} />
+        </a>
+        <span class="error-message" title={row.example}>
+          <ErrorMessage group={row} />
+        </span>
+      </>
     ),
     sortValue: (row) => row.type,
     width: "auto",
   },
-  { title: "Message", cell: (row) => <ErrorMessage group={row} />, width: "auto", priority: 2 },
   { title: "Versions", cell: (row) => <Names values={row.versions} />, priority: 3 },
   { title: "Count", cell: (row) => formatCount(row.count), sortValue: (row) => row.count },
   { title: "Last seen", cell: (row) => formatTime(row.last_seen), sortValue: (row) => Number(row.last_seen), width: 10, priority: 3 },

@@ -63,9 +63,9 @@ export function TraceFilePage() {
 }
 
 function FileTraceView({ content, traces }: { content: FileTrace; traces: readonly FileTraceSummary[] }) {
-  const { columns, otlp, analysis } = content;
+  const { columns, otlp, analysis, calls } = content;
   const trace = useMemo(() => readTrace(columns as unknown as Columns, analysis.clock_corrections), [content]);
-  const file = useMemo(() => ({ otlp, analysis, traceIds: new Set(traces.map(({ trace_id }) => trace_id)) }), [content]);
+  const file = useMemo(() => ({ otlp, analysis, calls, traceIds: new Set(traces.map(({ trace_id }) => trace_id)) }), [content]);
   return (
     <FileContext.Provider value={file}>
       <TraceView id={analysis.trace_id} trace={trace} />

@@ -1,12 +1,13 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 
-import type { TraceFindings } from "../../api/schemas";
+import type { CallGroup, TraceFindings } from "../../api/schemas";
 import type { OtlpTrace } from "./otlp";
 
 interface TraceInFile {
   otlp: OtlpTrace;
   analysis: TraceFindings;
+  calls: CallGroup[];
   /** All traces of the file. */
   traceIds: ReadonlySet<string>;
 }

@@ -1,37 +1,61 @@
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 
-import { useQuery } from "../../api/query";
-import type { SpanName, TraceFindings } from "../../api/schemas";
-import { formatDuration } from "../../format";
+import type { FailurePath, SpanName, TraceFindings } from "../../api/schemas";
+import { formatDuration, plural } from "../../format";
 import { Badge } from "../../components/badge";
 import { Name } from "../../components/name";
 import { setParameters } from "../../state/location";
-import { useFile } from "./file-context";
+import type { Calls } from "./analysis-query";
 
 const MAX_FINDINGS = 5;
 
 /** Noteworthy facts about a trace. Each one links to its span. */
-export function Findings({ id, spanCount }: { id: string; spanCount: number }) {
-  const file = useFile();
-  const { data = file?.analysis } = useQuery<TraceFindings>(
-    file ? "" : `/api/v1/traces/${id}/analysis`,
-    {},
-    { refetchOnUpdate: false, revision: String(spanCount) },
-  );
-  const findings = data ? toFindings(data) : [];
+export function Findings({ analysis, calls }: { analysis: TraceFindings; calls: Calls }) {
+  const [showsAll, setShowsAll] = useState(false);
+  const [origin, ...otherFailures] = analysis.failures.toSorted(byImportance).map((failure) => describeFailure(failure, calls));
+  const patterns = describePatterns(analysis);
+  const findings = [...(origin ? [origin] : []), ...(showsAll ? otherFailures : []), ...patterns];
   if (findings.length === 0) return null;
+  const shownFindings = showsAll ? findings : findings.slice(0, MAX_FINDINGS);
   return (
     <ul class="findings" aria-label="Findings">
-      {findings.slice(0, MAX_FINDINGS).map(({ span, kind, text }, index) => (
+      {shownFindings.map((finding, index) => (
         <li key={index}>
-          <button type="button" class="plain" onClick={() => setParameters({ span, view: "" })}>
-            <Badge tone={kind === "Failed" ? "bad" : "unknown"}>{kind}</Badge> <span>{text}</span>
+          <button type="button" class="plain" onClick={() => setParameters({ span: finding.span, view: "" })}>
+            <Badge tone={finding.kind === "Failed" ? "bad" : "unknown"}>{finding.kind}</Badge> <span>{finding.text}</span>
           </button>
+          {finding === origin && otherFailures.length > 0 && (
+            <button type="button" class="plain quiet" aria-expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
+              and {plural(otherFailures.length, "other failure")}
+            </button>
+          )}
         </li>
       ))}
-      {findings.length > MAX_FINDINGS && <li class="quiet">and {findings.length - MAX_FINDINGS} more</li>}
+      {findings.length > shownFindings.length && <li class="quiet">and {findings.length - shownFindings.length} more</li>}
     </ul>
   );
+}
+
+/** A failure that reached the user comes first, and then one that says why. */
+function byImportance(first: FailurePath, second: FailurePath): number {
+  const rank = ({ reached_root, message }: FailurePath) => 2 * Number(reached_root) + Number(message !== "");
+  return rank(second) - rank(first);
+}
+
+function describeFailure({ origin, message, reached_root }: FailurePath, calls: Calls): Finding {
+  const { peer = "", path = "", status_code = "" } = calls.get(origin.span_id) ?? {};
+  const reason = message || status_code;
+  const text = (
+    <>
+      Began in <OperationName span={origin} />
+      {peer && [" → ", <Name value={peer + path} />]}
+      {reason && ": "}
+      <bdi>{reason}</bdi>
+      {!reached_root && ", handled by the caller"}
+    </>
+  );
+  return { span: origin.span_id, kind: "Failed", text };
 }
 
 interface Finding {
@@ -40,20 +64,8 @@ interface Finding {
   text: ComponentChildren;
 }
 
-function toFindings({ duration_ns, failures, repeated, retries, queued, clock_skew }: TraceFindings): Finding[] {
+function describePatterns({ duration_ns, repeated, retries, queued, clock_skew }: TraceFindings): Finding[] {
   return [
-    ...failures.map(({ origin, message, reached_root }) => ({
-      span: origin.span_id,
-      kind: "Failed",
-      text: (
-        <>
-          <OperationName span={origin} />
-          {message && ": "}
-          <bdi>{message}</bdi>
-          {!reached_root && ", handled by the caller"}
-        </>
-      ),
-    })),
     ...repeated.map((repetition) => ({
       span: repetition.parent.span_id,
       kind: repetition.in_turn ? "Sequential calls" : "Parallel calls",

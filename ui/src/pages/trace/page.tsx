@@ -7,13 +7,14 @@ import { useTitle } from "../../state/title";
 import { link } from "../../state/location";
 import { ErrorNotice, Loading } from "../../components/query-content";
 import { LogsWithoutSpans } from "./log-views";
+import { titleSpan } from "./trace";
 import { useTrace } from "./trace-query";
 import { TraceView } from "./trace-view";
 
 export function TracePage({ id }: { id: string }) {
   const { trace, error, reload } = useTrace(id);
-  const root = trace?.spans[trace.root];
-  useTitle(root && `${displayName(trace?.services[root.service] ?? "")} ${displayName(root.name)}`);
+  const span = trace && titleSpan(trace);
+  useTitle(span && `${displayName(trace?.services[span.service] ?? "")} ${displayName(span.name)}`);
   if (trace) return <TraceView id={id} trace={trace} reload={reload} />;
   if (!error) return <Loading>Loading the trace…</Loading>;
   return (

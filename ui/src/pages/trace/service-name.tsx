@@ -1,5 +1,6 @@
 import { Name } from "../../components/name";
 import { serviceColours } from "../../components/service-colour";
+import { displayName } from "../../format";
 
 const coloursByTrace = new WeakMap<readonly string[], string[]>();
 
@@ -14,7 +15,7 @@ export function ServiceName({ trace, service }: { trace: { services: readonly st
   const name = trace.services[service] ?? "";
   return (
     <span class="service">
-      <i style={{ background: colourInTrace(trace.services, service) }} />
+      <i title={displayName(name)} style={{ background: colourInTrace(trace.services, service) }} />
       <Name value={name} />
     </span>
   );

@@ -8,10 +8,11 @@ import { Name } from "../../components/name";
 import { PageMenuItems, PageState } from "../../shell/slots";
 import { link } from "../../state/location";
 import { withTenant } from "../../state/tenant";
+import { useIsArriving } from "./arriving";
 import { useFile } from "./file-context";
 import { ServiceName } from "./service-name";
 import { findSlowestSpan } from "./statistics";
-import type { Trace } from "./trace";
+import { type Trace, isOrphan } from "./trace";
 import { TracePin } from "./trace-pin";
 
 const MAX_SERVICES = 8;
@@ -36,12 +37,14 @@ export function TraceHeader({ id, trace, openSpan, openNextError, copyLink, relo
     [trace],
   );
   const [serviceLimit, setServiceLimit] = useState(MAX_SERVICES);
+  const isArriving = useIsArriving(isStored && trace.spans.some(isOrphan), Number(trace.start) + trace.duration);
   if (!root) return null;
   return (
     <div class="card trace-head">
       <PageState>
         {trace.errors > 0 && <Badge tone="bad">{root.isError ? "Failed" : "Has errors"}</Badge>}
-        {root.parentId && <Badge tone="warning">The root span is missing</Badge>}
+        {isArriving && <Badge>Still arriving</Badge>}
+        {root.parentId && !isArriving && <Badge tone="warning">The root span is missing</Badge>}
       </PageState>
       <PageMenuItems>
         <a href={mapUrl(id, trace)}>

@@ -3,6 +3,7 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { sharedTenant } from "../../api/me";
 import { linkHere, parameter, setParameters } from "../../state/location";
 import { absoluteUrl } from "../../state/path-prefix";
+import { useTraceAnalysis } from "./analysis-query";
 import { useFile } from "./file-context";
 import { useSelectedSpan } from "./selected-span";
 import { copyText } from "../../components/clipboard";
@@ -45,6 +46,7 @@ export function TraceView({ id, trace, reload }: Props) {
   const [selectedId, selectId] = useSelectedSpan(() => trace.spans[findFirstFailure(trace)]?.id ?? "");
   const collapseState = useCollapseState(trace);
   const logs = useTraceLogs(id, trace);
+  const { findings, calls } = useTraceAnalysis(id, trace.spans.length);
   const [levels, setLevels] = useState("0");
   const containerRef = useRef<HTMLDivElement>(null);
   const isStored = !useFile();
@@ -122,7 +124,7 @@ export function TraceView({ id, trace, reload }: Props) {
         copyLink={() => void copyLink()}
         reload={reload}
       />
-      <Findings id={id} spanCount={trace.spans.length} />
+      {findings && <Findings analysis={findings} calls={calls} />}
       <div class="trace-views">
         <Tabs tabs={tabs} />
         {view === "" && (
@@ -153,6 +155,7 @@ export function TraceView({ id, trace, reload }: Props) {
               timeWindow={timeWindow}
               selectedIndex={selectedIndex}
               criticalPath={segments}
+              calls={calls}
               logs={logs.entries}
               selectSpan={selectSpan}
             />

@@ -105,6 +105,16 @@ export function isOrphan(span: Span): boolean {
   return span.parentId !== "" && span.parentIndex < 0;
 }
 
+/** Whether a span is named after its HTTP method only, as instrumentations name calls. */
+export function isMethodOnly(name: string): boolean {
+  return /^(HTTP )?(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|HTTP)$/.test(name);
+}
+
+/** Return the span that names a trace: its root, or the first server span if the root says nothing but "GET". */
+export function titleSpan({ spans, root }: Trace): Span | undefined {
+  return (isMethodOnly(spans[root]?.name ?? "") && spans.find(({ kind }) => kind === "server")) || spans[root];
+}
+
 /** Convert the spans, with times relative to an instant. `service` is the index in the columns. */
 function createSpans(columns: Columns, instant: string): Span[] {
   const origin = BigInt(instant);

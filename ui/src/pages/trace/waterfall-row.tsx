@@ -1,6 +1,8 @@
-import { formatDuration } from "../../format";
+import type { CallGroup } from "../../api/schemas";
+import { displayName, formatDuration } from "../../format";
 import { Icon } from "../../components/icon";
 import { Name } from "../../components/name";
+import type { Calls } from "./analysis-query";
 import type { Segment } from "./critical-path";
 import { LogMark } from "./log-views";
 import { type TraceEntry, entriesOfSpans } from "./trace-logs";
@@ -12,6 +14,7 @@ import { type TimeWindow, positionInWindow } from "./time-window";
 export const ROW_HEIGHT = 26;
 /** From here on, the indentation grows too slowly to show the level. */
 const DEEP_LEVEL = 12;
+const LONG_COLUMN_LIST = /\b(SELECT) .{20,}? (FROM )/i;
 
 interface Props {
   trace: Trace;
@@ -24,6 +27,7 @@ interface Props {
   /** The similar spans that this row represents, if there are several. */
   group: SpanGroup | undefined;
   criticalPath: readonly Segment[];
+  calls: Calls;
   /** Those of the whole trace. */
   logs: readonly TraceEntry[];
   select: () => void;
@@ -39,6 +43,7 @@ export function WaterfallRow({
   isCollapsed,
   group,
   criticalPath,
+  calls,
   logs,
   select,
   toggle,
@@ -48,6 +53,8 @@ export function WaterfallRow({
   const hiddenCount = group?.count ?? span.subtreeEnd - index - 1;
   const { start, end } = group ?? span;
   const isClosed = isCollapsed || group !== undefined;
+  const call = group ? undefined : calls.get(span.id); // the spans of a group can have different calls
+  const hasServiceOfParent = trace.spans[span.parentIndex]?.service === span.service;
   return (
     <div
       role="row"
@@ -60,7 +67,7 @@ export function WaterfallRow({
       aria-expanded={hiddenCount ? !isClosed : undefined}
       onClick={select}
     >
-      <div role="gridcell" class="name" style={{ "--depth": span.depth }}>
+      <div role="gridcell" class={hasServiceOfParent ? "name same-service" : "name"} style={{ "--depth": span.depth }}>
         <span
           class="fold"
           aria-hidden="true"
@@ -80,6 +87,7 @@ export function WaterfallRow({
         <span class="operation">
           <Name value={span.name} />
         </span>
+        {call && <CallTarget trace={trace} index={index} call={call} />}
         {isClosed && <span class="quiet">{group ? `${hiddenCount} more` : `+${hiddenCount}`}</span>}
         <SpanWarnings trace={trace} span={span} />
         <LogMark entries={entriesOfSpans(logs, index, isClosed ? (group ?? span).subtreeEnd : index + 1)} />
@@ -98,6 +106,23 @@ export function WaterfallRow({
         {formatDuration(group?.total ?? span.end - span.start)}
       </div>
     </div>
+  );
+}
+
+/** The peer of a call with its path or statement. The service that answered says more than its address. */
+function CallTarget({ trace: { spans, services }, index, call }: { trace: Trace; index: number; call: CallGroup }) {
+  const [span, child] = [spans[index]!, spans[index + 1]];
+  const isAnswered = span.kind === "client" && child?.parentIndex === index && child.kind === "server";
+  const peer = isAnswered ? services[child.service] : call.peer.split("@")[0];
+  const subject = call.statement || call.path;
+  const shortSubject = subject.replace(LONG_COLUMN_LIST, "$1 … $2");
+  const afterName = shortSubject.startsWith(`${span.name} `) ? shortSubject.slice(span.name.length + 1) : shortSubject;
+  const parts = [peer, span.name.includes(subject) ? "" : afterName].filter(Boolean);
+  if (!parts.length) return null;
+  return (
+    <span class="call-target quiet" title={displayName([call.peer, subject, call.status_code].filter(Boolean).join(" "))}>
+      → <bdi>{displayName(parts.join(" "))}</bdi>
+    </span>
   );
 }
 

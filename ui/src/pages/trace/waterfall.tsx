@@ -1,6 +1,7 @@
 import { useEffect, useMemo } from "preact/hooks";
 
 import { useVirtualRows } from "../../components/virtual-rows";
+import type { Calls } from "./analysis-query";
 import { type Segment, groupBySpan, mergeSegments } from "./critical-path";
 import type { CollapseState } from "./collapse-state";
 import { ROW_HEIGHT, WaterfallRow } from "./waterfall-row";
@@ -19,12 +20,13 @@ interface Props {
   /** The index of the selected span, or -1. */
   selectedIndex: number;
   criticalPath: readonly Segment[];
+  calls: Calls;
   logs: readonly TraceEntry[];
   selectSpan: (index: number) => void;
 }
 
 /** All spans with bars for their times. TraceView handles the keyboard. */
-export function Waterfall({ trace, collapseState, timeWindow, selectedIndex, criticalPath, logs, selectSpan }: Props) {
+export function Waterfall({ trace, collapseState, timeWindow, selectedIndex, criticalPath, calls, logs, selectSpan }: Props) {
   const { rows, collapsedSpans, collapsedGroups, toggle } = collapseState;
   const { containerRef, first, last, updateWindow, scrollToRow } = useVirtualRows(rows.length, ROW_HEIGHT, HEAD_HEIGHT);
   const segmentsBySpan = useMemo(() => {
@@ -85,6 +87,7 @@ export function Waterfall({ trace, collapseState, timeWindow, selectedIndex, cri
             isSelected={index === selectedIndex}
             isCollapsed={collapsedSpans.has(index)}
             criticalPath={segmentsBySpan.get(index) ?? []}
+            calls={calls}
             logs={logs}
             select={() => selectSpan(index)}
             group={collapsedGroups.get(index)}

@@ -1,11 +1,13 @@
-import { useCallback } from "preact/hooks";
+import { useCallback, useMemo } from "preact/hooks";
 
 import type { HeatmapAnswer } from "../../api/schemas";
 import { formatCount, formatDuration, plural } from "../../format";
 import { Canvas, type DrawingSurface } from "../../components/canvas";
 import type { Release } from "../../components/chart-series";
 import { useDrag } from "../../components/drag";
+import { countEmptySteps } from "../../components/empty-start";
 import { ReleaseLines } from "../../components/release-lines";
+import { pointTimes } from "../../components/time-series";
 import { link, navigate, parameter } from "../../state/location";
 import { withDurationRange } from "../../filter/conditions";
 import "./heat-map.css";
@@ -19,7 +21,9 @@ interface Props {
 }
 
 /** Requests by latency and time. Drawing a rectangle selects the traces in it. */
-export function HeatMapView({ map, filter, releases = [] }: Props) {
+export function HeatMapView({ map: whole, filter, releases = [] }: Props) {
+  const emptySteps = countEmptySteps(pointTimes(whole.columns), [whole.columns.map(({ counts }) => Math.max(0, ...counts))]);
+  const map = useMemo(() => ({ ...whole, columns: whole.columns.slice(emptySteps) }), [whole, emptySteps]);
   const draw = useCallback((surface: DrawingSurface) => drawCells(surface, map), [map]);
   const { drag, handlers } = useDrag((rectangle) => {
     const selection = selectCells(map, rectangle);

@@ -63,7 +63,7 @@ export function SearchPage() {
   const analysisParameters = analysisInUrl("spans");
   const analysis = useAnalysis(showsAnalysis ? analysisParameters : undefined);
   const listRef = useRef<HTMLDivElement>(null);
-  const details = { columns: addedColumns().join(","), matching_span: filter && "true" };
+  const details = { columns: addedColumns().join(","), matching_span: filter && "true", entry: "true" };
   const source = showsAnalysis ? { ...TRACES, path: "" } : TRACES;
   const traces = usePagedList(source, { ...range.value, q: filter, sort, limit: PAGE_SIZE, ...details }, listRef);
   const { data, error, isLoading } = showsAnalysis ? analysis : traces;

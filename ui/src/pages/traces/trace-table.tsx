@@ -6,8 +6,10 @@ import { Badge } from "../../components/badge";
 import { Name, Names } from "../../components/name";
 import { type Column, Table } from "../../components/table";
 import { link } from "../../state/location";
+import { isPhone } from "../../state/media";
 import { addedColumns, hiddenColumns } from "./columns";
 import { CompareBar, CompareCheckbox, type TraceIds } from "./compare-selection";
+import { TraceName } from "./trace-name";
 
 const MAX_NAMES = 4;
 /** In rem. */
@@ -34,11 +36,7 @@ export function TraceTable({ traces, opensAtMatch, isLoading }: Props) {
         <>
           <CompareCheckbox trace={trace} selected={selected} setSelected={setSelected} />
           <a href={link(`/traces/${trace.trace_id}`, { span: (opensAtMatch && trace.matching_span) || "" })}>
-            <span class="quiet">
-              <Name value={trace.root_service} />
-            </span>{" "}
-            <Name value={trace.root_operation} />
-            {trace.root_missing && <span class="quiet"> (root span missing)</span>}
+            <TraceName trace={trace} />
           </a>
         </>
       ),
@@ -59,7 +57,7 @@ export function TraceTable({ traces, opensAtMatch, isLoading }: Props) {
           {formatDuration(trace.duration_ns)}
         </span>
       ),
-      width: 10,
+      width: isPhone.value ? 6 : 10,
     },
     { title: "Spans", cell: (trace) => trace.spans.toLocaleString("en"), width: 5, priority: 3 },
     {
@@ -68,7 +66,7 @@ export function TraceTable({ traces, opensAtMatch, isLoading }: Props) {
       width: 5,
       priority: 2,
     },
-    { title: "Services", cell: (trace) => <ServiceNames names={trace.services} />, width: "auto", priority: 3 },
+    { title: "Services", cell: (trace) => <ServiceNames names={trace.services} />, width: 13, priority: 3 },
   ];
   const shownColumns = columns.filter(({ title }) => !hiddenColumns().includes(title));
   const minWidth = shownColumns.reduce(

@@ -1,0 +1,80 @@
+"""The request that each trace of a page served, which says more than a root span named `GET`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from pydantic import BaseModel, Field
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
+from spanhouse_storage.span_columns import START_NS
+
+from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.traces.analysis.calls import path_of, status_code_of
+from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH
+from spanhouse_query.traces.extent import TraceExtent
+from spanhouse_query.traces.summaries import TraceSummary, extent_of
+
+# Django names some routes by their regular expression.
+_NAME_WITHOUT_ROUTE = re.compile(r"(?:HTTP )?(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|HTTP)(?P<pattern> \^.*)?")
+# Spans are sorted by these intervals, so nothing is read of the time between the traces.
+_INTERVAL = 10 * SECOND_NS
+_IN_INTERVALS = "toStartOfInterval(ts, INTERVAL 10 SECOND) IN {intervals:Array(UInt32)}"
+_MAX_INTERVALS = 5_000
+
+
+class TraceEntry(BaseModel):
+    """The first server span of a trace."""
+
+    service: str
+    route: str = Field(description="Its name, such as `GET /items/{id}`. A mere method gets the route or the path.")
+    status_code: str = Field(description="Such as `HTTP 429` or `gRPC 14`, or an empty text.")
+    is_root: bool
+
+
+def entries_sql(extent: TraceExtent, *, in_intervals: bool) -> str:
+    return f"""
+SELECT trace_id, service, name, parent_span_id = toFixedString('', 8) AS is_root, attributes
+FROM all_spans
+PREWHERE {extent.where} AND kind = 'server' AND {_IN_INTERVALS if in_intervals else "true"}
+ORDER BY is_root DESC, {START_NS}, duration DESC
+LIMIT 1 BY trace_id
+"""
+
+
+async def read_entries(reader: Reader, traces: Sequence[TraceSummary]) -> dict[str, TraceEntry | None]:
+    """Return the entries by trace id. They are cached, because a live list repeats its search every few seconds."""
+    cache, minute = reader.cache, reader.now // MINUTE_NS
+    entries = {
+        trace.trace_id: cache.get(("entry", trace.trace_id), TraceEntry, (trace.spans, minute)) for trace in traces
+    }
+    unknown = [trace for trace in traces if entries[trace.trace_id] is None]
+    if not unknown:
+        return entries
+    extent, intervals = extent_of(unknown), _intervals(unknown)
+    sql = entries_sql(extent, in_intervals=bool(intervals))
+    for row in await reader.few_rows(sql, {**extent.parameters, "intervals": intervals}):
+        trace_id = row["trace_id"].hex()
+        entries[trace_id] = _entry(row)
+        cache.put(("entry", trace_id), entries[trace_id], (extent.sizes[trace_id], minute))
+    return entries
+
+
+def _intervals(traces: Sequence[TraceSummary]) -> list[int]:
+    """Return the starts of the intervals that the traces cover, in seconds since 1970, or none if there are many."""
+    covered = [range(int(t.start) // _INTERVAL, (int(t.start) + t.duration_ns) // _INTERVAL + 1) for t in traces]
+    if sum(map(len, covered)) > _MAX_INTERVALS:
+        return []
+    return sorted({number * _INTERVAL // SECOND_NS for numbers in covered for number in numbers})
+
+
+def _entry(row: Mapping[str, Any]) -> TraceEntry:
+    attributes, route = row["attributes"], row["name"]
+    if name := _NAME_WITHOUT_ROUTE.fullmatch(route):
+        target = (not name["pattern"] and attributes.get("http.route")) or path_of(attributes)
+        route = f"{name[1]} {target}" if target else route
+    status_code = status_code_of(attributes)[:MAX_VALUE_LENGTH]
+    return TraceEntry(
+        service=row["service"], route=route[:MAX_VALUE_LENGTH], status_code=status_code, is_root=row["is_root"]
+    )

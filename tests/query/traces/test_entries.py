@@ -1,0 +1,50 @@
+"""The first server span of each trace in the results of a search."""
+
+import pytest
+
+from tests.support.clock import NOW
+from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
+
+START = NOW - 600 * SECOND
+REQUESTS = [
+    ("GET /items/{id}", {"http.response.status_code": 200, "url.path": "/items/7"}, "GET /items/{id}", "HTTP 200"),
+    ("HTTP POST", {"http.status_code": 502, "http.route": "/orders"}, "POST /orders", "HTTP 502"),
+    ("GET", {"http.status_code": 404, "http.target": "/admin?key=secret"}, "GET /admin", "HTTP 404"),
+    ("GET ^(.*)$", {"http.route": "^(.*)$", "url.path": "/blog/"}, "GET /blog/", ""),
+    ("GET", {}, "GET", ""),
+    ("shop.Cart/Add", {"rpc.grpc.status_code": 14}, "shop.Cart/Add", "gRPC 14"),
+]
+
+
+def entries(service, tenant, **parameters):
+    answer = service.get("/api/v1/traces", {"entry": "true", **parameters}, tenant=tenant)
+    return [trace["entry"] for trace in answer["traces"]]
+
+
+@pytest.mark.parametrize("use_views", [False, True])
+def test_entry_has_route_and_status_code_of_first_server_span(service, tenant, use_views):
+    spans = {"shopper": [], "web": [], "cart": []}
+    for number, (name, attributes, _, _) in enumerate(REQUESTS):
+        start = START - number * 47 * SECOND
+        root = span("GET", kind=CLIENT, start=start, duration=30 * SECOND)
+        first = span(name, kind=SERVER, parent=root, start=start + 15 * SECOND, attributes=attributes)
+        spans["shopper"].append(root)
+        spans["web"].append(first)
+        spans["cart"].append(span("GET /cart", kind=SERVER, parent=first, start=start + 16 * SECOND))
+    service.feed([request(spans)], tenant=tenant, use_views=use_views)
+
+    assert entries(service, tenant) == [
+        {"service": "web", "route": route, "status_code": code, "is_root": False} for _, _, route, code in REQUESTS
+    ]
+    assert entries(service, tenant, entry="false") == [None] * len(REQUESTS)
+
+
+def test_entry_changes_when_the_root_arrives_even_if_its_clock_is_ahead(service, tenant):
+    root = span("GET /", kind=SERVER, start=START + MILLISECOND, duration=20 * 3600 * SECOND)
+    child = span("GET /cart", kind=SERVER, parent=root, start=START)
+    service.feed([request({"cart": [child], "jobs": [span("clean up", start=START - SECOND)]})], tenant=tenant)
+    assert [entry and entry["route"] for entry in entries(service, tenant)] == ["GET /cart", None]
+
+    service.feed([request({"web": [root]})], tenant=tenant)
+
+    assert entries(service, tenant)[0] == {"service": "web", "route": "GET /", "status_code": "", "is_root": True}
