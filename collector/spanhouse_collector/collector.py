@@ -33,6 +33,7 @@ from spanhouse_collector.internal_telemetry.polled_gauges import PolledGauges
 from spanhouse_collector.metric_rollup.rollup import MetricRollup
 from spanhouse_collector.operations import operations_app
 from spanhouse_collector.pipeline import Pipeline
+from spanhouse_collector.privacy.stage import PrivacyStage
 from spanhouse_collector.quarantine.entries import QuarantineDirectory
 from spanhouse_collector.query_activity import QueryActivity
 from spanhouse_collector.receiver import Receiver, Request
@@ -44,6 +45,7 @@ from spanhouse_collector.transports.http_app import otlp_http_app
 from spanhouse_collector.write_ahead_log import LogCapacity
 
 if TYPE_CHECKING:
+    from spanhouse_collector.privacy.policy import PrivacyPolicy
     from spanhouse_collector.sampling_file import SamplingFile  # loads pydantic models and YAML
 
 logger = logging.getLogger(__name__)
@@ -66,7 +68,7 @@ class Collector:
     The caller serves `http_app` on the OTLP/HTTP address, and `operations_app` for operators of a standalone collector.
 
     credentials: TLS certificates for OTLP/gRPC. keys, senders: API keys and tokens; without both, everybody may send.
-    sampling: sampling strategies that Jaeger clients can request.
+    sampling: sampling strategies that Jaeger clients can request. privacy: rules that change or drop received data.
     """
 
     def __init__(
@@ -80,6 +82,7 @@ class Collector:
         keys: ApiKeyFile | None = None,
         senders: Senders | None = None,
         sampling: SamplingFile | None = None,
+        privacy: PrivacyPolicy | None = None,
     ) -> None:
         self._config = config
         self._store = store
@@ -128,7 +131,14 @@ class Collector:
             self._background_jobs[self._claim_exchange] = (None, None)
         service_names = None if config.qualify_service_names == "never" else ServiceNames(claims)
         self.authenticator = Authenticator(keys, senders)
-        self._receiver = Receiver(self._pipelines, self._metrics, config, self.authenticator, service_names)
+        self._receiver = Receiver(
+            self._pipelines,
+            self._metrics,
+            config,
+            self.authenticator,
+            service_names,
+            privacy=PrivacyStage(privacy, self._metrics),
+        )
         self._grpc = GrpcServer(config, self._receiver, credentials)
         self._tasks: list[asyncio.Task[None]] = []
         self._stopping = asyncio.Event()

@@ -5,9 +5,10 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
+import traceback
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from spanhouse_collector.admission.authentication import Authenticator
@@ -17,9 +18,17 @@ from spanhouse_collector.admission.request_limiter import RequestLimiter
 from spanhouse_collector.admission.retry_after import Outage, retry_delay
 from spanhouse_collector.admission.service_names import ServiceNames
 from spanhouse_collector.config import CollectorConfig
-from spanhouse_collector.errors import ERROR_STATUS, RateLimitExceeded, RequestError, RetryableError, RetryCause
+from spanhouse_collector.errors import (
+    ERROR_STATUS,
+    MalformedRequest,
+    RateLimitExceeded,
+    RequestError,
+    RetryableError,
+    RetryCause,
+)
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.pipeline import Pipeline, Write
+from spanhouse_collector.privacy.stage import PrivacyStage
 from spanhouse_collector.signals import LOGS, METRICS, TRACES, Arrival, OtlpSignal, Repairs, ValidationResult
 from spanhouse_collector.validation.request import ValidRequest, validate_request
 
@@ -27,6 +36,7 @@ logger = logging.getLogger(__name__)
 
 # Larger bodies are validated in a thread, so that they do not block the event loop.
 _INLINE_BYTES = 1 << 18
+_INLINE_BYTES_WITH_RULES = 1 << 16
 _READ_TIMEOUT = 60
 
 
@@ -68,6 +78,8 @@ class Receiver:
         config: CollectorConfig,
         authenticator: Authenticator,
         service_names: ServiceNames | None = None,
+        *,
+        privacy: PrivacyStage | None = None,
     ) -> None:
         self.authenticator = authenticator
         self.limiter = RequestLimiter(config.pending_bytes, config.max_requests)
@@ -78,6 +90,7 @@ class Receiver:
         self._rate_limiters[LOGS] = RateLimiter(config.tenant_rates)
         self._pipelines = {pipeline.signal: pipeline for pipeline in pipelines}
         self._service_names = service_names
+        self._privacy = privacy or PrivacyStage(None, metrics)
         self._metrics = metrics
         self._max_items = config.max_items
         self._retention = config.rollup.retention
@@ -109,7 +122,7 @@ class Receiver:
         elif result.repairs:
             self._count(request, result, is_duplicate=False)
         self._metrics.ack_seconds.observe(time.perf_counter() - start)
-        return result
+        return replace(result, message=self._privacy.without_quotations(result.message)) if result.message else result
 
     def check_rate(self, signal: OtlpSignal, tenant: str) -> None:
         """Raise RateLimitExceeded if a tenant sends too fast. Called before the body of a request is read."""
@@ -142,6 +155,8 @@ class Receiver:
     def handle_error(self, signal: OtlpSignal, transport: str, exception: Exception) -> RequestError:
         """Count a refused request, and return the error to send to the client."""
         error = exception if isinstance(exception, RequestError) else self._convert_unexpected_error(exception)
+        if isinstance(error, MalformedRequest):
+            error = MalformedRequest(self._privacy.without_quotations(str(error)))
         self.last_error = LastError(time.time_ns(), transport, str(error))
         self._pipelines[signal].metrics.count_request(transport, ERROR_STATUS[type(error)].outcome)
         if isinstance(error, RetryableError):
@@ -152,7 +167,11 @@ class Receiver:
         """Return a retryable error, so that senders keep their data. Log the first exception of each type."""
         if type(error) not in self._outages:
             self._outages[type(error)] = Outage()
-            logger.error("cannot accept a request, the sender will retry: %r", error, exc_info=error)
+            if self._privacy.has_rules:  # the message of the exception may quote the request
+                frames = "".join(traceback.format_tb(error.__traceback__))
+                logger.error("cannot accept a request, the sender will retry: %s\n%s", type(error).__name__, frames)
+            else:
+                logger.error("cannot accept a request, the sender will retry: %r", error, exc_info=error)
         delay = retry_delay(self._outages[type(error)].record_failure())
         return RetryableError("internal error, see the log of the collector", delay, RetryCause.FAILURE)
 
@@ -165,12 +184,13 @@ class Receiver:
     async def _validate(self, request: Request, received_at: int) -> ValidRequest:
         retention = getattr(self._retention, request.signal.retention_field)
         arrival = Arrival(received_at, received_at - retention * 10**9)
-        if len(request.body) < _INLINE_BYTES:
+        if len(request.body) < (_INLINE_BYTES_WITH_RULES if self._privacy.has_rules else _INLINE_BYTES):
             return self._prepare(request, arrival)
         return await self.executor.run(request.tenant, len(request.body), self._prepare, request, arrival)
 
     def _prepare(self, request: Request, arrival: Arrival) -> ValidRequest:
         valid_request = validate_request(request.signal, request.body, self._max_items, arrival)
+        valid_request = self._privacy.apply(request.signal, request.tenant, valid_request, arrival)
         # Metrics keep their names, because the label `job` has the namespace already.
         if self._service_names is None or request.signal is METRICS:
             return valid_request

@@ -29,6 +29,10 @@ class ReloadableFile:
         self.error = ""
         self._load()
 
+    @property
+    def has_files(self) -> bool:
+        return bool(self._paths)
+
     def has_changed(self) -> bool:
         """Wait while a file has just become empty, because `generate > file` truncates it before it writes."""
         versions = {pattern: _read_versions(pattern) for pattern in self._versions}

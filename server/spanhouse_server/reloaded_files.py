@@ -1,4 +1,4 @@
-"""Files with TLS certificates, API keys and sampling rates, which are reloaded when they change."""
+"""Files with TLS certificates, API keys, sampling rates and privacy rules, which are reloaded when they change."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import asyncio
 from dataclasses import dataclass
 
 from spanhouse_collector.admission.api_keys import ApiKeyError, ApiKeyFile
+from spanhouse_collector.privacy.policy import PrivacyPolicy, read_key
 from spanhouse_collector.sampling_file import SamplingFile
 from spanhouse_runtime.config_file import InvalidFile
 
@@ -18,11 +19,12 @@ INTERVAL_SECONDS = 1.0
 
 @dataclass(frozen=True, slots=True)
 class ReloadedFiles:
-    """The TLS certificate, API keys and sampling rates from files. Each is None if no file is configured."""
+    """The TLS certificate, API keys and sampling rates, which are None without a file, and the privacy rules."""
 
     tls: Tls | None
     keys: ApiKeyFile | None
     sampling: SamplingFile | None
+    privacy: PrivacyPolicy
 
     @classmethod
     def load(cls, settings: Settings, *, for_collector: bool) -> ReloadedFiles:
@@ -33,6 +35,7 @@ class ReloadedFiles:
                 tls=_load_tls(settings),
                 keys=ApiKeyFile(keys_file) if keys_file and for_collector else None,
                 sampling=SamplingFile(sampling_file) if sampling_file and for_collector else None,
+                privacy=_load_privacy(settings),
             )
         except TlsError as error:
             raise ConfigurationError(f"cannot set up TLS: {error}") from error
@@ -43,11 +46,22 @@ class ReloadedFiles:
 
     async def watch(self) -> None:
         """Check every second whether the files have changed, and reload them. Runs until the task is cancelled."""
-        files = [file for file in (self.tls, self.keys, self.sampling) if file]
+        files = [file for file in (self.tls, self.keys, self.sampling, self.privacy) if file and file.has_files]
         while files:
             await asyncio.sleep(INTERVAL_SECONDS)
             for file in files:
                 await asyncio.to_thread(file.refresh)
+
+
+def _load_privacy(settings: Settings) -> PrivacyPolicy:
+    try:
+        key = read_key(settings.privacy_key_file) if settings.privacy_key_file else None
+    except InvalidFile as error:
+        raise ConfigurationError(f"privacy_key_file: {error}") from error
+    try:
+        return PrivacyPolicy(settings.privacy_file, is_strict=settings.privacy == "strict", key=key)
+    except InvalidFile as error:
+        raise ConfigurationError(f"privacy_file: {error}") from error
 
 
 def _load_tls(settings: Settings) -> Tls | None:

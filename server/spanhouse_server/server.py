@@ -263,6 +263,7 @@ class Server:
             keys=self._files.keys,
             senders=senders,
             sampling=self._files.sampling,
+            privacy=self._files.privacy,
         )
         # It runs also after a failed start. The other half of the time is for HTTP servers, queries and the engine.
         self._stack.push_async_callback(lambda: collector.stop(self._shutdown.remaining(share=0.5)))

@@ -96,11 +96,13 @@ def start(data, store):
     """
 
     @asynccontextmanager
-    async def start_collector(**config):
+    async def start_collector(privacy=None, **config):
         data.lock()
         try:
             config = CollectorConfig(**{"otlp_grpc": "127.0.0.1:0", "segment_age": 0.2, **config})
-            async with _serve(Collector(config, store, data, CollectorRegistry()), store, data) as running:
+            async with _serve(
+                Collector(config, store, data, CollectorRegistry(), privacy=privacy), store, data
+            ) as running:
                 yield running
         finally:
             data.unlock()

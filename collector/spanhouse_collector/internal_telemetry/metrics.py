@@ -92,6 +92,13 @@ class CollectorMetrics(DeclaredMetrics):
         "Also exemplars of remote write that were left out.",
         ("tenant",),
     )
+    privacy_hits = counter(
+        "spanhouse_privacy_rule_hits_total",
+        "values",
+        "Values that a privacy rule changed or removed, or items that it dropped. `rule` is its source and line, or "
+        "`other` beyond 1,000 series.",
+        ("tenant", "rule", "action"),
+    )
     rate_limited = counter(
         "spanhouse_otlp_requests_rate_limited_total",
         "requests",

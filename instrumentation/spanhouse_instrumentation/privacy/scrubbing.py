@@ -6,6 +6,9 @@ import json
 import re
 
 _URL_PASSWORD = re.compile(r"(?<=://)[^/\s:]{0,256}:[^/\s]{1,256}@")
+_URL_TOKEN = re.compile(
+    r"([?&][\w.-]{0,32}?(?:token|secret|password|signature|api[_-]?key)=)[^\s&#'\"<>\\]+", re.IGNORECASE | re.ASCII
+)
 # A word in lower case after "basic" is prose, not base64.
 _BEARER = re.compile(r"\b(bearer|basic(?! (?-i:[a-z]+)\.?(?![\w.~+/=-])))(\s+)[A-Za-z0-9._~+/=-]{8,}", re.IGNORECASE)
 # The lookarounds at the start keep both searches linear in strings without spaces. Characters attached to a token or an
@@ -36,7 +39,8 @@ _END_OF_PATH = re.compile(r"[?#]")
 def scrub_text(text: str) -> str:
     """Replace mail addresses by [mail], card numbers by [card], passwords in URLs by [password], and tokens by [token].
 
-    Tokens are JSON web tokens and what follows `Bearer` or `Basic`. Further calls do not change the text.
+    Tokens are JSON web tokens, what follows `Bearer` or `Basic`, and parameters of URLs such as `access_token`.
+    Further calls do not change the text.
     """
     return _scrub(text, 0)
 
@@ -69,6 +73,8 @@ def _replace_secrets(text: str) -> str:
     text = _replace_cards(text)
     if "://" in text:
         text = _URL_PASSWORD.sub("[password]@", text)
+    if "=" in text:
+        text = _URL_TOKEN.sub(r"\1[token]", text)
     text = _BEARER.sub(r"\1\2[token]", text)
     if "eyJ" in text:
         text = _JWT.sub("[token]", text)

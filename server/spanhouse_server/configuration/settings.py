@@ -269,6 +269,23 @@ class Settings:
         "YAML file with sampling rates by service, which SDKs request at `/sampling` of `otlp_http`. Changes are "
         "reloaded within seconds.",
     )
+    privacy: str = INGEST.option(
+        types.choice("off", "strict"),
+        "off",
+        "`strict` removes user ids, client addresses, emails, cookies, authorization headers and tokens in URLs from "
+        "received data, before it is written to disk.",
+    )
+    privacy_file: Path | None = INGEST.option(
+        types.READABLE_FILE,
+        None,
+        "YAML file with rules that remove or obscure values, or drop spans, records and metrics, for all tenants or by "
+        "tenant. Changes are reloaded within seconds.",
+    )
+    privacy_key_file: Path | None = INGEST.option(
+        types.READABLE_FILE,
+        None,
+        "File with a secret of at least 16 bytes, which privacy rules with `hash` need. Give all servers the same.",
+    )
     segment_bytes: int = INGEST.option(
         types.size(64 * KIB, 256 * MIB),
         16 * MIB,

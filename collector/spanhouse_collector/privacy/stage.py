@@ -1,0 +1,63 @@
+"""The step of the receiver that applies each tenant's privacy rules to valid requests."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
+from spanhouse_collector.signals import Arrival, OtlpSignal, ValidationResult
+from spanhouse_collector.validation.request import ValidRequest
+
+if TYPE_CHECKING:
+    from spanhouse_collector.privacy.policy import PrivacyPolicy
+    from spanhouse_collector.privacy.rules import Hits
+
+_MAX_LABELS = 1000
+_QUOTATION = re.compile(r"""(?<![A-Za-z])b?['"].*|(?<=the first is ).*""", re.DOTALL)
+
+
+class PrivacyStage:
+    def __init__(self, policy: PrivacyPolicy | None, metrics: CollectorMetrics) -> None:
+        self._policy = policy
+        self._metrics = metrics
+        self._labels: set[tuple[str, str, str]] = set()
+
+    @property
+    def has_rules(self) -> bool:
+        return self._policy is not None and self._policy.has_rules
+
+    def apply(self, signal: OtlpSignal, tenant: str, request: ValidRequest, arrival: Arrival) -> ValidRequest:
+        """Return a request after the rules. Items that they drop count neither as accepted nor as rejected."""
+        rewriters = self._policy.rewriters(tenant) if self._policy else ()
+        if not rewriters:
+            return request
+        parts = []
+        for body, result in request.parts:
+            for rewriter in rewriters:
+                body, hits, has_fewer_items = rewriter.rewrite(signal, body)
+                self._count(tenant, hits)
+                if has_fewer_items:
+                    result = _count_items(signal, body, arrival)
+            parts.append((body if result.items else b"", result))
+        accepted = sum(result.items - result.rejected for _, result in parts)
+        return ValidRequest(parts, replace(request.total, items=accepted + request.total.rejected))
+
+    def without_quotations(self, message: str) -> str:
+        """Cut a message about an invalid request where it quotes it, because no rule has seen that text."""
+        return _QUOTATION.sub("[hidden by privacy rules]", message) if message and self.has_rules else message
+
+    def _count(self, tenant: str, hits: Hits) -> None:
+        for (origin, action), count in hits.items():
+            labels = (self._metrics.tenants.label(tenant), origin, action)
+            if len(self._labels) < _MAX_LABELS:
+                self._labels.add(labels)
+            self._metrics.privacy_hits.labels(*(labels if labels in self._labels else ("other", "other", action))).inc(
+                count
+            )
+
+
+def _count_items(signal: OtlpSignal, body: bytes, arrival: Arrival) -> ValidationResult:
+    validation = signal.validate_natively(body, arrival)
+    return validation.result if validation else signal.validate(signal.request_type.FromString(body), body, arrival)

@@ -1,0 +1,9 @@
+- drop: [user.id, user.name, user.full_name, user.hash, enduser.id, enduser.username, enduser.pseudo.id]
+- drop: ['user_id', '*.user_id', 'user[Ii][Dd]', '*.user[Ii][Dd]', username, user_name, remote_user]
+- drop: ['email', '*[._]email', '*Email']
+- drop: [client.address, client.socket.address, client.ip, http.client_ip, source.address, source.ip]
+- drop: [network.peer.address, net.sock.peer.addr, net.peer.ip, client_ip, remote_addr, remote_ip, remoteAddress]
+- drop: ['*.remoteAddress', '*[Ff]orwarded[-_][Ff]or', '*.forwarded', '*[Rr]eal[-_][Ii][Pp]', '*connecting[-_]ip']
+- drop: ['*[Cc]ookie', '*[Cc]ookies', '*[Aa]uthorization', '*[Aa]pi[-_][Kk]ey', '*[Pp]assword', '*[-_]token']
+- url: [url.full, url.original, url.path, url.query, url.fragment, http.url, http.target, '*[Rr]eferer']
+- scrub: '*'

@@ -1,0 +1,73 @@
+"""`spanhouse-run`, the server's Python code and its native module give equal results."""
+
+import json
+import random
+from pathlib import Path
+
+import pytest
+import yaml
+from spanhouse_collector.signals import LOGS, METRICS, TRACES
+from spanhouse_instrumentation.privacy.censor import censor_attributes
+from spanhouse_instrumentation.privacy.rules import Rules
+from spanhouse_instrumentation.privacy.rules_parser import parse_rules
+
+from tests.collector.privacy import random_requests
+from tests.collector.privacy.otlp_values import (
+    KEY,
+    create_rewriter,
+    decode_attributes,
+    rewrite_attributes,
+    rewrite_span,
+)
+from tests.support.native import remove_native, require_native
+
+VECTORS = yaml.safe_load(Path(__file__).with_name("vectors.yaml").read_text())
+
+
+def send_with_spanhouse_run(rules, attributes):
+    return as_lists(censor_attributes(Rules(parse_rules(rules, lambda: KEY)), attributes))
+
+
+def as_lists(value):
+    if isinstance(value, dict):
+        return {key: as_lists(member) for key, member in value.items()}
+    return list(map(as_lists, value)) if isinstance(value, (list, tuple)) else value
+
+
+@pytest.mark.parametrize("vector", VECTORS)
+def test_vectors(vector, implementation):
+    rules = json.dumps(vector["rules"])
+    assert repr(rewrite_attributes(rules, vector["sent"])) == repr(vector["stored"])
+    assert repr(send_with_spanhouse_run(rules, vector["sent"])) == repr(vector["stored"])
+
+
+def test_server_equals_spanhouse_run_for_random_rules_and_values(implementation):
+    for seed in range(random_requests.SEEDS):
+        generator = random.Random(seed)
+        rules = json.dumps(random_requests.create_rules(generator))
+        attributes = random_requests.create_attributes(generator, 25)
+        name = random_requests.create_text(generator)
+        span = rewrite_span(rules, attributes, name)
+        assert repr(decode_attributes(span.attributes)) == repr(send_with_spanhouse_run(rules, attributes)), seed
+        assert span.name == Rules(parse_rules(rules, lambda: KEY)).text(name), seed
+
+
+@pytest.mark.parametrize("signal", [TRACES, LOGS, METRICS], ids=lambda signal: signal.name)
+def test_native_module_equals_python_for_random_requests(signal, monkeypatch):
+    require_native()
+
+    def rewrite_all():
+        for seed in range(random_requests.SEEDS):
+            generator = random.Random(seed)
+            rules = random_requests.create_rules(generator) + random_requests.create_server_rules(generator)
+            generator.shuffle(rules)
+            rewriter = create_rewriter(json.dumps(rules))
+            body = random_requests.create_request(generator, signal).SerializeToString()
+            result = rewriter.rewrite(signal, body)
+            assert rewriter.rewrite(signal, body) == result, "a repeated request would not be recognized"
+            yield signal.request_type.FromString(result.body), result.hits, result.has_fewer_items
+
+    native_results = list(rewrite_all())
+    remove_native(monkeypatch)
+    for seed, (native_result, python_result) in enumerate(zip(native_results, rewrite_all(), strict=True)):
+        assert native_result == python_result, seed
