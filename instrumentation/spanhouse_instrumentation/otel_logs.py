@@ -1,7 +1,8 @@
 """OpenTelemetry's API and SDK for logs. Version 1.46 has renamed their modules, and warns about the old names."""
 
+from importlib import import_module
 from importlib.util import find_spec
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING or find_spec("opentelemetry.logs") is None:
     from opentelemetry._logs import SeverityNumber, get_logger, set_logger_provider
@@ -19,5 +20,13 @@ __all__ = [
     "ReadWriteLogRecord",
     "SeverityNumber",
     "get_logger",
+    "load_log_encoder",
     "set_logger_provider",
 ]
+
+
+def load_log_encoder() -> Any:
+    """Import the function that converts log records to an OTLP request."""
+    package = "opentelemetry.exporter.otlp.proto.common"
+    module = f"{package}.log_encoder" if find_spec(f"{package}.log_encoder") else f"{package}._log_encoder"
+    return import_module(module).encode_logs

@@ -94,20 +94,27 @@ class Settings:
     region: str = _option("", TEXT, "Resource attribute `cloud.region`.")
     zone: str = _option("", TEXT, "Resource attribute `cloud.availability_zone`.")
     fallback_endpoints: tuple[str, ...] = _option(
-        "", LIST, "Base URLs for spans while the main endpoint is unavailable, in order of preference."
+        "", LIST, "Base URLs to use while the main endpoint is unavailable, in order of preference."
     )
-    spool: bool = _option("true", BOOLEAN, "Store spans on disk while no endpoint is available.")
+    spool: bool = _option("true", BOOLEAN, "Store spans, metrics and logs on disk while no endpoint is available.")
     spool_dir: str = _option(
-        _default_spool_directory(), TEXT, "Directory for these spans. Several processes can share it."
+        _default_spool_directory(), TEXT, "Directory for this data. Several processes can share it."
     )
-    spool_bytes: float = _option("64MiB", SIZE, "Maximum size of this directory. The oldest spans are dropped first.")
-    spool_age: float = _option("1d", DURATION, "Maximum age of spans on disk.")
-    exit_timeout: float = _option("2s", DURATION, "Maximum time that a program waits for its last spans when it exits.")
+    spool_bytes: float = _option(
+        "64MiB",
+        SIZE,
+        "Maximum size of the spans on disk. Metrics and logs each get another quarter. The oldest are dropped first.",
+    )
+    spool_age: float = _option("1d", DURATION, "Maximum age of data on disk.")
+    exit_timeout: float = _option(
+        "2s", DURATION, "Maximum time that a program waits for its last telemetry when it exits."
+    )
     privacy_rules: str = _option("", TEXT, "YAML file with rules for attributes, or the rules themselves.")
     privacy_defaults: bool = _option(
         "true", BOOLEAN, "Never collect user ids and client addresses, and scrub log messages."
     )
     privacy_key: str = _option("", TEXT, "File with the key for hashes; created for this user if not set.")
+    noise: str = _option("", TEXT, "YAML file with the counters that get noise, or these rules themselves.")
     sampling_target: float = _option("10", POSITIVE, "Traces per second and route that the adaptive sampler keeps.")
     sampling_outcomes: bool = _option(
         "true", BOOLEAN, "Keep additional traces of errors and slow requests, at most as many again."

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import _thread
 import queue
 import signal
 import threading
 from collections.abc import Callable
+from contextvars import copy_context
 
 from opentelemetry.context import Context, attach
 from opentelemetry.instrumentation.utils import suppress_instrumentation
@@ -32,6 +34,30 @@ def start_without_signals(start: Callable[[], object]) -> None:
         start()
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
+
+
+def run_in_background(function: Callable[[], object]) -> Callable[[float], bool]:
+    """Call a function in a new thread; return a function that waits some seconds for it, and tells whether it ended."""
+    # Not imported by name, because gevent may replace both functions at any time.
+    completion_lock, context = _thread.allocate_lock(), copy_context()
+    completion_lock.acquire()
+
+    def run() -> None:
+        try:
+            context.run(function)
+        finally:
+            completion_lock.release()
+
+    def wait(timeout: float) -> bool:
+        if has_ended := completion_lock.acquire(timeout=max(0.0, timeout)):
+            completion_lock.release()
+        return has_ended
+
+    try:
+        start_without_signals(lambda: _thread.start_new_thread(run, ()))
+    except RuntimeError:  # Python 3.12.0 and 3.12.1 start no thread after the main thread has ended
+        run()
+    return wait
 
 
 class ExportThread:

@@ -38,27 +38,7 @@ def encode_spans(resource: Attributes, spans: Sequence[Span]) -> Batch:
 
 def split_points(body: bytes) -> Sequence[Batch]:
     """Split an encoded request into two, each with half of the points; return nothing for a single point."""
-    # Protobuf messages are slow to import, and most agents never get here.
-    from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
-
-    def cut(start: int, end: int) -> Batch:
-        request, position = ExportMetricsServiceRequest.FromString(body), 0
-        for resource in list(request.resource_metrics):
-            (scope,) = resource.scope_metrics
-            for metric in list(scope.metrics):
-                points = (metric.gauge if metric.HasField("gauge") else metric.sum).data_points
-                first, position = position, position + len(points)
-                del points[max(0, end - first) :]
-                del points[: max(0, start - first)]
-                if not points:
-                    scope.metrics.remove(metric)
-            if not scope.metrics:
-                request.resource_metrics.remove(resource)
-        part = request.SerializeToString()
-        return Batch(part, min(end, position) - start, partial(split_points, part))
-
-    count = cut(0, len(body)).spans
-    return (cut(0, count // 2), cut(count // 2, count)) if count > 1 else ()
+    return split_body(body, "metrics")
 
 
 def _request(resource: Attributes, items: Sequence[bytes]) -> bytes:

@@ -1,1 +1,1 @@
-"""Export of spans to an endpoint, with retries, fallback endpoints and storage on disk."""
+"""Export of spans, metrics and logs to an endpoint, with retries, fallback endpoints and storage on disk."""

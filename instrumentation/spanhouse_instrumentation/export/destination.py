@@ -1,4 +1,4 @@
-"""Endpoints for spans, read from OpenTelemetry's environment variables."""
+"""Endpoints for telemetry, read from OpenTelemetry's environment variables."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
 from spanhouse_instrumentation.errors import warn_once
-from spanhouse_instrumentation.otel_variables import export_timeout, otlp_variable, parse_headers
+from spanhouse_instrumentation.otel_variables import Signal, export_timeout, otlp_variable, parse_headers
 
 _DEFAULT_HTTP_ENDPOINT = "http://localhost:4318"
 _DEFAULT_GRPC_ENDPOINT = "http://localhost:4317"
@@ -16,7 +16,7 @@ _DEFAULT_GRPC_ENDPOINT = "http://localhost:4317"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Destination:
-    """An endpoint for spans, and how to connect to it."""
+    """An endpoint for one signal, and how to connect to it."""
 
     url: str  # complete URL; for gRPC without a path, or any name that gRPC can resolve
     headers: Mapping[str, str] = field(default_factory=dict)  # of each request, by lower-case name
@@ -27,6 +27,7 @@ class Destination:
     client_key: str = ""
     gzip: bool = True
     is_grpc: bool = False
+    signal: Signal = "traces"
 
     @property
     def name(self) -> str:
@@ -42,32 +43,33 @@ class Destination:
 
 
 def read_destinations(
-    environment: Mapping[str, str], fallbacks: Sequence[str] = (), *, is_grpc: bool = False
+    environment: Mapping[str, str], fallbacks: Sequence[str] = (), *, is_grpc: bool = False, signal: Signal = "traces"
 ) -> list[Destination]:
-    """Return the main endpoint for traces, then the fallback endpoints, all with the same headers and certificates.
+    """Return the main endpoint of a signal, then the fallback endpoints, all with the same headers and certificates.
 
-    For OTLP/HTTP, /v1/traces is added to all base URLs, and invalid URLs are logged and left out.
+    For OTLP/HTTP, a path such as /v1/traces is added to all base URLs, and invalid URLs are logged and left out.
     """
 
     def read(option: str) -> str:
-        return environment.get(otlp_variable("traces", option, environment), "")
+        return environment.get(otlp_variable(signal, option, environment), "")
 
+    fallbacks = fallbacks if uses_fallbacks(signal, environment) else ()
     if is_grpc:
         urls = [read("ENDPOINT") or _DEFAULT_GRPC_ENDPOINT, *fallbacks]
     else:
-        traces_endpoint = environment.get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")
-        first = traces_endpoint or add_traces_path(read("ENDPOINT") or _DEFAULT_HTTP_ENDPOINT)
-        urls = [url for url in (first, *map(add_traces_path, fallbacks)) if _is_usable(url)]
+        complete_url = environment.get(f"OTEL_EXPORTER_OTLP_{signal.upper()}_ENDPOINT")
+        first = complete_url or add_path(read("ENDPOINT") or _DEFAULT_HTTP_ENDPOINT, signal)
+        urls = [url for url in (first, *(add_path(base_url, signal) for base_url in fallbacks)) if _is_usable(url)]
         if not urls:
-            warn_once(f"no valid endpoint is set; sending traces to {_DEFAULT_HTTP_ENDPOINT}")
-            urls = [add_traces_path(_DEFAULT_HTTP_ENDPOINT)]
+            warn_once(f"no valid endpoint is set; sending {signal} to {_DEFAULT_HTTP_ENDPOINT}")
+            urls = [add_path(_DEFAULT_HTTP_ENDPOINT, signal)]
     compression = read("COMPRESSION").strip().lower() or ("none" if is_grpc else "gzip")
     headers = parse_headers("OTEL_EXPORTER_OTLP_HEADERS", read("HEADERS"))
     return [
         Destination(
             url=url,
             headers=headers,
-            timeout=export_timeout("traces", environment),
+            timeout=export_timeout(signal, environment),
             certificate=read("CERTIFICATE")
             or environment.get("REQUESTS_CA_BUNDLE", "")
             or environment.get("CURL_CA_BUNDLE", ""),
@@ -75,14 +77,21 @@ def read_destinations(
             client_key=read("CLIENT_KEY"),
             gzip=compression != "none",
             is_grpc=is_grpc,
+            signal=signal,
         )
         for url in urls
     ]
 
 
-def add_traces_path(base_url: str) -> str:
-    """Return the URL that receives traces, from the base URL of an OTLP/HTTP endpoint."""
-    return base_url.rstrip("/") + "/v1/traces"
+def uses_fallbacks(signal: Signal, environment: Mapping[str, str]) -> bool:
+    """Return whether a signal goes to the same server as traces. The keys of another one must not reach fallbacks."""
+    url, traces_url = (environment.get(otlp_variable(name, "ENDPOINT", environment), "") for name in (signal, "traces"))
+    return url.split("/")[:3] == traces_url.split("/")[:3]
+
+
+def add_path(base_url: str, signal: Signal) -> str:
+    """Return the URL that receives a signal, from the base URL of an OTLP/HTTP endpoint."""
+    return f"{base_url.rstrip('/')}/v1/{signal}"
 
 
 def _is_usable(url: str) -> bool:

@@ -11,6 +11,7 @@ from spanhouse_instrumentation.export.circuit_breaker import BreakerState
 from spanhouse_instrumentation.export.counts import ExportCounts
 from spanhouse_instrumentation.export.destination import read_destinations
 from spanhouse_instrumentation.forks import create_fork_safe, reset_in_children
+from spanhouse_instrumentation.otel_variables import Signal
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.spans.batch_encoder import Batch
 
@@ -28,10 +29,12 @@ class SpanhouseExporter:
     `threading` and `ssl` after the start. A forked child creates its own, and counts from zero.
     """
 
-    def __init__(self, settings: Settings, environment: Mapping[str, str], *, is_grpc: bool = False) -> None:
+    def __init__(
+        self, settings: Settings, environment: Mapping[str, str], *, is_grpc: bool = False, signal: Signal = "traces"
+    ) -> None:
         self.counts = ExportCounts()
         self._settings = settings
-        self._destinations = read_destinations(environment, settings.fallback_endpoints, is_grpc=is_grpc)
+        self._destinations = read_destinations(environment, settings.fallback_endpoints, is_grpc=is_grpc, signal=signal)
         self._transports: list[Transport] = []
         self._has_exported = False
         self._was_closed = False

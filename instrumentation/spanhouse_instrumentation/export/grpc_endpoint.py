@@ -1,4 +1,4 @@
-"""An OTLP/gRPC endpoint for traces."""
+"""An OTLP/gRPC endpoint."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from google.protobuf.message import DecodeError
 from google.rpc.error_details_pb2 import RetryInfo
 from google.rpc.status_pb2 import Status
 from grpc import Compression, RpcError, StatusCode
-from opentelemetry.exporter.otlp.proto.grpc.trace_exporter import OTLPSpanExporter
+from opentelemetry.util._importlib_metadata import entry_points
 
 from spanhouse_instrumentation.export.destination import Destination
 from spanhouse_instrumentation.export.response import ExportResponse, ExportResult, explain_wrong_port, parse_success
 
-_EXPORT_METHOD = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
+_SERVICES = {"traces": "trace.v1.TraceService", "metrics": "metrics.v1.MetricsService", "logs": "logs.v1.LogsService"}
 _RETRYABLE_CODES = frozenset(
     {
         StatusCode.ABORTED,
@@ -40,12 +40,14 @@ class GrpcEndpoint:
     def __init__(self, destination: Destination) -> None:
         self.name = destination.name
         self._destination = destination
-        self._exporter: OTLPSpanExporter | None = None
+        (entry_point, *_) = entry_points(group=f"opentelemetry_{destination.signal}_exporter", name="otlp_proto_grpc")
+        self._exporter_class = entry_point.load()
+        self._exporter: Any = None
 
     def send(self, compressed_body: bytes) -> ExportResponse:
         exporter = self._exporter = self._exporter or self._create_exporter()
         channel: Any = exporter._channel
-        export = channel.unary_unary(_EXPORT_METHOD)
+        export = channel.unary_unary(f"/opentelemetry.proto.collector.{_SERVICES[self._destination.signal]}/Export")
         timeout, headers = self._destination.timeout, tuple(self._destination.headers.items())
         try:
             return parse_success(export(gzip.decompress(compressed_body), timeout=timeout, metadata=headers))
@@ -60,10 +62,10 @@ class GrpcEndpoint:
         if exporter is not None:
             exporter.shutdown()
 
-    def _create_exporter(self) -> OTLPSpanExporter:
+    def _create_exporter(self) -> Any:
         # Upstream's exporter creates the channel, so that all of OpenTelemetry's variables for it are respected.
         compression = Compression.Gzip if self._destination.gzip else Compression.NoCompression
-        return OTLPSpanExporter(self._destination.url, timeout=self._destination.timeout, compression=compression)
+        return self._exporter_class(self._destination.url, timeout=self._destination.timeout, compression=compression)
 
 
 def _parse_error(error: Any) -> ExportResponse:

@@ -1,4 +1,4 @@
-"""An OTLP/HTTP endpoint for traces, with persistent connections."""
+"""An OTLP/HTTP endpoint, with persistent connections."""
 
 from __future__ import annotations
 

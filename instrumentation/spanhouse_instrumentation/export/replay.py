@@ -29,6 +29,7 @@ class SpoolReplay:
         self._failover = failover
         self._sender = sender
         self._wake_event = threading.Event()
+        self._lock = threading.Lock()
         self._thread: threading.Thread | None = None
         self._failures: dict[str, tuple[int, float]] = {}  # by file name: number of failures, time of the next retry
 
@@ -46,7 +47,12 @@ class SpoolReplay:
         with suppress_instrumentation():
             while not self._sender.closing.is_set():
                 self._wake_event.clear()
-                self._wake_event.wait(self._send_files())
+                self._wake_event.wait(self.send_due())
+
+    def send_due(self) -> float:
+        """Send stored requests, after those that another thread is sending; return the seconds until the next time."""
+        with self._lock:
+            return self._send_files()
 
     @suppress_errors(default=_IDLE_INTERVAL)
     def _send_files(self) -> float:

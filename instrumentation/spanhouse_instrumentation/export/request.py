@@ -1,4 +1,4 @@
-"""Export requests for spans: how they are compressed, split in two, and completed exactly once."""
+"""Export requests: how they are compressed, split in two, and completed exactly once."""
 
 from __future__ import annotations
 
@@ -6,13 +6,19 @@ import gzip
 import threading
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING
+from importlib import import_module
+from typing import Any
 
 from spanhouse_instrumentation.export.spool_file import SpoolFile
+from spanhouse_instrumentation.otel_variables import Signal
 from spanhouse_instrumentation.spans.batch_encoder import Batch
 
-if TYPE_CHECKING:
-    from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+# The name of each signal in OTLP's modules, and the fields that lead from a request to its items.
+_LAYOUTS = {
+    "traces": ("trace", ("resource_spans", "scope_spans", "spans")),
+    "metrics": ("metrics", ("resource_metrics", "scope_metrics", "metrics", "data_points")),
+    "logs": ("logs", ("resource_logs", "scope_logs", "log_records")),
+}
 
 
 def compress(body: bytes) -> bytes:
@@ -20,35 +26,50 @@ def compress(body: bytes) -> bytes:
     return gzip.compress(body, compresslevel=1, mtime=0)
 
 
-def split_body(body: bytes) -> Sequence[Batch]:
-    """Split an encoded export request into two, each with half of the spans; return nothing for a single span."""
-    # Protobuf messages are slow to import, and most programs never get here.
-    from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
-
-    first, second = ExportTraceServiceRequest.FromString(body), ExportTraceServiceRequest.FromString(body)
-    spans = sum(len(scope.spans) for resource in first.resource_spans for scope in resource.scope_spans)
-    if spans < 2:
-        return ()
-    middle = spans // 2
-    return _slice(first, 0, middle), _slice(second, middle, spans)
-
-
-def _slice(request: ExportTraceServiceRequest, start: int, end: int) -> Batch:
-    """Remove all spans but those from position `start` to before `end`, and resources and scopes without spans."""
-    position = 0
-    for resource in request.resource_spans:
-        for scope in resource.scope_spans:
-            scope_start, position = position, position + len(scope.spans)
-            del scope.spans[max(0, end - scope_start) :]
-            del scope.spans[: max(0, start - scope_start)]
-        scopes = [scope for scope in resource.scope_spans if scope.spans]
-        del resource.scope_spans[:]
-        resource.scope_spans.extend(scopes)
-    resources = [resource for resource in request.resource_spans if resource.scope_spans]
-    del request.resource_spans[:]
-    request.resource_spans.extend(resources)
+def create_batch(request: Any, signal: Signal) -> Batch:
+    """Encode the protobuf message of an export request."""
     body = request.SerializeToString()
-    return Batch(body, end - start, partial(split_body, body))
+    return Batch(body, _count_items(request, _LAYOUTS[signal][1]), partial(split_body, body, signal))
+
+
+def split_body(body: bytes, signal: Signal = "traces") -> Sequence[Batch]:
+    """Split an encoded export request into two, each with half of the items; return nothing for a single item."""
+    # Protobuf messages are slow to import, and most programs never get here.
+    name, path = _LAYOUTS[signal]
+    module = import_module(f"opentelemetry.proto.collector.{name}.v1.{name}_service_pb2")
+    first, second = (getattr(module, f"Export{name.title()}ServiceRequest").FromString(body) for _ in range(2))
+    items = _count_items(first, path)
+    if items < 2:
+        return ()
+    _keep_items(first, path, 0, items // 2)
+    _keep_items(second, path, items // 2, items)
+    return create_batch(first, signal), create_batch(second, signal)
+
+
+def _list_children(message: Any, field: str) -> Any:
+    if field == "data_points":
+        message = getattr(message, message.WhichOneof("data") or "gauge")
+    return getattr(message, field)
+
+
+def _count_items(message: Any, path: Sequence[str]) -> int:
+    children = _list_children(message, path[0])
+    return sum(_count_items(child, path[1:]) for child in children) if path[1:] else len(children)
+
+
+def _keep_items(message: Any, path: Sequence[str], start: int, end: int) -> None:
+    """Remove all items but those from position `start` to before `end`, and the messages that become empty."""
+    children = _list_children(message, path[0])
+    if not path[1:]:
+        del children[max(0, end) :], children[: max(0, start)]
+        return
+    for child in children:
+        items = _count_items(child, path[1:])
+        _keep_items(child, path[1:], start, end)
+        start, end = start - items, end - items
+    for index in reversed(range(len(children))):
+        if not _count_items(children[index], path[1:]):
+            del children[index]
 
 
 class PendingRequest:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 
 from opentelemetry.metrics import CallbackOptions, Meter, Observation
 
-from spanhouse_instrumentation.export.counts import DROP_REASONS, Outcome
+from spanhouse_instrumentation.export.counts import DROP_REASONS, ExportCounts, Outcome
 from spanhouse_instrumentation.export.exporter import SpanhouseExporter
 from spanhouse_instrumentation.spans.processor import ProcessorCounts
 
@@ -39,3 +39,13 @@ def register_self_metrics(exporter: SpanhouseExporter, processor_counts: Process
         meter.create_observable_counter(f"{_PREFIX}spans.{outcome}", [observe_outcome], "{span}", description)
     meter.create_observable_counter(f"{_PREFIX}spans.dropped", [observe_drops], "{span}", "Lost spans by reason.")
     meter.create_observable_gauge(f"{_PREFIX}breaker.state", [observe_breakers], "1", _BREAKER_DESCRIPTION)
+
+
+def register_drops(counts: ExportCounts, items: str, meter: Meter) -> None:
+    """Register the counter of lost metric points or log records. It has no series until some are lost."""
+
+    def observe_drops(_: CallbackOptions) -> Iterable[Observation]:
+        drops = {reason: counts.total(reason) for reason in DROP_REASONS}
+        return [Observation(number, {"reason": reason}) for reason, number in drops.items() if number]
+
+    meter.create_observable_counter(f"{_PREFIX}{items}.dropped", [observe_drops], "1", f"Lost {items} by reason.")

@@ -29,6 +29,7 @@ class Spool:
     a file that it sends. clock: returns seconds since 1970. items: what the requests contain, for log messages.
     is_durable: whether to wait until a file is on the disk, so that it survives a power failure.
     expiry_delay: seconds for which this process keeps a file that it finds too old, because the clock may be ahead.
+    prefix: of the names of the files. Spools with different prefixes do not see, count or delete each other's files.
     """
 
     def __init__(
@@ -44,6 +45,7 @@ class Spool:
         items: str = "spans",
         is_durable: bool = False,
         expiry_delay: float = 0.0,
+        prefix: str = "",
     ) -> None:
         self._directory = directory
         self._destination_key = destination_key
@@ -55,6 +57,7 @@ class Spool:
         self._items = items
         self._is_durable = is_durable
         self._expiry_delay = expiry_delay
+        self._prefix = prefix
         self._expired_since: dict[float, float] = {}  # monotonic times, by the creation time of a file
         self._size = 0
         self._last_scan = 0.0
@@ -72,6 +75,7 @@ class Spool:
                 spans=spans,
                 now=self._clock(),
                 is_durable=self._is_durable,
+                prefix=self._prefix,
             )
         except OSError as error:
             self._log(error)
@@ -138,7 +142,7 @@ class Spool:
         """Delete expired files, measure the size of the directory, and return the remaining files."""
         now = self._clock()
         files, expired_since, uptime = [], {}, time.monotonic()
-        for file in list_files(self._directory, abandoned_before=now - self._claim_duration):
+        for file in list_files(self._directory, abandoned_before=now - self._claim_duration, prefix=self._prefix):
             if is_expired := now - file.created_at > self._max_age:
                 since = expired_since[file.created_at] = self._expired_since.get(file.created_at, uptime)
                 is_expired = uptime - since >= self._expiry_delay

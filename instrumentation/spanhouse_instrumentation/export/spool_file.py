@@ -57,11 +57,18 @@ class SpoolFile:
 
 
 def write_file(
-    directory: Path, compressed_body: bytes, *, destination_key: str, spans: int, now: float, is_durable: bool = False
+    directory: Path,
+    compressed_body: bytes,
+    *,
+    destination_key: str,
+    spans: int,
+    now: float,
+    is_durable: bool = False,
+    prefix: str = "",
 ) -> None:
     """Write an export request to a new file, which gets its final name when complete. An OSError leaves no file."""
     size = len(compressed_body)
-    path = directory / f"{int(now * 1e9):019}-{destination_key}-{spans}-{size}-{os.urandom(4).hex()}.gz"
+    path = directory / f"{prefix}{int(now * 1e9):019}-{destination_key}-{spans}-{size}-{os.urandom(4).hex()}.gz"
     temporary_path = path.with_suffix(".gz.unfinished")
     try:
         with os.fdopen(os.open(temporary_path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600), "wb") as file:
@@ -76,13 +83,13 @@ def write_file(
         raise
 
 
-def list_files(directory: Path, *, abandoned_before: float) -> Iterator[SpoolFile]:
-    """Yield the files with complete export requests in a directory, the oldest first.
+def list_files(directory: Path, *, abandoned_before: float, prefix: str = "") -> Iterator[SpoolFile]:
+    """Yield the files with complete export requests whose names have this prefix, the oldest first.
 
     Incomplete files from before `abandoned_before` are deleted, because the process that wrote them was killed.
     """
     for name in sorted(os.listdir(directory)):  # noqa: PTH208 - creating a Path for each file costs more than the rest
-        if not (match := _NAME.fullmatch(name)):
+        if not (match := name.startswith(prefix) and _NAME.fullmatch(name, len(prefix))):
             continue
         created_ns, destination_key, spans, size, claimed_at, is_temporary = match.groups()
         if not is_temporary:

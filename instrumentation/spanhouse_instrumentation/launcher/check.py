@@ -14,10 +14,11 @@ from typing import Any
 from opentelemetry.sdk.metrics.export import MetricsData
 from opentelemetry.sdk.resources import OTELResourceDetector
 
-from spanhouse_instrumentation.export.destination import add_traces_path
+from spanhouse_instrumentation.export.destination import add_path, uses_fallbacks
 from spanhouse_instrumentation.export.spool_file import prepare_directory
 from spanhouse_instrumentation.launcher.inventory import InstrumentationStatus, list_instrumentations
 from spanhouse_instrumentation.launcher.target import resolve_command
+from spanhouse_instrumentation.noise.provider import create_counters, load_noise
 from spanhouse_instrumentation.otel_variables import SIGNALS, Signal
 from spanhouse_instrumentation.privacy.scrubbing import remove_secrets
 from spanhouse_instrumentation.privacy.setup import create_censor
@@ -31,6 +32,7 @@ from spanhouse_instrumentation.startup.exporters import (
     exporter_names,
     find_reason,
     otlp_protocol,
+    uses_own_exporter,
 )
 
 _EMPTY_BATCHES: Mapping[Signal, Any] = {"traces": (), "metrics": MetricsData([]), "logs": ()}
@@ -41,7 +43,7 @@ _MAX_MESSAGES = 1000
 def check(command: Sequence[str]) -> int:
     """Print the report of `spanhouse-run --check` for a command, which may be empty.
 
-    Return the exit code, 1 if an endpoint does not accept data, or spans cannot be stored on disk.
+    Return 1 if an endpoint does not accept data, data cannot be stored on disk, or noise cannot be added.
     """
     environment = os.environ  # which upstream's exporters read too
     prepare_environment(environment)
@@ -51,7 +53,7 @@ def check(command: Sequence[str]) -> int:
         print(f"Service: {_describe_service(command, environment)}\n")
     for line in _describe_instrumentations(list_instrumentations(settings, environment)):
         print(line)
-    has_failed = False
+    has_failed = bool(settings.noise) and not ((rules := load_noise(settings.noise)) and create_counters(rules))
     for signal in SIGNALS:
         for line, is_working in _describe_destinations(signal, settings, environment):
             print(line)
@@ -105,9 +107,10 @@ def _describe_destinations(
         yield f"{title} are not sent (OTEL_{signal.upper()}_EXPORTER=none)", True
     if OTLP in names:
         yield _check_endpoint(title, signal, environment)
-        if signal == "traces":
-            for url in settings.fallback_endpoints:
-                yield _check_endpoint("  or else", signal, environment, add_traces_path(url))
+        if signal == "traces" or uses_own_exporter(signal, OTLP, environment):
+            is_grpc = otlp_protocol(signal, environment) == "grpc"
+            for url in settings.fallback_endpoints if uses_fallbacks(signal, environment) else ():
+                yield _check_endpoint("  or else", signal, environment, url if is_grpc else add_path(url, signal))
             if settings.spool:
                 yield _describe_spool(Path(settings.spool_dir))
 

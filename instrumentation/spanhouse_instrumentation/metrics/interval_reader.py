@@ -10,7 +10,8 @@ from opentelemetry.sdk.metrics.export import MetricExporter, MetricExportResult,
 from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
 from spanhouse_instrumentation.errors import suppress_errors
-from spanhouse_instrumentation.forks import create_fork_safe, fork_lock, reset_in_children
+from spanhouse_instrumentation.export.sdk_exporter import SdkExporter
+from spanhouse_instrumentation.forks import fork_lock, reset_in_children
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.privacy.censor import Censor
 from spanhouse_instrumentation.privacy.metrics import censor_metrics
@@ -81,34 +82,19 @@ class IntervalReader(MetricReader):
         self.exporter.shutdown(timeout_millis=0)
 
 
-class DeferredExporter(MetricExporter):
-    """A metric exporter that creates the real exporter when metrics are exported for the first time.
+class OtlpMetricExporter(MetricExporter):
+    """A metric exporter with fallback endpoints and the spool. preferences: temporality and aggregation."""
 
-    The import of the real exporter takes longer than the rest of the startup, and includes `ssl`, which fails if
-    gevent patches it afterwards.
-    """
-
-    def __init__(self, factory: Callable[[], MetricExporter]) -> None:
-        super().__init__()
-        self._factory = factory
-        self._exporter: MetricExporter | None = None
-        reset_in_children(self._reset)
-
-    def _reset(self) -> None:
-        self._exporter = None  # a child must not share the connection of its parent
-
-    def load(self) -> MetricExporter:
-        """Return the real metric exporter, which the first call creates."""
-        if self._exporter is None:
-            self._exporter = create_fork_safe(self._factory)
-        return self._exporter
+    def __init__(self, delivery: SdkExporter, *preferences: Any) -> None:
+        super().__init__(*preferences)
+        self.delivery = delivery
 
     def export(self, metrics_data: MetricsData, timeout_millis: float = 10_000, **kwargs: Any) -> MetricExportResult:
-        return self.load().export(metrics_data, timeout_millis, **kwargs)
+        self.delivery.encode_and_export(metrics_data)
+        return MetricExportResult.SUCCESS
 
     def force_flush(self, timeout_millis: float = 10_000) -> bool:
-        return self._exporter is None or self._exporter.force_flush(timeout_millis)
+        return True
 
     def shutdown(self, timeout_millis: float = 30_000, **kwargs: Any) -> None:
-        if self._exporter is not None:
-            self._exporter.shutdown(timeout_millis, **kwargs)
+        self.delivery.close(_STOP_TIMEOUT)

@@ -6,7 +6,8 @@ import atexit
 import os
 import sys
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from functools import partial
 from threading import Lock
 from typing import Any
@@ -18,13 +19,15 @@ from opentelemetry.sdk.metrics.export import MetricReader
 from opentelemetry.sdk.resources import Resource
 
 from spanhouse_instrumentation.errors import suppress_errors
-from spanhouse_instrumentation.metrics.interval_reader import DeferredExporter, IntervalReader
+from spanhouse_instrumentation.export.sdk_exporter import SdkExporter
+from spanhouse_instrumentation.export.self_metrics import register_drops
+from spanhouse_instrumentation.metrics.interval_reader import IntervalReader, OtlpMetricExporter
 from spanhouse_instrumentation.otel_variables import read_seconds
 from spanhouse_instrumentation.privacy.censor import Censor, CensoredResource
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup import lazy
 from spanhouse_instrumentation.startup.components import load_component
-from spanhouse_instrumentation.startup.exporters import OTLP, exporter_class, exporter_names
+from spanhouse_instrumentation.startup.exporters import exporter_class, exporter_names, otlp_protocol, uses_own_exporter
 from spanhouse_instrumentation.startup.providers import Flush
 
 _PREFERENCES = (
@@ -32,51 +35,72 @@ _PREFERENCES = (
     "OTEL_EXPORTER_OTLP_METRICS_DEFAULT_HISTOGRAM_AGGREGATION",
 )
 _MIN_INTERVAL = 0.1
-# Share of the exit timeout for the last export.
-_EXPORT_SHARE = 0.25
+# Share of the exit timeout for the last export. A request waits for half of it.
+_EXPORT_SHARE = 0.5
 
 
 def install_meter_provider(
     settings: Settings, environment: Mapping[str, str], resource: Resource, censor: Censor
 ) -> Sequence[Flush]:
     """Install OpenTelemetry's global meter provider; return the function that exports the last metrics in a list."""
-    readers = [_create_reader(name, environment, censor) for name in exporter_names("metrics", environment)]
+    create_provider: Callable[..., MeterProvider] = MeterProvider
+    if settings.noise:
+        from spanhouse_instrumentation.noise.provider import NoisyMeterProvider, load_noise
+
+        if (rules := load_noise(settings.noise)) is None:
+            metrics.set_meter_provider(metrics.NoOpMeterProvider())
+            return []
+        create_provider = partial(NoisyMeterProvider, rules)
+    readers = [_create_reader(name, settings, environment, censor) for name in exporter_names("metrics", environment)]
+    exporters = [reader.exporter for reader in readers if isinstance(reader, IntervalReader)]
+    deliveries = [exporter.delivery for exporter in exporters if isinstance(exporter, OtlpMetricExporter)]
     configurator = load_component("_opentelemetry_meter_configurator", "OTEL_PYTHON_METER_CONFIGURATOR", environment)
-    provider = MeterProvider(
+    provider = create_provider(
         readers, CensoredResource(resource, censor), shutdown_on_exit=False, _meter_configurator=configurator
     )
     metrics.set_meter_provider(provider)
+    for delivery in deliveries:
+        register_drops(delivery.counts, "points", provider.get_meter("spanhouse_instrumentation"))
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(after_in_child=partial(_reset_measurements, provider))
 
     def flush(timeout: float) -> None:
         deadline = time.monotonic() + timeout
-        # Children of multiprocessing often live shorter than an export takes.
-        if _is_multiprocessing_child() and not _has_measurements(provider):
+        # Children of multiprocessing often live shorter than an export takes. Noise is sent in any case.
+        if _is_multiprocessing_child() and not settings.noise and not _has_measurements(provider):
             return
-        for reader in readers:
-            if isinstance(reader, IntervalReader) and isinstance(reader.exporter, DeferredExporter):
-                reader.exporter.load()
-        remaining = min(deadline - time.monotonic(), settings.exit_timeout * _EXPORT_SHARE)
-        provider.force_flush(timeout_millis=max(0.0, remaining) * 1000)
+        for delivery in deliveries:
+            delivery.load()
+        remaining = max(0.0, min(deadline - time.monotonic(), settings.exit_timeout * _EXPORT_SHARE))
+        with ExitStack() as stack:
+            for delivery in deliveries:
+                stack.enter_context(delivery.exiting(remaining))
+            provider.force_flush(timeout_millis=remaining * 1000)
 
     # The last export imports libraries, which the program no longer uses.
     atexit.register(lazy.stop)
     return [flush]
 
 
-def _create_reader(name: str, environment: Mapping[str, str], censor: Censor) -> MetricReader:
+def _create_reader(name: str, settings: Settings, environment: Mapping[str, str], censor: Censor) -> MetricReader:
     interval = max(_MIN_INTERVAL, read_seconds(environment, "OTEL_METRIC_EXPORT_INTERVAL", 60.0))
-    # The exporter reads these preferences, and they have to be known before the first export.
-    if name == OTLP and not any(environment.get(variable) for variable in _PREFERENCES):
-        factory = partial(_create_exporter, name, environment)
-        return IntervalReader(DeferredExporter(factory), interval, censor)
-    exporter = _create_exporter(name, environment)
-    return exporter if isinstance(exporter, MetricReader) else IntervalReader(exporter, interval, censor)
+    if not uses_own_exporter("metrics", name, environment):
+        exporter = exporter_class("metrics", name, environment)()
+        return exporter if isinstance(exporter, MetricReader) else IntervalReader(exporter, interval, censor)
+    preferences = []
+    if any(environment.get(variable) for variable in _PREFERENCES):
+        # Upstream's exporter interprets these variables.
+        exporter = exporter_class("metrics", "otlp_proto_http", environment)()
+        preferences = [exporter._preferred_temporality, exporter._preferred_aggregation]
+    is_grpc = otlp_protocol("metrics", environment) == "grpc"
+    delivery = SdkExporter(settings, environment, "metrics", _load_encoder, is_grpc=is_grpc)
+    return IntervalReader(OtlpMetricExporter(delivery, *preferences), interval, censor)
 
 
-def _create_exporter(name: str, environment: Mapping[str, str]) -> Any:
-    return exporter_class("metrics", name, environment)()
+def _load_encoder() -> Any:
+    from opentelemetry.exporter.otlp.proto.common.metrics_encoder import encode_metrics
+
+    return encode_metrics
 
 
 def _is_multiprocessing_child() -> bool:

@@ -24,10 +24,10 @@ _MAX_FRAMES = 1000
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """A batch of encoded spans for one export request."""
+    """A batch of encoded spans, metric points or log records for one export request."""
 
-    body: bytes  # an encoded ExportTraceServiceRequest, not compressed
-    spans: int
+    body: bytes  # an encoded request, not compressed
+    spans: int  # or points, or records
     # Returns two batches for an endpoint that refuses this one as too large, or none if it has a single span.
     split: Callable[[], Sequence[Batch]] = tuple
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 from typing import Any
 
+from opentelemetry.metrics import NoOpMeterProvider, set_meter_provider
 from opentelemetry.propagate import set_global_textmap
 from opentelemetry.trace import get_tracer_provider
 
 from spanhouse_instrumentation.conformance import fix_propagators
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.resource.build import build_resource
 from spanhouse_instrumentation.resource.instance_id import keep_instance_id
 from spanhouse_instrumentation.settings import Settings
@@ -34,6 +35,9 @@ class SpanhouseConfigurator:
         if not os.environ.get("OTEL_PROPAGATORS"):
             set_global_textmap(MultiFormatPropagator())
         if os.environ.get("OTEL_CONFIG_FILE"):
+            if os.environ.get("SPANHOUSE_OTEL_NOISE", "").strip():
+                warn_once("SPANHOUSE_OTEL_NOISE does not work with OTEL_CONFIG_FILE, so no metrics are sent")
+                set_meter_provider(NoOpMeterProvider())  # it cannot be replaced
             # The SDK reads the file with the package opentelemetry-configuration.
             from opentelemetry.sdk._configuration import _OTelSDKConfigurator
 

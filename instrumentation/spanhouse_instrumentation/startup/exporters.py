@@ -53,6 +53,12 @@ def otlp_protocol(signal: Signal, environment: Mapping[str, str]) -> Literal["gr
     return "http/protobuf"
 
 
+def uses_own_exporter(signal: Signal, name: str, environment: Mapping[str, str]) -> bool:
+    """Return whether metrics or logs get fallbacks and the spool. Only upstream's exporter has credential providers."""
+    variables = (f"OTEL_PYTHON_EXPORTER_OTLP_HTTP_{part}CREDENTIAL_PROVIDER" for part in ("", f"{signal.upper()}_"))
+    return name == OTLP and not any(map(environment.get, variables))
+
+
 def exporter_class(signal: Signal, name: str, environment: Mapping[str, str]) -> Any:
     """Return the class, or a function that creates the exporter, for an exporter's name such as `otlp`."""
     if name == OTLP:

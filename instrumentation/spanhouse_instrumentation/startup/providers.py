@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from importlib import import_module
 
 from opentelemetry import trace
@@ -32,6 +33,7 @@ from spanhouse_instrumentation.startup.exporters import (
     log_export_errors_once,
     otlp_protocol,
 )
+from spanhouse_instrumentation.threads import run_in_background
 
 # Exports everything within this number of seconds.
 Flush = Callable[[float], object]
@@ -101,7 +103,8 @@ def get_flush(processor: SpanProcessor) -> Flush:
 def _install_meter_provider(
     settings: Settings, environment: Mapping[str, str], resource: Resource, censor: Censor
 ) -> Sequence[Flush]:
-    if not exporter_names("metrics", environment):
+    # Without a provider, the program could install one that knows nothing of noise.
+    if not exporter_names("metrics", environment) and not settings.noise:
         return _NO_FLUSHES
     from spanhouse_instrumentation.metrics.provider import install_meter_provider
 
@@ -116,8 +119,7 @@ def _install_logger_provider(
         return _NO_FLUSHES
     from spanhouse_instrumentation.logs.provider import install_logger_provider
 
-    provider = install_logger_provider(settings, environment, resource, censor)
-    return [lambda timeout: provider.force_flush(int(timeout * 1000))]
+    return [install_logger_provider(settings, environment, resource, censor)]
 
 
 def flush_all_on_exit(flushes: Sequence[Flush], timeout: float) -> None:
@@ -125,8 +127,18 @@ def flush_all_on_exit(flushes: Sequence[Flush], timeout: float) -> None:
 
     def flush_all(timeout: float) -> None:
         deadline = time.monotonic() + timeout
+        waits = []
         for flush in flushes:
             if (remaining := deadline - time.monotonic()) > 0:
-                flush(remaining)
+                waits.append(run_in_background(partial(_call_flush, flush, remaining)))
+                # An endpoint that does not respond must leave time to store the next signals.
+                waits[-1](remaining / 2)
+        for wait in waits:
+            wait(deadline - time.monotonic())
 
     flush_on_exit(flush_all, timeout)
+
+
+@suppress_errors(default=None)
+def _call_flush(flush: Flush, timeout: float) -> None:
+    flush(timeout)

@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import NamedTuple
 
 from spanhouse_storage.tenant import DEFAULT_TENANT
+
+
+class Noise(NamedTuple):
+    """The noise of a metric. bound: most that one host adds in a minute."""
+
+    epsilon: float
+    bound: float
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -15,6 +23,7 @@ class UpstreamOptions:
 
     collectors: URLs of OTLP/HTTP, in the order in which they are tried. link: URL of the web UI of this instance.
     sender: id that the members of a group share. Without it, the store gets a random one.
+    withholds: whether groups with fewer than `min_nodes` contributors are not sent. noise: by name of the metric.
     """
 
     collectors: Sequence[str]
@@ -24,3 +33,5 @@ class UpstreamOptions:
     tenant: str = DEFAULT_TENANT
     link: str = ""
     sender: str = ""
+    withholds: bool = False
+    noise: Mapping[str, Noise] = field(default_factory=dict)

@@ -26,9 +26,10 @@ SENT_ATTRIBUTES = (
 )
 
 # A late point of a cumulative counter would change increases that were sent, and deltas cannot be taken back.
-_IS_SUPPORTED = "(type = 'gauge' OR type = 'sum' AND (temporality = 'delta' OR NOT monotonic))"
+IS_SUPPORTED = "(type = 'gauge' OR type = 'sum' AND (temporality = 'delta' OR NOT monotonic))"
+NODE = "cityHash64(coalesce(nullIf(attributes['host.name'], ''), attributes['service.instance.id']))"
 _METRICS = f"""
-SELECT metric, max({_IS_SUPPORTED}) AS is_supported, min({_IS_SUPPORTED}) AS is_complete
+SELECT metric, max({IS_SUPPORTED}) AS is_supported, min({IS_SUPPORTED}) AS is_complete
 FROM metric_series
 WHERE tenant = {{tenant:String}} AND match(metric, {{pattern:String}}) AND NOT startsWith(metric, '{PREFIX}')
     AND last_seen >= fromUnixTimestamp64Milli({{since:Int64}} - 3600000, 'UTC')
@@ -54,6 +55,7 @@ def _histograms_sql(of_points: str = "", of_series: str = "") -> str:
 SELECT
     minute, metric, unit, region, zone, labels, sum(copies) AS inputs, groupUniqArray(resource_id) AS resource_ids,
     uniqExactIf(node, is_supported AND isFinite(amount) AS is_sent) AS nodes,
+    arraySlice(groupUniqArrayIf(node, is_sent), 1, {{contributors:UInt64}}) AS node_ids,
     sumIf(amount, is_sent) AS total, minIf(amount, is_sent) AS smallest, maxIf(amount, is_sent) AS largest,
     sumMapIf([toInt32(if(amount = 0 OR NOT is_sent, 0, {_KEY}))], [1::UInt64], is_sent) AS buckets
 FROM
@@ -67,7 +69,7 @@ FROM
 INNER JOIN
 (
     SELECT
-        series, metric, toLowCardinality(unit::String) AS unit, resource_id, {_IS_SUPPORTED} AS is_supported,
+        series, metric, toLowCardinality(unit::String) AS unit, resource_id, {IS_SUPPORTED} AS is_supported,
         toLowCardinality(toJSONString(mapFilter((k, v) -> has({{sent:Array(String)}}, k), attributes))) AS labels
     {_SERIES} {of_series}
     LIMIT 1 BY series
@@ -77,7 +79,7 @@ INNER JOIN
     SELECT
         id AS resource_id,
         toLowCardinality(attributes['{REGION}']) AS region, toLowCardinality(attributes['{ZONE}']) AS zone,
-        cityHash64(coalesce(nullIf(attributes['host.name'], ''), attributes['service.instance.id'])) AS node
+        {NODE} AS node
     FROM resources
     WHERE tenant = {{tenant:String}}
     LIMIT 1 BY id
@@ -102,13 +104,18 @@ class PointSource:
     name = "points"
     max_inputs = 1_000_000
 
-    def __init__(self, patterns: Iterable[str]) -> None:
+    def __init__(
+        self, patterns: Iterable[str], excluded_metrics: Collection[str] = (), max_contributors: int = 1
+    ) -> None:
+        self._max_contributors = max_contributors
+        self._excluded_metrics = excluded_metrics
         self._pattern = compile_patterns(patterns)
         self._metrics: list[str] = []
         self._reported: set[str] = set()
 
     async def count(self, reader: Reader, since: int, until: int, checked: int) -> Mapping[int, int]:
         rows = await reader.rows(_METRICS, pattern=self._pattern, since=since)
+        rows = [row for row in rows if row["metric"] not in self._excluded_metrics]
         self._metrics = [row["metric"] for row in rows if row["is_supported"]]
         if unsupported := {row["metric"] for row in rows if not row["is_complete"]} - self._reported:
             self._reported |= unsupported
@@ -134,7 +141,12 @@ class PointSource:
         times = {"minutes": list(minutes), "since": min(minutes) - MINUTE_MS, "until": max(minutes)}
         readings: defaultdict[int, Reading] = defaultdict(lambda: Reading(is_addition=bool(resources)))
         for row in await reader.rows(
-            sql, times, metrics=self._metrics, sent=list(SENT_ATTRIBUTES), resources=list(resources)
+            sql,
+            times,
+            metrics=self._metrics,
+            sent=list(SENT_ATTRIBUTES),
+            resources=list(resources),
+            contributors=self._max_contributors,
         ):
             reading, place = readings[row["minute"]], Place(row["region"], row["zone"])
             reading.inputs += row["inputs"]
@@ -143,5 +155,6 @@ class PointSource:
                 reading.nodes[place] = max(reading.nodes[place], row["nodes"])
                 buckets = Counter(dict(zip(*row["buckets"], strict=True)))
                 key = build_key(row["metric"], row["unit"], orjson.loads(row["labels"]))
+                reading.contributors[place, key].update(map(int, row["node_ids"]))
                 reading.histograms[place][key].add(Histogram(buckets, row["total"], row["smallest"], row["largest"]))
         return readings

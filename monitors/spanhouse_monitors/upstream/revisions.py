@@ -23,17 +23,28 @@ def revise(
     # A zone stays in the group in which it was first sent, even if late nodes make it large enough for its own.
     places = merge_small_places({**reading.nodes, **large}, options.min_nodes) | former
     totals: Rollups = defaultdict(Histogram)
+    contributors: defaultdict[Key, set[int]] = defaultdict(set)
     for place, rollups in reading.histograms.items():
         for key, histogram in rollups.items():
+            if key.metric in options.noise:  # from a downstream tier
+                continue
             attributes = dict(key.attributes) | ({} if place is None else places[place].attributes())
-            totals[build_key(key.metric, key.unit, attributes, key.origin)].add(histogram)
+            group = build_key(key.metric, key.unit, attributes, key.origin)
+            totals[group].add(histogram)
+            if place is not None and options.withholds:
+                contributors[group] |= reading.contributors[place, key]
+    for group, nodes in contributors.items():
+        if len(nodes) < options.min_nodes:
+            del totals[group]
     deltas: Mapping[Key, Histogram]
     if reading.is_addition:
         deltas, inputs = totals, earlier[-1].inputs + reading.inputs
     else:
         # The id in a request does not tell whether it is this store's own, because it changes with `members`.
         sent = decode_rollups((revision.body for revision in earlier), are_forwarded=any(key.origin for key in totals))
-        deltas = {key: delta for key, total in totals.items() if (delta := total.since(sent[key]))}
+        # A correction would show the values of the few contributors that were late.
+        final_keys = {key for key in sent if key.origin is None} if options.withholds else set()
+        deltas = {key: delta for key in totals if key not in final_keys and (delta := totals[key].since(sent[key]))}
         inputs = reading.inputs
     number = earlier[-1].number + 1 if earlier else 0
     body = encode_rollups(deltas, Origin(sender, options.link, minute - number))

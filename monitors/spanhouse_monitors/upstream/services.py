@@ -44,7 +44,8 @@ class ServiceSource:
     name = "services"
     max_inputs = 1 << 62  # spans are added up already
 
-    def __init__(self, patterns: Iterable[str]) -> None:
+    def __init__(self, patterns: Iterable[str], min_requests: int = 0) -> None:
+        self._min_requests = min_requests
         pattern = compile_patterns(patterns)
         self._metrics = {metric for metric in (DURATION, ERRORS) if re.match(pattern, metric)}
 
@@ -63,6 +64,8 @@ class ServiceSource:
         ):
             reading, attributes = readings[row["end"]], {"service": row["service"]}
             reading.inputs += row["inputs"]
+            if row["inputs"] < self._min_requests:
+                continue
             rollups, seed = reading.histograms[None], f"{row['end']} {row['service']}"
             if DURATION in self._metrics:
                 buckets = Counter(

@@ -11,7 +11,7 @@ from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_monitors.upstream.histogram import Histogram
 from spanhouse_monitors.upstream.places import Place
-from spanhouse_monitors.upstream.rollups import Rollups
+from spanhouse_monitors.upstream.rollups import Key, Rollups
 
 MINUTE_OF_POINT = "intDiv(toUnixTimestamp64Milli(ts) + 59999, 60000) * 60000"
 # The primary key has the hour, and ClickHouse does not derive a condition on it from the one on the time.
@@ -34,6 +34,7 @@ class Reading:
     inputs: number of rows that were read, as `Source.count` counts them. nodes: number of nodes in each place.
     histograms: by the place that is to be added to their attributes; None to send them as they are.
     resources: ids of those whose points were read. is_addition: whether it has only what earlier revisions lack.
+    contributors: of each histogram of a place, enough nodes to tell whether it may be sent.
     """
 
     inputs: int = 0
@@ -43,6 +44,7 @@ class Reading:
     )
     resources: set[int] = field(default_factory=set)
     is_addition: bool = False
+    contributors: defaultdict[tuple[Place, Key], set[int]] = field(default_factory=lambda: defaultdict(set))
 
 
 class Source(Protocol):

@@ -59,8 +59,14 @@ class Upstream:
         self._ledger = Ledger(pool, options.tenant)
         self._delivery = Delivery(self._ledger, options)
         self._received = ReceivedSource()
-        self._points, self._coverage = PointSource(options.metrics), Coverage()
-        self._sources: list[Source] = [self._received, ServiceSource(options.metrics), self._points]
+        min_contributors = options.min_nodes if options.withholds else 1
+        self._points, self._coverage = PointSource(options.metrics, options.noise, min_contributors), Coverage()
+        self._sources: list[Source] = [self._received, ServiceSource(options.metrics, min_contributors), self._points]
+        self._noisy_totals = None
+        if options.noise:
+            from spanhouse_monitors.upstream.noise import NoisyTotals  # OpenDP is optional
+
+            self._noisy_totals = NoisyTotals(options.noise)
         self._term: tuple[int, int] | None = None  # as the primary: the epoch and the first minute
         self._last_minute = 0
         self._checked = 0
@@ -99,6 +105,11 @@ class Upstream:
         since = max(until - (_MAX_LATENESS if is_thorough else _RECENT), end_of_minute(reader.points_start))
         if first <= until and not await self._ledger.read_revisions(SNAPSHOTS, [until]):
             rollups = await self._snapshot(reader, self._options.min_nodes)
+            if self._noisy_totals:
+                # Snapshots are stored once and never revised, so noise is drawn once. Late points get a minute.
+                rollups |= await self._noisy_totals.release(
+                    reader, Origin(head.sender, self._options.link, until - MINUTE_MS)
+                )
             body = encode_rollups(rollups, Origin(head.sender, self._options.link, until))
             await self._ledger.append(head, [Revision(SNAPSHOTS, until, 0, 0, {}, body)])
         counts = {source: await source.count(reader, since, until, head.checked) for source in self._sources}
@@ -157,7 +168,8 @@ class Upstream:
         ]
         if revisions:
             await self._ledger.append(head, revisions)
-        if source is self._points:
+        # Whether a group may be sent depends on all its points, not only on those of late nodes.
+        if source is self._points and not self._options.withholds:
             for revision in revisions:
                 self._coverage.record(revision, readings[revision.minute])
         return revisions

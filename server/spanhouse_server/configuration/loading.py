@@ -9,6 +9,7 @@ import os
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
+from importlib.util import find_spec
 from itertools import pairwise
 from pathlib import Path
 from typing import Any
@@ -126,6 +127,8 @@ def _find_conflicts(settings: Settings, origins: Mapping[str, Origin]) -> Iterat
     for name, other in _REQUIRED_WITH:
         if getattr(settings, name) and not getattr(settings, other):
             yield Problem(origins[name], f"{name} requires {other}")
+    if settings.upstream and settings.upstream_noise and find_spec("opendp") is None:
+        yield Problem(origins["upstream_noise"], "upstream_noise requires OpenDP: pip install 'opendp>=0.16,<0.17'")
     if settings.group_roles and not (settings.oidc_issuer or settings.proxy_groups_header):
         yield Problem(origins["group_roles"], "group_roles requires oidc_issuer or proxy_groups_header")
     if settings.sender_access == "open" and settings.keys_file:

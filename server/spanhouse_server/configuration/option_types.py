@@ -223,6 +223,31 @@ def _parse_store(text: str) -> str:
     return text.rstrip("/")
 
 
+# The state of the fleet reveals some of these metrics, and the others are not points.
+_UNPROTECTABLE = re.compile(r"system\.(cpu|memory|filesystem)\..*|(check|fleet|rollup)\..*|service\.(duration|errors)")
+
+
+def _parse_noise(text: str) -> tuple[tuple[str, float, float], ...]:
+    rules = {}
+    for rule in text.replace(",", " ").split():
+        metric, _, numbers = rule.partition("=")
+        epsilon, bound = map(float, numbers.split(":"))
+        if not metric or "*" in metric or metric in rules or _UNPROTECTABLE.fullmatch(metric):
+            raise ValueError("not a metric that noise can protect")
+        if not (0.001 <= epsilon <= 100 and 0 < bound <= 1e18):
+            raise ValueError("out of range")
+        rules[metric] = metric, epsilon, bound
+    return tuple(rules.values())
+
+
+NOISE = OptionType(
+    "RULES",
+    "METRIC=EPSILON:MAX separated by commas, such as orders.placed=1:20. EPSILON is from 0.001 to 100, and MAX above 0."
+    " METRIC is an exact name, and none of system.cpu.*, system.memory.*, system.filesystem.*, check.*, fleet.*,"
+    " rollup.*, service.duration and service.errors",
+    _parse_noise,
+    lambda rules: ",".join(f"{metric}={epsilon}:{bound}" for metric, epsilon, bound in rules),
+)
 TCP_ADDRESS = OptionType("HOST:PORT", _TCP_SYNTAX, Address.parse)
 ADDRESS = OptionType(
     "HOST:PORT|unix:PATH", f"{_TCP_SYNTAX}; or unix:PATH with at most 107 bytes of path", parse_address

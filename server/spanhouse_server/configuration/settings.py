@@ -453,6 +453,12 @@ class Settings:
     upstream_min_nodes: int = MONITORS.option(
         types.count(1), 5, "Zones and regions with fewer hosts are sent upstream as part of the next larger group."
     )
+    upstream_withhold: bool = MONITORS.option(
+        types.SWITCH, False, "Send no group upstream that has fewer than `upstream_min_nodes` contributors."
+    )
+    upstream_noise: tuple[tuple[str, float, float], ...] = MONITORS.option(
+        types.NOISE, (), "Metrics that are sent upstream only as a total with noise. Needs OpenDP."
+    )
     upstream_link: str | None = MONITORS.option(
         types.HTTP_URL, None, "URL of this instance's web UI, to which the upstream tiers link."
     )

@@ -72,7 +72,7 @@ def test_metrics_endpoint_without_scheme_is_explained(tmp_path):
     )
     process = run(["python", "-c", program], tmp_path, variables)
 
-    assert "metrics cannot be sent: the endpoint must begin with http:// or https://." in process.stderr
+    assert "/v1/metrics is ignored: it has to be http:// or https://" in process.stderr
 
 
 @pytest.mark.slow
