@@ -51,6 +51,19 @@ async def test_first_query_waits_for_a_segment_that_has_to_be_rewritten(start, m
             assert running.count_new_spans() == 1
 
 
+@pytest.mark.slow
+async def test_wait_in_vain_for_one_signal_stores_the_open_segments_of_the_others(start, monkeypatch):
+    monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
+    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 0.0)
+    async with start(segment_age=0.05, unread_age=600) as running:
+        await running.export(request_body("first"))
+        await asyncio.sleep(0.1)  # until the writer sleeps
+        monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 600.0)
+        async with running.collector.track_query(["logs"]):
+            pass
+        await running.wait_for_spans(1)
+
+
 async def test_segments_collect_longer_unless_their_signal_is_being_read(clock):
     activity = QueryActivity(do_nothing, 10.0, clock)
     assert activity.segment_age("traces", 1.0) == 1.0

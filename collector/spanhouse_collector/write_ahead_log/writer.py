@@ -22,6 +22,7 @@ logger = logging.getLogger(__name__)
 _GROWTH = 2
 _MAX_GROWN_BYTES = 64 << 20
 _QUEUE_CHECK_SECONDS = 0.05
+_AGE_CHECK_SECONDS = 1.0  # `segment_age` can fall without notice
 
 
 def max_busy_size(segment_bytes: int) -> int:
@@ -163,14 +164,14 @@ class SegmentWriter:
         return None
 
     def _seconds_until_due(self) -> float | None:
-        """Return the seconds until the current WAL file has to be synced or closed, None if there is none."""
+        """Return the seconds until the current WAL file may have to be synced or closed, None if there is none."""
         if self._segment is None:
             return None
         now = time.monotonic()
         due = self._segment.creation_time + self._segment_age()
         if due <= now:  # still open, because the exporter is busy
             due = now + _QUEUE_CHECK_SECONDS
-        return max(0.0, min(due, self._next_sync or due) - now)
+        return max(0.0, min(due, self._next_sync or due, now + _AGE_CHECK_SECONDS) - now)
 
     def _is_seal_due(self, segment: OpenSegment) -> bool:
         if self._is_exporter_busy():
