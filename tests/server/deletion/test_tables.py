@@ -202,6 +202,7 @@ def test_incidents_lose_the_text_that_quotes_deleted_data(tenant):
         ({"where": '""'}, "empty text"),
         ({"where": "duration >= 0ms"}, "matches everything"),
         ({"where": "not nothing exists"}, "matches everything"),
+        ({"where": 'service = "web" and not root.tenant.id = "acme"'}, "other spans of a trace"),
         ({"where": 'a =~ "("'}, "regular expression"),
         ({"traces": []}, "at least 1"),
         ({"traces": ["0" * 32]}, "complete id"),

@@ -8,7 +8,21 @@ from dataclasses import replace
 from functools import partial
 
 from spanhouse_query.filters import LOG, SPAN, FilterError, Subject, parse, parse_search
-from spanhouse_query.filters.ast import And, Attribute, Compare, Contains, Exists, Field, In, Node, Or, leaves, names_in
+from spanhouse_query.filters.ast import (
+    And,
+    Attribute,
+    Compare,
+    Contains,
+    Exists,
+    Field,
+    In,
+    Node,
+    Not,
+    Or,
+    leaves,
+    names_in,
+    walk,
+)
 from spanhouse_query.filters.comparisons import operation
 from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, StoredAttributes, compile_filter
 from spanhouse_query.filters.text_search import (
@@ -18,6 +32,7 @@ from spanhouse_query.filters.text_search import (
     in_attributes_sql,
     log_contains_text,
 )
+from spanhouse_query.filters.trace_names import split_owner
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.http_api.problems import invalid_body
 from spanhouse_storage.deletion.selection import NOTHING, Selection
@@ -45,9 +60,20 @@ def parse_filters(text: str) -> Filters:
         raise invalid_body(f"invalid filter: {error}", "where") from None
     if any(isinstance(leaf, Contains) and not leaf.text.strip() for node in filters.values() for leaf in leaves(node)):
         raise invalid_body("the filter searches for an empty text, which is in everything", "where")
+    for node in filters.values():
+        _refuse_negated_trace_names(node)
     # As a missing attribute, the field of the other signal would make `not status = ok` select all log records.
     foreign = {Attribute("any", name) for name in {*SPAN.fields} ^ {*LOG.fields}}
     return {signal: node for signal, node in filters.items() if foreign.isdisjoint(names_in(node))} or filters
+
+
+def _refuse_negated_trace_names(node: Node) -> None:
+    """As a missing attribute, `not root.tenant.id = "acme"` would also select what a search for it leaves out."""
+    negated_names = (name for part in walk(node) if isinstance(part, Not) for name in names_in(part))
+    for name in negated_names:
+        if isinstance(name, Attribute) and name.scope == "any" and split_owner(name.key):
+            advice = f'for an attribute with this key, write span."{name.key}" or log."{name.key}"'
+            raise invalid_body(f"a deletion cannot refer to other spans of a trace; {advice}", "where")
 
 
 def select_filtered(tenant: str, filters: Filters) -> Selection:
