@@ -51,7 +51,7 @@ from spanhouse_query.filters.parser import Tokens
 from spanhouse_query.filters.pasted_text import parse_with_pasted_text
 from spanhouse_query.filters.plain_text import text_condition
 from spanhouse_query.filters.scanner import scan
-from spanhouse_query.filters.search import Search, Term
+from spanhouse_query.filters.search import Reading, Search, Term
 from spanhouse_query.filters.subject import LOG, SPAN, Subject, synonym_hint
 from spanhouse_query.filters.text_search import WILDCARD
 from spanhouse_query.filters.trace_names import Owner, split_owner
@@ -165,7 +165,14 @@ class FilterGrammar:
             return text_condition(self._tokens.take())
         may_name_trace = self._subject is SPAN and token.kind in ("name", "attribute") and not self._search.is_exact
         if may_name_trace and (parts := split_owner(token.text)):
-            return self._trace_condition(*parts)
+            try:
+                return self._trace_condition(*parts)
+            except FilterError:
+                if not SPAN.find_field(parts[1]):
+                    raise
+            self._tokens.index = start
+            message = f"{token.text} was read as an attribute, because the condition does not fit the field {parts[1]}"
+            self._search.readings.append(Reading(message))
         has_colon = token.kind != "end" and self._tokens.rest[1].text == ":"
         name = self.unquoted_name(has_synonyms=True) if has_colon else self._name()
         operator = self._tokens.next
@@ -189,11 +196,12 @@ class FilterGrammar:
         node = InTrace(And((IS_ROOT, condition)) if owner == "root" else condition, is_near=True)
         if inner.kind == "string":
             return node
+        whole_key = Attribute("any", token.text)
         if isinstance(name, Attribute):
             self._search.names[inner] = name
-            self._search.terms.append(Term(inner, name, operator.text, []))
+            self._search.terms.append(Term(inner, name, operator.text, [], whole_key=whole_key))
         self._tokens.index = start
-        return Or((node, self._comparison(Attribute("any", token.text))))
+        return Or((node, self._comparison(whole_key)))
 
     def _meanings(self, names: list[Field | Attribute]) -> dict[Field | Attribute, Node]:
         """Parse the rest of a condition for each name with which it is valid."""

@@ -19,13 +19,17 @@ class Reading:
 
 @dataclass(slots=True)
 class Term:
-    """A condition as it was written. token: its name. is_optional: whether it is negated or an alternative."""
+    """A condition as it was written. token: its name. is_optional: whether it is negated or an alternative.
+
+    whole_key: for a name after `root.` or `trace.`, the attribute with this prefix, which matches too.
+    """
 
     token: Token
     name: Field | Attribute
     operator: str
     values: list[Token]
     is_optional: bool = False
+    whole_key: Attribute | None = None
 
 
 @dataclass(slots=True)

@@ -36,6 +36,7 @@ from spanhouse_query.filters.rewrites import find_rewrites, replace_condition
 from spanhouse_query.filters.search import Search, Term
 from spanhouse_query.filters.similar_names import find_similar_names
 from spanhouse_query.filters.span_filter import build_span_filter
+from spanhouse_query.filters.trace_grammar import read_traces
 from spanhouse_query.http_api.problems import Problem
 from spanhouse_query.store_access.reader import FilterHint, Reader
 from spanhouse_query.store_access.time_range import TimeRange
@@ -121,7 +122,8 @@ class _Advisor:
         for name, term in islice(names.items(), _MAX_CHECKS):
             is_certain[name] = False
             with _time_limit(deadline):
-                is_certain[name] = await self._lacks(*self.scope, Exists(name))
+                exists = Or((Exists(name), Exists(term.whole_key))) if term.whole_key else Exists(name)
+                is_certain[name] = await self._lacks(*self.scope, exists)
                 may_be_text = not is_empty and term.operator in (":", "=")  # such as -localhost:8080
                 text = Contains(search.text[term.token.position : (term.values or [term.token])[-1].end])
                 if not is_certain[name] or (may_be_text and not await self._lacks(*self.scope, text)):
@@ -149,6 +151,9 @@ class _Advisor:
         similar = [
             other for other in similar if other != term.token.text and self._parse(_rename(search, tokens, other))
         ]
+        if term.whole_key:  # a field that does not fit the condition would be read as part of a key
+            renamed = {other: read_traces(_rename(search, tokens, other)) for other in similar}
+            similar = [other for other in similar if len(renamed[other].readings) <= len(search.readings)]
         rows = "log record" if subject is LOG else "span"
         owner = " of the selected service" if self.scope else ""
         start = f"no {rows}{owner} in the time range" if is_certain else f"none of the latest {rows}s{owner}"

@@ -186,6 +186,7 @@ def test_attribute_whose_key_begins_with_root_is_still_found(service, tenant):
     answer = analyze(service, tenant, group_by="span.root.cause,trace.id")
     assert [row["keys"] for row in answer["groups"]] == [[None, None], ["disk", "a1"]]
     assert [analyze(service, tenant, q=row["q"])["total"]["n"] for row in answer["groups"]] == [1, 1]
+    assert not analyze(service, tenant, q="root.cause = memory")["meta"].get("hints")
     (hint,) = analyze(service, tenant, q="root.trace.idd = a1")["meta"]["hints"]
     assert hint["suggestions"] == ["root.trace.id = a1"]
 
