@@ -221,6 +221,12 @@ def test_filter_suggests_attributes_of_the_root_span_with_their_values(session: 
     expect(page.get_by_role("region", name="Found traces")).to_contain_text("12 of 12 traces")
 
 
+def test_misspelled_name_of_a_group_gets_a_hint(session: BrowserSession) -> None:
+    page = open_page(session, "/logs", view="analyze", group_by="sevrity")
+
+    expect(page.get_by_role("note")).to_contain_text("has a value for sevrity; similar names: severity")
+
+
 def test_logs_are_grouped_compared_and_exported_on_a_phone(session: BrowserSession) -> None:
     session.page.set_viewport_size({"width": 390, "height": 844})
     page = open_page(session, "/logs", view="analyze", group_by="root.http.route")

@@ -9,6 +9,7 @@ from typing import Any
 from anyio import to_thread
 from spanhouse_access.roles import Action
 
+from spanhouse_query.analyze.hints import explain_names
 from spanhouse_query.analyze.models import AnalysisMeasure, AnalysisRow, AnalyzeAnswer, AnalyzeParameters
 from spanhouse_query.analyze.names import COUNTS, Measure, Name, parse_groups, parse_measure
 from spanhouse_query.analyze.periods import Analysis, Period, Result
@@ -45,6 +46,7 @@ async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> Ana
     await explain_result(
         context.reader, search, period.time_range, service=parameters.service, is_empty=not current.cells
     )
+    await explain_names(analysis, current)
     return AnalyzeAnswer(
         group_by=[name.text for name in analysis.groups],
         measures=[_describe_measure(measure, results) for measure in analysis.measures[:-1]],
@@ -126,6 +128,8 @@ def _describe_keys(analysis: Analysis, keys: dict[Name, str]) -> dict[str, Any]:
         for name, key in keys.items()
     }
     has_filter = all(literals[name] or not key for name, key in keys.items())
+    if analysis.subject is LOG and any(name.owner and not key for name, key in keys.items()):
+        has_filter = False  # the group includes records without a stored trace, which `traces` cannot select
     filters: dict[str, list[str]] = {"q": [], "traces": []}
     for name, literal in literals.items() if has_filter else ():
         parameter = "traces" if analysis.subject is LOG and name.owner else "q"

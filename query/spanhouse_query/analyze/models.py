@@ -72,7 +72,7 @@ class AnalysisRow(Answer):
 
     keys: list[str | None] = Field(description="The value of each name of `group_by`; null if it is missing.")
     literals: list[str | None] = Field(description="The keys as written in a filter; null also for lists and maps.")
-    q: str | None = Field(description="The filter for this group; null if it has a list or map, or is no group.")
+    q: str | None = Field(description="The filter for this group; null if no filter selects it, or it is no group.")
     traces: str | None = Field(description="For log records, the part of that filter for the parameter `traces`.")
     n: int = Field(description="Number of stored spans or records.")
     values: list[float | None] = Field(description="One for each measure; null without numbers.")

@@ -11,6 +11,7 @@ from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.lexer import STRING
 from spanhouse_query.filters.trace_names import Owner, split_owner
+from spanhouse_query.filters.values import has_value
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.traces.attributes import parse_name
 
@@ -35,20 +36,28 @@ _EXPECTED = "count, rate, error_ratio, distinct(NAME), or sum, avg, min, max or 
 
 @dataclass(frozen=True, slots=True)
 class Name:
-    """A field or attribute. text: as it was written. owner: None for the span or log record itself."""
+    """A field or attribute. text: as it was written. owner: None for the span or log record itself.
+
+    fallbacks: what the name stands for in rows without the target, as `level` does for the severity.
+    """
 
     text: str
     target: Field | Attribute
     owner: Owner | None = None
+    fallbacks: tuple[Field | Attribute, ...] = ()
 
     def condition(self, literal: str | None, subject: Subject) -> str:
         """Return the filter for a value, which is in the syntax of filters. None stands for a missing value."""
         prefix = f"{self.owner}." if self.owner else ""
+        if isinstance(self.target, Field) and self.owner and not literal:
+            return f'not {prefix}service =~ ".*"'  # each span has all fields, so the span itself is missing
         if isinstance(self.target, Field):
             return f"{prefix}{self.target.name} = {literal or chr(34) * 2}"
         scope, key = self.target.scope, self.target.key
         if self.owner:
             names = [format_name(self.owner, key)]
+        elif self.fallbacks:
+            names = [self.text]
         elif scope == "any" and format_name("span", key) == key and not split_owner(key):
             names = [key]
         else:
@@ -113,7 +122,11 @@ def _parse_name(text: str, subject: Subject, parameter: str) -> Name:
     if not (parts := split_owner(text)):
         if text.startswith("trace.") and text != "trace.id":
             raise invalid_parameter(parameter, f"{text} can only be used in a filter; try root.duration")
-        return Name(text, parse_name(text, subject, parameter))
+        target = parse_name(text, subject, parameter)
+        has_aliases = subject is LOG and target == Attribute("any", text)
+        meanings = subject.other_meanings(text, has_colon=False) if has_aliases else []
+        fallbacks = tuple(other for other in meanings if isinstance(other, Attribute) or has_value(other))
+        return Name(text, target, fallbacks=fallbacks)
     owner, rest = parts
     target = parse_name(f"span.{rest}" if rest[0] == '"' else rest, SPAN, parameter)
     if isinstance(target, Attribute) and rest[0] == '"':

@@ -134,9 +134,11 @@ GROUP BY place, step
 
     def _value(self, name: Name) -> str:
         """Return the expression for a value after the letter of its type, see `value_of`."""
-        if name.owner is None:
-            return value_of(name.target, self.bind, self._subject)
-        return self._trace_columns.setdefault(name, f"of_trace{len(self._trace_columns)}")
+        if name.owner:
+            return self._trace_columns.setdefault(name, f"of_trace{len(self._trace_columns)}")
+        *values, last = (value_of(target, self.bind, self._subject) for target in (name.target, *name.fallbacks))
+        branches = "".join(f"{value} != '', {value}, " for value in values)
+        return f"multiIf({branches}{last})" if values else last
 
     def _number(self, measure: Measure) -> str:
         if measure.argument is None:

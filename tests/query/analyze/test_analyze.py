@@ -275,8 +275,52 @@ def test_log_records_are_grouped_also_by_their_trace(service, tenant):
     answer = analyze(service, tenant, **parameters, group_by="root.tenant.id,service")
 
     assert values_by_key(answer) == {"acme": [40, 0.5], None: [5, 0]}
-    first = answer["groups"][0]
+    first, without_trace = answer["groups"]
+    assert (without_trace["q"], without_trace["traces"]) == (None, None)
     assert analyze(service, tenant, signal="logs", q=first["q"], traces=first["traces"])["total"]["n"] == 2
+
+
+def test_filter_of_a_row_selects_the_spans_whose_root_is_missing(service, tenant):
+    spans = [span(start=START), span(start=START), span("orphan", parent=b"12345678", start=START)]
+    service.feed([request({"web": spans})], tenant=tenant)
+
+    for group_by in ("root.service,root.operation", "root.kind,root.status,root.duration"):
+        missing = analyze(service, tenant, group_by=group_by)["groups"][-1]
+        assert values_by_key(analyze(service, tenant, q=missing["q"], group_by="operation")) == {"orphan": [1]}
+
+
+def test_records_are_grouped_by_the_other_names_that_filters_have_for_fields(service, tenant):
+    records = [
+        record("failed", at=START, severity=ERROR),
+        record('{"message": "failed", "level": "error"}', at=START),
+        record("sent", at=START, severity=INFO, attributes={"level": "gold", "msg": "paid"}),
+    ]
+    store_logs(service.store, logs_request({"web": records}), tenant=tenant)
+
+    answer = analyze(service, tenant, signal="logs", group_by="level,message", measure=["count", "distinct(msg)"])
+
+    rows = [(row["keys"], row["values"]) for row in answer["groups"]]
+    assert rows == [(["error", "failed"], [2, 1]), (["gold", "paid"], [1, 1])]
+    assert [analyze(service, tenant, signal="logs", q=row["q"])["total"]["n"] for row in answer["groups"]] == [2, 1]
+
+
+@pytest.mark.parametrize(
+    ("parameters", "ending"),
+    [
+        ({"group_by": "service,rowz"}, "rowz; similar names: rows"),
+        ({"group_by": "root.tenant.idd"}, "root.tenant.idd; similar names: root.tenant.id"),
+        ({"measure": "sum(Duration)"}, "Duration; similar names: duration"),
+        ({"measure": "avg(rowz)"}, "rowz; similar names: rows"),
+        ({"measure": "p99(rowz)"}, "rowz; similar names: rows"),
+        ({"measure": "distinct(zone)"}, "zone"),
+        ({"group_by": "tenant.id", "service": "orders"}, None),
+        ({"group_by": "rows", "limit": 1}, None),
+    ],
+)
+def test_name_that_no_span_has_gets_a_hint(service, shop, parameters, ending):
+    hints = analyze(service, shop[0], **parameters)["meta"].get("hints") or []
+
+    assert [hint["message"] for hint in hints] == ([f"no selected span has a value for {ending}"] if ending else [])
 
 
 def test_empty_result_has_zero_counts_and_a_hint(service, shop):

@@ -9,6 +9,7 @@ import { type Choice, Picker } from "../components/picker";
 import { QueryContent } from "../components/query-content";
 import { InlineSelect } from "../components/select";
 import { splitNames } from "../filter/conditions";
+import { FilterHints } from "../filter/hints";
 import { downloadCsv } from "../pages/dashboards/csv";
 import type { PanelDraft } from "../pages/dashboards/types";
 import { parameter, parameterValues, setParameters } from "../state/location";
@@ -21,6 +22,7 @@ import { AnalysisResult, SORT } from "./result";
 
 const [MAX_NAMES, MAX_MEASURES] = [3, 8];
 const LIMITS = ["10", "25", "100"];
+const NAME_PARAMETERS = ["group_by", "measure"];
 
 type TabParameters = AnalysisParameters & { signal: Signal; group_by: string; measure: readonly string[]; limit: string };
 
@@ -49,6 +51,8 @@ export function AnalyzeTab({ parameters, query }: { parameters: TabParameters; q
   const names = useNames(signal);
   const measures = useMemo(() => names && measureChoices(signal, names), [names]);
   const { buttons, dialog } = useSaveActions(toPanel(parameters));
+  // On Traces, the filter field shows all hints of the analysis.
+  const hints = signal === "logs" && !query.isLoading ? query.data?.meta.hints?.filter((hint) => NAME_PARAMETERS.includes(hint.parameter)) : [];
   const setMeasures = (next: readonly string[]) => {
     const isAdded = next.length > measure.length;
     setParameters({ measure: next, ...(isAdded && { [SORT]: measureTitle(next.at(-1)!) }) });
@@ -87,6 +91,7 @@ export function AnalyzeTab({ parameters, query }: { parameters: TabParameters; q
         </div>
       </div>
       {dialog}
+      {hints?.length ? <FilterHints hints={hints} /> : null}
       <QueryContent query={query}>
         {(answer) => (
           <>

@@ -171,7 +171,7 @@ export type AnalysisRow = {
     keys: (string | null)[];
     /** The keys as written in a filter; null also for lists and maps. */
     literals: (string | null)[];
-    /** The filter for this group; null if it has a list or map, or is no group. */
+    /** The filter for this group; null if no filter selects it, or it is no group. */
     q: string | null;
     /** For log records, the part of that filter for the parameter `traces`. */
     traces: string | null;

@@ -1,0 +1,63 @@
+"""Hints about names of groups and measures for which no selected span or log record has a value."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+from spanhouse_storage import QueryTimeout
+
+from spanhouse_query.analyze.names import Name
+from spanhouse_query.analyze.periods import Analysis, Result
+from spanhouse_query.analyze.statements import ALL
+from spanhouse_query.filters import LOG, SPAN, Subject
+from spanhouse_query.filters.ast import Attribute
+from spanhouse_query.filters.log_filter import build_log_filter
+from spanhouse_query.filters.similar_names import find_similar_names
+from spanhouse_query.filters.span_filter import build_span_filter
+from spanhouse_query.store_access.reader import FilterHint, Reader
+from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.traces.attribute_sample import query_sample
+from spanhouse_query.traces.attributes import names_sql
+
+
+async def explain_names(analysis: Analysis, result: Result) -> None:
+    """Add a hint for each name without a value, unless other rows have the attribute, so that it is no mistake."""
+    noun = "log record" if analysis.subject is LOG else "span"
+    keys: dict[str, list[str]] = {}  # by table
+    for parameter, name in _names_without_values(analysis, result):
+        if not isinstance(name.target, Attribute):
+            continue
+        subject = SPAN if name.owner else analysis.subject
+        if subject.table not in keys:
+            keys[subject.table] = await _sample_keys(analysis.reader, subject, result.period.time_range)
+        if name.target.key in keys[subject.table]:
+            continue
+        similar = find_similar_names(name.target.key, list(dict.fromkeys([*subject.fields, *keys[subject.table]])))
+        prefix = f"{name.owner}." if name.owner else ""
+        message = f"no selected {noun} has a value for {name.text}"
+        message += f"; similar names: {', '.join(prefix + key for key in similar)}" if similar else ""
+        hint = FilterHint(type="unknown_attribute", parameter=parameter, message=message, suggestions=[])
+        analysis.reader.add_hint(hint)
+
+
+def _names_without_values(analysis: Analysis, result: Result) -> Iterator[tuple[str, Name]]:
+    """Yield the names, each after its request parameter."""
+    if not (total := result.cells.get((ALL, ALL))):
+        return
+    if result.groups <= analysis.parameters.limit:
+        for index, name in enumerate(analysis.groups):
+            if not any(result.cells[place, ALL]["keys"][index] for place in range(result.groups)):
+                yield "group_by", name
+    for measure, value in zip(analysis.measures, total["measures"], strict=True):
+        if measure.argument and (value is None or (measure.function == "distinct" and not value)):
+            yield "measure", measure.argument
+
+
+async def _sample_keys(reader: Reader, subject: Subject, time_range: TimeRange) -> list[str]:
+    where = await (build_log_filter if subject is LOG else build_span_filter)(reader, time_range)
+    parameters = {**where.parameters, "prefix": "", "sender": "", "since": time_range.start}
+    with suppress(QueryTimeout):
+        rows = await query_sample(reader, time_range, names_sql(where, subject, counts_values=False), parameters)
+        return [row["name"] for row in rows if row["name"]]
+    return []
