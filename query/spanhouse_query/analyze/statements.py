@@ -27,7 +27,8 @@ _IS_ROOT = "parent_span_id = toFixedString('', 8)"
 _STEP = "intDiv(toUnixTimestamp64Nano(ts) - {first_step:Int64}, {step:Int64})"
 _END_NS = f"{START_NS} + toInt64(least(duration, {MAX_DURATION}))"
 _IS_IN_SAMPLE = "cityHash64(trace_id) % {one_in:UInt32} = 0"
-_PARENTS = f"SELECT cityHash64(trace_id, span_id) FROM all_spans WHERE {_IS_IN_SAMPLE} AND <condition>"
+# Without PREWHERE, this subquery of IN does not use the primary keys behind `all_spans`.
+_PARENTS = f"SELECT cityHash64(trace_id, span_id) FROM all_spans PREWHERE {_IS_IN_SAMPLE} AND <condition>"
 _CHILDREN = f"""
     ANY LEFT JOIN (
         SELECT cityHash64(trace_id, parent_span_id) AS parent_key, groupArray(({START_NS}, {_END_NS})) AS children

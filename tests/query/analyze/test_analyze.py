@@ -211,6 +211,17 @@ def test_own_time_leaves_out_the_time_in_which_a_child_runs(service, tenant):
     assert [measure["unit"] for measure in answer["measures"]] == ["ns", "ns", "/s"]
 
 
+@pytest.mark.parametrize(
+    "q", ["rows exists or user.id exists", "root.service = web", "{service = web} >> {rows < 100}"]
+)
+def test_own_times_of_whole_traces_add_up_to_the_durations_of_their_roots(service, shop, q):
+    whole = {"from": START - 11 * MINUTE, "to": START + 11 * MINUTE}
+
+    answer = analyze(service, shop[0], q=q, measure="sum(own_time)", **whole)
+
+    assert answer["total"]["values"] == [len(shop[1]) * 7 * SECOND]
+
+
 def test_own_time_and_percentiles_of_many_spans_are_estimated(service, tenant, monkeypatch):
     roots = [span(trace_id=number.to_bytes(16), start=START, duration=1000 + number) for number in range(1, 1001)]
     children = [span("call", parent=root, start=START, duration=600) for root in roots]
