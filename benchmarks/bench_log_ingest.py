@@ -35,7 +35,7 @@ _SPAN_CYCLE = 100_000
 
 def main() -> None:
     options = _parse_options()
-    log_requests = _log_requests(options.items, options.segments)
+    log_requests = create_log_requests(options.items, options.segments)
     rounds: dict[str, list[dict[str, float]]] = {"traces": [], "logs": []}
     for _ in range(options.rounds):
         for signal, results in rounds.items():
@@ -68,7 +68,7 @@ def _parse_options() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def _log_requests(records: int, segments: Path | None) -> list[Request]:
+def create_log_requests(records: int, segments: Path | None) -> list[Request]:
     messages = generate_log_requests(records)
     if segments:
         contents = map(read_segment, sorted(segments.glob("*.frames")))

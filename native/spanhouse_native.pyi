@@ -74,3 +74,21 @@ def convert_logs(segment: bytes, shards: int = 1) -> list[list[tuple[str, bytes]
     A record belongs to the shard of its trace, or without one to `jumpConsistentHash(unix seconds, shards)`. Raises
     MemoryError as `convert_traces` does.
     """
+
+_Step = tuple[str, int, int]
+_Field = tuple[int, int, bool, str, int, str, list[_Step]]
+
+@final
+class PrivacyRewriter:
+    """Applies privacy rules to requests, in one thread at a time. `spanhouse_collector.privacy.rewriting` uses it."""
+
+    def __new__(
+        cls,
+        types: list[tuple[str, list[_Field]]],
+        item_rules: list[tuple[str, int, list[tuple[str, tuple[str, ...]]]]],
+        key: bytes,
+        scrubs: bool,
+        has_member_rules: bool,
+    ) -> PrivacyRewriter: ...
+    def rewrite(self, request_type: int, body: bytes, censor: object) -> tuple[bytes, list[int]]:
+        """Return a valid request after the rules, the same object if they change nothing, and the hits by counter."""

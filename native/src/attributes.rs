@@ -14,7 +14,7 @@ pub const MAX_ITEMS: usize = 1024;
 pub const MAX_VALUE_BYTES: usize = 65_536;
 
 /// An `AnyValue`. Arrays and maps stay serialized.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq)]
 pub enum Value<'a> {
     #[default]
     Empty,

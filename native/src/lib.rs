@@ -10,6 +10,7 @@ mod frames;
 mod hash;
 mod logs;
 mod metrics;
+mod privacy;
 mod resources;
 mod scopes;
 mod short_texts;
@@ -163,6 +164,9 @@ mod spanhouse_native {
         LogCounts, MetricCounts, TraceCounts, check_logs, check_metrics, check_traces, convert_logs, convert_metrics,
         convert_traces,
     };
+
+    #[pymodule_export]
+    use super::privacy::PrivacyRewriter;
 
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");

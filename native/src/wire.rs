@@ -16,6 +16,15 @@ const MAX_VARINT_BYTES: usize = 10;
 const MAX_VARINT32_BYTES: usize = 5;
 const TRUNCATED: Error = Error::Malformed("a field ends after its message");
 
+#[inline(always)]
+pub fn write_varint(output: &mut Vec<u8>, mut value: u64) {
+    while value >= 0x80 {
+        output.push(value as u8 | 0x80);
+        value >>= 7;
+    }
+    output.push(value as u8);
+}
+
 /// A position in a serialized message.
 pub struct Reader<'a>(&'a [u8]);
 
@@ -26,6 +35,10 @@ impl<'a> Reader<'a> {
 
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    pub fn rest(&self) -> &'a [u8] {
+        self.0
     }
 
     /// Returns the number and value of the next field, or `None` at the end of the message.

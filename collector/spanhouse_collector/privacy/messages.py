@@ -11,6 +11,7 @@ from spanhouse_collector.privacy.series import merge_points
 from spanhouse_collector.privacy.values import Censor, Members, Place
 
 ITEM_ACTIONS = {"spans": "drop_spans", "log_records": "drop_logs", "data_points": "drop_metrics"}
+_FIELDS = {name: [field for field in fields if field.kind != "other"] for name, fields in list_fields().items()}
 _VALUE_FIELDS = {str: "string_value", bool: "bool_value", int: "int_value", float: "double_value", bytes: "bytes_value"}
 
 
@@ -20,9 +21,6 @@ class MessageCensor(Censor):
     def __init__(self, rules: Rules) -> None:
         super().__init__(rules)
         self.has_fewer_items = False
-        self._fields = {
-            name: [field for field in fields if field.kind != "other"] for name, fields in list_fields().items()
-        }
         self._resource: Any = None
         self._metric_name = ""
 
@@ -67,7 +65,7 @@ class MessageCensor(Censor):
         if type_name == "Metric":
             self._metric_name = message.name
             series = _list_series(message)
-        for field in self._fields[type_name]:
+        for field in _FIELDS[type_name]:
             value = getattr(message, field.name)
             if field.kind == "attributes":
                 _retain(value, [self.attribute(attribute) for attribute in value])

@@ -101,7 +101,7 @@ class _Parser:
         if action == "hash":
             if self._key is None:
                 raise self.error(node, "hash needs a secret key: set privacy_key_file, to the same key on all servers")
-            return Rule(action, origin, patterns, actions.create_hash(self._key))
+            return Rule(action, origin, patterns, actions.create_hash(self._key), key=self._key)
         if action == "truncate":
             if length is not None and not re.fullmatch("[0-9]{1,9}", str(length.value)):
                 raise self.error(length, "`to` must be a number of characters")

@@ -1,12 +1,26 @@
-"""Application of privacy rules to serialized requests."""
+"""Application of privacy rules to serialized requests, with spanhouse-native if it is installed."""
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
 
-from spanhouse_collector.privacy.messages import MessageCensor
-from spanhouse_collector.privacy.rules import Hits, Rules
+from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
+from opentelemetry.proto.metrics.v1.metrics_pb2 import Metric
+from spanhouse_storage import native
+
+from spanhouse_collector.privacy.messages import ITEM_ACTIONS, MessageCensor
+from spanhouse_collector.privacy.rules import Hits, Rules, Steps
+from spanhouse_collector.privacy.schema import list_fields
+from spanhouse_collector.privacy.series import merge_points
 from spanhouse_collector.signals import OtlpSignal
+
+if TYPE_CHECKING:
+    from spanhouse_native import PrivacyRewriter
+
+_TYPE_INDEXES = {name: index for index, name in enumerate(list_fields())}
+
+_Counters = dict[tuple[str, str], int]
 
 
 class Rewritten(NamedTuple):
@@ -22,9 +36,77 @@ class Rewriter:
 
     def __init__(self, rules: Rules) -> None:
         self.rules = rules
+        self._idle: list[tuple[PrivacyRewriter, _Counters]] = []  # each has a cache that only one thread can use
 
     def rewrite(self, signal: OtlpSignal, body: bytes) -> Rewritten:
+        if native.is_available():
+            # The module may be too old, or refuse an encoding that no library writes.
+            with suppress(ImportError, ValueError):
+                return self._rewrite_natively(signal, body)
         censor = MessageCensor(self.rules)
         request = signal.request_type.FromString(body)
         censor.request(request)
         return Rewritten(request.SerializeToString(), censor.hits, censor.has_fewer_items)
+
+    def _rewrite_natively(self, signal: OtlpSignal, body: bytes) -> Rewritten:
+        try:
+            rewriter, counters = self._idle.pop()
+        except IndexError:
+            counters = {}
+            rewriter = _NativeCensor(self.rules, counters).create_rewriter()
+        censor = _NativeCensor(self.rules, counters)
+        try:
+            body, counts = rewriter.rewrite(_TYPE_INDEXES[signal.request_type.DESCRIPTOR.name], body, censor)
+            censor.hits.update({name: count for name, count in zip(counters, counts, strict=False) if count})
+        finally:
+            self._idle.append((rewriter, counters))
+        has_dropped = any(action in ITEM_ACTIONS.values() for _, action in censor.hits)
+        return Rewritten(body, censor.hits, censor.has_fewer_items or has_dropped)
+
+
+class _NativeCensor(MessageCensor):
+    """Describes rules to the native module, and handles the values that it passes back. counters: numbers of hits."""
+
+    def __init__(self, rules: Rules, counters: _Counters) -> None:
+        super().__init__(rules)
+        self._counters = counters
+
+    def create_rewriter(self) -> PrivacyRewriter:
+        from spanhouse_native import PrivacyRewriter
+
+        types = []
+        for name, fields in list_fields().items():
+            descriptions = []
+            for _, number, wire_type, is_repeated, kind, target in fields:
+                steps = self._describe(self.rules.for_text(target)) if kind == "text" else []
+                descriptions.append((number, wire_type, is_repeated, kind, _TYPE_INDEXES.get(target, 0), target, steps))
+            types.append((name, descriptions))
+        item_rules = [
+            (rule.action, self._describe((rule,))[0][2], list(rule.conditions.items()))
+            for rule in self.rules.rules
+            if rule.conditions
+        ]
+        key = next((rule.key for rule in self.rules.rules if rule.key), b"")
+        return PrivacyRewriter(types, item_rules, key, bool(self.rules.scrubbing), self.rules.has_member_rules)
+
+    def describe_steps(self, key: str, in_body: bool) -> list[tuple[str, int, int]]:
+        return self._describe(self.rules.for_attribute(key, in_body))
+
+    def rewrite_attribute(self, data: bytes) -> bytes | None:
+        attribute = KeyValue.FromString(data)
+        attribute.DiscardUnknownFields()
+        return attribute.SerializeToString() if self.attribute(attribute) else None
+
+    def rewrite_body(self, data: bytes) -> bytes | None:
+        body = AnyValue.FromString(data)
+        body.DiscardUnknownFields()
+        return body.SerializeToString() if self.body(body) else None
+
+    def merge_serialized(self, data: bytes) -> bytes:
+        metric = Metric.FromString(data)
+        self.has_fewer_items |= merge_points(metric)
+        return metric.SerializeToString()
+
+    def _describe(self, steps: Steps) -> list[tuple[str, int, int]]:
+        counters = self._counters
+        return [(rule.action, rule.length, counters.setdefault((rule.origin, rule.action), len(counters))) for rule in steps]

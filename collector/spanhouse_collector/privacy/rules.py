@@ -26,6 +26,7 @@ class Rule:
     patterns: tuple[str, ...] = ()
     change: actions.Action = actions.keep
     length: int = 0  # of `truncate`
+    key: bytes = field(default=b"", repr=False)  # of `hash`
     conditions: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  # values with `*`, by attribute
     is_preset: bool = False  # whether it adds to the first matching rule, unless that has the attribute's full name
 

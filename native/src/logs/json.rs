@@ -88,7 +88,7 @@ impl<'a> Parser<'a> {
         Some(())
     }
 
-    fn list(&mut self, [first, last]: [u8; 2], mut element: impl FnMut(&mut Self) -> Option<()>) -> Option<()> {
+    pub fn list(&mut self, [first, last]: [u8; 2], mut element: impl FnMut(&mut Self) -> Option<()>) -> Option<()> {
         self.expect(first)?;
         self.depth += 1;
         let mut has_element = self.peek()? != last;

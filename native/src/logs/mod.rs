@@ -12,7 +12,9 @@ mod text;
 mod words;
 
 pub use check::check;
+pub use json::Parser;
 use record::Record;
+pub use text::compile;
 
 use crate::block::{Block, MAX_REPEATED_BYTES};
 use crate::error::Result;

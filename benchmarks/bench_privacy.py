@@ -1,0 +1,120 @@
+"""Measure the CPU time that ten typical privacy rules add to ingest, with and without the native module.
+
+`ingest_us` is the CPU time of `spanhouse up` for each item until all are stored and merged, and `with_rules_us` the same
+with the rules. `rules_us` is that of the rules alone, which varies less. All are medians of the rounds.
+
+    python -m benchmarks.bench_privacy
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from statistics import median
+from tempfile import TemporaryDirectory
+from unittest.mock import patch
+
+from spanhouse_collector.privacy.policy import PrivacyPolicy
+from spanhouse_collector.signals import SIGNALS
+from spanhouse_storage import native
+
+from benchmarks.bench_log_ingest import create_log_requests
+from benchmarks.load.requests import Request, Scenario, take
+from benchmarks.load.sending import send
+from benchmarks.load.throughput import require_acceptance
+from benchmarks.reporting import environment, log_progress, write_result
+from benchmarks.spanhouse_process import run_spanhouse
+
+_KEY = b"0123456789abcdef"
+# Each span of `shop` gets a hash, a bucket and two removals, and most spans a new URL.
+_RULES = """
+- drop_spans: {url.path: /healthz}
+- drop_logs: {severity: trace}
+- drop: [user.*, enduser.*, app.session.id, app.country]
+- mask: http.request.header.*
+- hash: app.user.id
+- ip_prefix: client.address
+- url: [url.full, url.path, url.query]
+- bucket: app.cart.total
+- truncate: db.query.text
+  to: 200
+- scrub: '*'
+"""
+_SPAN_CYCLE = 50_000
+_SAMPLE_REQUESTS = 40
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--items", type=int, default=1_000_000, help="in each round; a tenth without the module")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--save", type=Path, help="save the results to this file")
+    options = parser.parse_args()
+    if problem := native.find_problem():
+        raise SystemExit(problem)
+    result = environment() | {"items": options.items, "rounds": options.rounds}
+    with TemporaryDirectory() as name:
+        directory = Path(name)
+        (directory / "privacy.yaml").write_text(_RULES)
+        (directory / "key").write_bytes(_KEY)
+        (directory / "spanhouse_native.py").write_text("raise ModuleNotFoundError('spanhouse_native')\n")
+        for workload in ("mesh", "shop", "logs"):
+            for is_native in (True, False):
+                items = options.items if is_native else options.items // 10
+                name = f"{workload}, {'with' if is_native else 'without'} the module"
+                result[name] = _compare(directory, workload, items, options.rounds, is_native)
+                log_progress(f"{name}: {result[name]}")
+    print(json.dumps(result, indent=2))
+    if options.save:
+        write_result(options.save, result)
+
+
+def _compare(directory: Path, workload: str, items: int, rounds: int, is_native: bool) -> dict[str, float]:
+    signal = "logs" if workload == "logs" else "traces"
+    if signal == "logs":
+        requests = create_log_requests(items, None)
+    else:
+        requests = take(Scenario(workload, "SDK").stream(min(_SPAN_CYCLE, items)), items)
+    source = "" if is_native else os.pathsep.join([str(directory), os.environ.get("PYTHONPATH", "")])
+    flags = [f"--privacy-file={directory / 'privacy.yaml'}", f"--privacy-key-file={directory / 'key'}"]
+    times = [
+        (
+            _measure_server(signal, requests, source),
+            _measure_server(signal, requests, source, *flags),
+            _measure_rules(signal, requests[:_SAMPLE_REQUESTS], directory, is_native),
+        )
+        for _ in range(rounds)
+    ]
+    ingest, with_rules, rules = (round(median(column), 2) for column in zip(*times, strict=True))
+    return {"ingest_us": ingest, "with_rules_us": with_rules, "rules_us": rules, "share": round(rules / ingest, 2)}
+
+
+def _measure_server(signal: str, requests: Sequence[Request], source: str, *flags: str) -> float:
+    with run_spanhouse(*flags, source=source) as target:
+        target.wait_until_idle()
+        start = target.cpu_seconds
+        require_acceptance(send(target, requests, "HTTP", signal=signal, retry=True), requests)
+        target.wait_until_idle()
+        return _per_item(target.cpu_seconds - start, requests)
+
+
+def _measure_rules(signal: str, requests: Sequence[Request], directory: Path, is_native: bool) -> float:
+    (rewriter,) = PrivacyPolicy(directory / "privacy.yaml", key=_KEY).rewriters("default")
+    with patch.object(native, "is_available", lambda: is_native):
+        rewriter.rewrite(SIGNALS[signal], requests[0].body)
+        start = time.thread_time()
+        for request in requests:
+            rewriter.rewrite(SIGNALS[signal], request.body)
+        return _per_item(time.thread_time() - start, requests)
+
+
+def _per_item(seconds: float, requests: Sequence[Request]) -> float:
+    return seconds * 1e6 / sum(request.fingerprint.spans for request in requests)
+
+
+if __name__ == "__main__":
+    main()

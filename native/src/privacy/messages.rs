@@ -1,0 +1,165 @@
+//! The rewriting of messages. Unknown fields are left out, because no rule could see what they contain.
+
+use std::hash::BuildHasher;
+
+use foldhash::HashSet;
+use pyo3::prelude::*;
+use pyo3::types::PyBytes;
+
+use super::actions::{Action, Steps};
+use super::values::{split_attribute, split_value};
+use super::{Kind, MessageType, Rewrite, Role};
+use crate::attributes::Value;
+use crate::error::{Error, Result};
+use crate::wire::{Reader, Wire};
+
+impl Rewrite<'_, '_> {
+    /// Writes the fields of a message, and returns whether it has lost all of its items.
+    pub fn message(&mut self, message_type: &MessageType, message: &[u8]) -> PyResult<bool> {
+        if matches!(message_type.role, Role::Resource | Role::Metric) {
+            self.enter(message_type.role, message)?;
+        }
+        let (mut reader, mut seen_numbers) = (Reader::new(message), 0_u32);
+        let (mut has_lost_items, mut has_items) = (false, false);
+        loop {
+            let rest = reader.rest();
+            let Some((number, wire)) = reader.field()? else { return Ok(has_lost_items && !has_items) };
+            let sent = &rest[..rest.len() - reader.rest().len()];
+            let Some(field) = message_type.fields.get(number as usize) else { continue };
+            // A list of numbers may also have a field for each number.
+            let is_number_list = field.is_repeated && matches!(field.kind, Kind::Other);
+            if is_number_list && sent[0] & 7 != field.wire_type || !field.is_repeated && seen_numbers & 1 << number != 0
+            {
+                return Err(Error::Malformed("a field is repeated").into());
+            }
+            if matches!(field.kind, Kind::Unknown) || sent[0] & 7 != field.wire_type {
+                continue;
+            }
+            seen_numbers |= 1 << number;
+            let start = self.output.len();
+            match (&field.kind, wire) {
+                (Kind::Attributes, Wire::Bytes(attribute)) => {
+                    self.attribute(number, attribute, sent)?;
+                    self.series_changes +=
+                        usize::from(message_type.role == Role::Point && self.output[start..] != *sent);
+                }
+                (Kind::Body, Wire::Bytes(body)) => self.body(number, body, sent)?,
+                (Kind::Text(_, steps), Wire::Bytes(text)) if self.is_unchanged(steps, Value::String(text)) => {
+                    self.output.extend_from_slice(sent);
+                }
+                (Kind::Text(name, steps), Wire::Bytes(text)) => self.text(number, name, steps, text)?,
+                (&Kind::Message(index), Wire::Bytes(child)) => {
+                    let stays = self.child(number, &self.settings.types[index], child)?;
+                    (has_lost_items, has_items) = (has_lost_items || !stays, has_items || stays && field.is_repeated);
+                }
+                _ => self.output.extend_from_slice(sent),
+            }
+        }
+    }
+
+    fn child(&mut self, number: u32, child_type: &MessageType, child: &[u8]) -> PyResult<bool> {
+        let (start, series_changes) = (self.output.len(), self.series_changes);
+        if self.drops_item(child_type, child)? {
+            self.series_changes += 1;
+            return Ok(false);
+        }
+        let content = self.open(number, child.len());
+        if self.message(child_type, child)? {
+            self.output.truncate(start);
+            return Ok(false);
+        }
+        let may_collide = child_type.role == Role::Metric && self.series_changes > series_changes;
+        if may_collide && self.has_equal_points(child_type, &self.output[content.end..])? {
+            let metric = self.output.split_off(content.end);
+            let merged = self.censor.call_method1("merge_serialized", (PyBytes::new(self.censor.py(), &metric),))?;
+            self.output.extend_from_slice(merged.extract()?);
+        }
+        self.close(content);
+        Ok(true)
+    }
+
+    /// Returns whether two points of a metric may have equal attributes and times.
+    fn has_equal_points(&self, message_type: &MessageType, message: &[u8]) -> Result<bool> {
+        let (mut reader, mut identities) = (Reader::new(message), HashSet::default());
+        while let Some((number, wire)) = reader.field()? {
+            let (&Kind::Message(index), Wire::Bytes(child)) = (&message_type.fields[number as usize].kind, wire) else {
+                continue;
+            };
+            let child_type = &self.settings.types[index];
+            if child_type.role != Role::Point {
+                return self.has_equal_points(child_type, child);
+            }
+            let (mut fields, mut identity) = (Reader::new(child), 0_u64);
+            while let Some(field) = fields.field()? {
+                identity = identity.wrapping_add(match field {
+                    (3, Wire::Fixed64(time)) => time,
+                    (number, Wire::Bytes(attribute)) if child_type.has_attributes_in(number) => {
+                        identities.hasher().hash_one(attribute)
+                    }
+                    _ => 0,
+                });
+            }
+            if !identities.insert(identity) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    #[inline(always)]
+    fn attribute(&mut self, number: u32, attribute: &[u8], sent: &[u8]) -> PyResult<()> {
+        let Some((key, value)) = split_attribute(attribute) else {
+            return self.ask_python("rewrite_attribute", number, attribute);
+        };
+        let steps = self.steps(key, false)?;
+        if self.is_unchanged(&steps, value)
+            || matches!(value, Value::Map(_)) && self.is_untouched(key, &steps, value, false)?
+        {
+            self.output.extend_from_slice(sent);
+        } else if steps[0].action == Action::Drop {
+            self.hits.push(steps[0].counter);
+        } else {
+            let (start, hits) = (self.output.len(), self.hits.len());
+            let content = self.open(number, attribute.len());
+            self.write_bytes(1, key);
+            if self.write_value(2, &steps, value, true).is_none() {
+                self.output.truncate(start);
+                self.hits.truncate(hits);
+                return self.ask_python("rewrite_attribute", number, attribute);
+            }
+            self.close(content);
+        }
+        Ok(())
+    }
+
+    fn body(&mut self, number: u32, body: &[u8], sent: &[u8]) -> PyResult<()> {
+        let steps = self.steps(b"body", false)?;
+        match split_value(body) {
+            Some(value) if self.is_untouched(b"", &steps, value, true)? => self.output.extend_from_slice(sent),
+            _ => self.ask_python("rewrite_body", number, body)?,
+        }
+        Ok(())
+    }
+
+    fn text(&mut self, number: u32, name: &str, steps: &Steps, text: &[u8]) -> PyResult<()> {
+        let hits = self.hits.len();
+        if text.is_empty() {
+            self.write_bytes(number, text);
+        } else if self.write_scalar(steps, Value::String(text), number).is_none() {
+            self.hits.truncate(hits);
+            let result = self.censor.call_method1("text", (name, String::from_utf8_lossy(text)))?;
+            self.write_bytes(number, result.extract::<String>()?.as_bytes());
+        }
+        Ok(())
+    }
+
+    /// Writes what a method of the censor makes of a serialized message, unless that is `None`.
+    #[cold]
+    fn ask_python(&mut self, method: &str, number: u32, message: &[u8]) -> PyResult<()> {
+        let result = self.censor.call_method1(method, (PyBytes::new(self.censor.py(), message),))?;
+        if !result.is_none() {
+            self.write_bytes(number, result.extract()?);
+        }
+        Ok(())
+    }
+}

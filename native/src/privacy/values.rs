@@ -1,0 +1,216 @@
+//! The rewriting of scalars and lists, and the search for what rules may change in maps and log lines.
+
+use std::ops::Range;
+use std::sync::LazyLock;
+
+use pyo3::PyResult;
+use regex::bytes::Regex;
+
+use super::Rewrite;
+use super::actions::{Action, Steps, is_clean};
+use crate::attributes::{Value, split_short_attribute};
+use crate::logs::{Parser, compile};
+use crate::wire::{Reader, Wire, write_varint};
+
+/// Python masks deeper values, and counts a line within a line as four levels.
+const MAX_DEPTH: usize = 24;
+const LINE_DEPTH: usize = 4;
+const MAX_PREFIX: usize = 256;
+
+/// Returns the key and value of a `KeyValue` that has nothing else.
+#[inline(always)]
+pub fn split_attribute(attribute: &[u8]) -> Option<(&[u8], Value<'_>)> {
+    if let Some((key, text)) = split_short_attribute(attribute) {
+        return Some((key, Value::String(text)));
+    }
+    let mut reader = Reader::new(attribute);
+    match (reader.field().ok()??, reader.field().ok()??) {
+        ((1, Wire::Bytes(key)), (2, Wire::Bytes(value))) if reader.is_empty() => Some((key, split_value(value)?)),
+        _ => None,
+    }
+}
+
+/// Returns the value of an `AnyValue` that has nothing else.
+#[inline(always)]
+pub fn split_value(message: &[u8]) -> Option<Value<'_>> {
+    let mut reader = Reader::new(message);
+    let value = match reader.field().ok()? {
+        None => Value::Empty,
+        Some((1, Wire::Bytes(text))) => Value::String(text),
+        Some((2, Wire::Varint(number @ 0..=1))) => Value::Bool(number == 1),
+        Some((3, Wire::Varint(number))) => Value::Int(number as i64),
+        Some((4, Wire::Fixed64(bits))) => Value::Double(f64::from_bits(bits)),
+        Some((5, Wire::Bytes(array))) => Value::Array(array),
+        Some((6, Wire::Bytes(map))) => Value::Map(map),
+        Some((7, Wire::Bytes(bytes))) => Value::Bytes(bytes),
+        _ => return None,
+    };
+    reader.is_empty().then_some(value)
+}
+
+/// Calls `visit` with each element of an array or a map. Returns `None` if that does, or for an unknown field.
+fn for_each(list: &[u8], mut visit: impl FnMut(&[u8]) -> Option<()>) -> Option<()> {
+    let mut reader = Reader::new(list);
+    while let Some(field) = reader.field().ok()? {
+        let (1, Wire::Bytes(element)) = field else { return None };
+        visit(element)?;
+    }
+    Some(())
+}
+
+fn only_scrubs(steps: &Steps) -> bool {
+    steps.iter().all(|step| matches!(step.action, Action::Keep | Action::Scrub))
+}
+
+impl Rewrite<'_, '_> {
+    #[inline(always)]
+    pub fn is_unchanged(&self, steps: &Steps, value: Value) -> bool {
+        only_scrubs(steps) && !value.is_nested() && (steps[0].action == Action::Keep || is_clean(value))
+    }
+
+    /// Writes an `AnyValue` after its rules. Returns `None` to leave it to Python.
+    pub fn write_value(&mut self, number: u32, steps: &Steps, value: Value, opens_array: bool) -> Option<()> {
+        let content = self.open(number, value.size() + 2);
+        match value {
+            Value::Array(array) if opens_array && steps[0].action != Action::AskPython => {
+                let elements = self.open(5, array.len());
+                for_each(array, |element| self.write_value(1, steps, split_value(element)?, false))?;
+                self.close(elements);
+            }
+            Value::Array(_) | Value::Map(_) => return None,
+            _ => self.write_scalar(steps, value, 1)?,
+        }
+        self.close(content);
+        Some(())
+    }
+
+    /// Writes a scalar after its rules, as a field of `AnyValue` or else as the string `number`.
+    pub fn write_scalar(&mut self, steps: &Steps, value: Value, number: u32) -> Option<()> {
+        let (mut texts, mut value): ([Vec<u8>; 3], _) = (Default::default(), value);
+        for (step, text) in steps.iter().zip(&mut texts).filter(|(step, _)| step.action != Action::Keep) {
+            text.reserve(if step.action == Action::Url { value.size() + 16 } else { 0 });
+            let result = step.action.apply(value, &self.settings.hmac, text)?;
+            if step.action != Action::Scrub && result != value {
+                self.hits.push(step.counter);
+            }
+            value = result;
+        }
+        match value {
+            Value::String(text) => self.write_bytes(number, text),
+            Value::Bytes(bytes) => self.write_bytes(7, bytes),
+            Value::Bool(is_true) => self.output.extend([0x10, is_true.into()]),
+            Value::Int(integer) => [0x18, integer as u64].iter().for_each(|&part| write_varint(&mut self.output, part)),
+            Value::Double(double) if double.is_nan() => return None,
+            Value::Double(double) => self.output.extend([0x21].into_iter().chain(double.to_le_bytes())),
+            _ => {}
+        }
+        Some(())
+    }
+
+    /// Returns whether no rule changes a map or a log body, or anything in it.
+    pub fn is_untouched(&mut self, key: &[u8], steps: &Steps, value: Value, in_body: bool) -> PyResult<bool> {
+        let prefix = if in_body { Vec::new() } else { [key, b"."].concat() };
+        let mut search = Search { rewrite: self, in_body, error: Ok(()) };
+        let is_untouched = only_scrubs(steps) && search.value(&prefix, value, 0).is_some();
+        search.error.map(|()| is_untouched)
+    }
+
+    pub fn write_bytes(&mut self, number: u32, bytes: &[u8]) {
+        self.open(number, bytes.len());
+        self.output.extend_from_slice(bytes);
+    }
+
+    /// Writes the tag of a field and its probable length, and returns where that length is.
+    pub fn open(&mut self, number: u32, length: usize) -> Range<usize> {
+        write_varint(&mut self.output, u64::from(number << 3 | 2));
+        let start = self.output.len();
+        write_varint(&mut self.output, length as u64);
+        start..self.output.len()
+    }
+
+    /// Corrects the length of the field that ends here.
+    pub fn close(&mut self, length: Range<usize>) {
+        let end = self.output.len();
+        write_varint(&mut self.output, (end - length.end) as u64);
+        if self.output.len() - end == length.len() {
+            self.output.copy_within(end.., length.start);
+            self.output.truncate(end);
+        } else {
+            let varint = self.output.split_off(end);
+            self.output.splice(length, varint);
+        }
+    }
+}
+
+/// Visits what `values.py` does. Methods return `None` if a rule may change something. A prefix ends with its dot.
+struct Search<'r, 'a, 'py> {
+    rewrite: &'r mut Rewrite<'a, 'py>,
+    in_body: bool,
+    error: PyResult<()>,
+}
+
+impl Search<'_, '_, '_> {
+    fn key(&mut self, key: &[u8]) -> Option<()> {
+        let steps = self.rewrite.steps(key, self.in_body).map_err(|error| self.error = Err(error)).ok()?;
+        (only_scrubs(&steps) && key.len() <= MAX_PREFIX).then_some(())
+    }
+
+    /// Checks the key of a member, and returns the prefix of its own members.
+    fn member(&mut self, prefix: &[u8], name: &[u8]) -> Option<Vec<u8>> {
+        let key = [prefix, name, b"."].concat();
+        self.key(&key[..key.len() - 1]).map(|()| key)
+    }
+
+    fn value(&mut self, prefix: &[u8], value: Value, depth: usize) -> Option<()> {
+        (depth < MAX_DEPTH && (!self.rewrite.settings.scrubs || is_clean(value))).then_some(())?;
+        match value {
+            Value::Array(array) => for_each(array, |element| self.value(prefix, split_value(element)?, depth + 1)),
+            Value::Map(map) => for_each(map, |member| {
+                let (name, value) = split_attribute(member)?;
+                (!self.rewrite.settings.scrubs || is_clean(Value::String(name))).then_some(())?;
+                let prefix = self.member(prefix, name)?;
+                self.value(&prefix, value, depth + 1)
+            }),
+            Value::String(text) | Value::Bytes(text) if self.in_body => self.line(text, depth),
+            _ => Some(()),
+        }
+    }
+
+    fn line(&mut self, text: &[u8], depth: usize) -> Option<()> {
+        static COLOR: LazyLock<Regex> = LazyLock::new(|| compile(r"\x1b|\\u001[bB]"));
+        static JSON_START: LazyLock<Regex> =
+            LazyLock::new(|| compile(r"^(?:\d[\dT:.Z+-]* std(?:out|err) [FP] ){0,2}(?:\xEF\xBB\xBF)?[ \t\r\n]*\{"));
+        if (text.contains(&0x1B) || text.contains(&b'\\')) && COLOR.is_match(text) {
+            return None;
+        }
+        if !self.rewrite.settings.has_member_rules {
+            return Some(());
+        }
+        if let Some(start) = text.contains(&b'{').then(|| JSON_START.find(text)).flatten() {
+            let mut parser = Parser::new(&text[start.end() - 1..]);
+            self.json(&mut parser, b"", depth + LINE_DEPTH)?;
+            return parser.peek().is_none().then_some(());
+        }
+        let is_key_byte = |byte: &&u8| byte.is_ascii_alphanumeric() || b"_.@-".contains(byte);
+        for (end, &byte) in text.iter().enumerate() {
+            if byte == b'=' || byte == b'"' && text.get(end + 1) == Some(&b':') {
+                self.key(&text[end - text[..end].iter().rev().take_while(is_key_byte).count()..end])?;
+            }
+        }
+        Some(())
+    }
+
+    fn json(&mut self, parser: &mut Parser, prefix: &[u8], depth: usize) -> Option<()> {
+        (depth < MAX_DEPTH).then_some(())?;
+        match parser.peek()? {
+            b'{' => parser.object(|parser, name| {
+                let prefix = self.member(prefix, &name)?;
+                self.json(parser, &prefix, depth + 1)
+            }),
+            b'[' => parser.list(*b"[]", |parser| self.json(parser, prefix, depth + 1)),
+            b'"' => self.line(&parser.string()?, depth),
+            // Python refuses integers with thousands of digits.
+            _ => parser.value().filter(|(text, _)| text.len() <= MAX_PREFIX).map(drop),
+        }
+    }
+}
