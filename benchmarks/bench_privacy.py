@@ -1,6 +1,6 @@
 """Measure the CPU time that ten typical privacy rules add to ingest, with and without the native module.
 
-`ingest_us` is the CPU time of `spanhouse up` for each item until all are stored and merged, and `with_rules_us` the same
+`ingest_us` is the CPU time of `spanhouse up` for each item until all are stored and merged, and `with_rules_us` that
 with the rules. `rules_us` is that of the rules alone, which varies less. All are medians of the rounds.
 
     python -m benchmarks.bench_privacy
@@ -44,6 +44,8 @@ _RULES = """
   to: 200
 - scrub: '*'
 """
+# It changes the quarter of the log lines that are JSON, which the native module leaves to Python.
+_LINE_RULE = "- drop: code.line.number\n"
 _SPAN_CYCLE = 50_000
 _SAMPLE_REQUESTS = 40
 
@@ -59,10 +61,10 @@ def main() -> None:
     result = environment() | {"items": options.items, "rounds": options.rounds}
     with TemporaryDirectory() as name:
         directory = Path(name)
-        (directory / "privacy.yaml").write_text(_RULES)
         (directory / "key").write_bytes(_KEY)
         (directory / "spanhouse_native.py").write_text("raise ModuleNotFoundError('spanhouse_native')\n")
-        for workload in ("mesh", "shop", "logs"):
+        for workload in ("mesh", "shop", "logs", "changed logs"):
+            (directory / "privacy.yaml").write_text(_RULES + (_LINE_RULE if workload == "changed logs" else ""))
             for is_native in (True, False):
                 items = options.items if is_native else options.items // 10
                 name = f"{workload}, {'with' if is_native else 'without'} the module"
@@ -74,7 +76,7 @@ def main() -> None:
 
 
 def _compare(directory: Path, workload: str, items: int, rounds: int, is_native: bool) -> dict[str, float]:
-    signal = "logs" if workload == "logs" else "traces"
+    signal = "logs" if workload.endswith("logs") else "traces"
     if signal == "logs":
         requests = create_log_requests(items, None)
     else:

@@ -31,6 +31,10 @@ class NodeServices:
         """Send two log records, and return their trace id and span id."""
         return self._run(otlp_http_url, "logs.js").split()
 
+    def send_markers(self, otlp_http_url: str, marker: str) -> None:
+        """Send a span, a metric and a log record with a marker in every place."""
+        self._run(otlp_http_url, "markers.js", marker)
+
     def _run(self, otlp_http_url: str, *arguments: str) -> str:
         variables = {name: value for name, value in os.environ.items() if not name.startswith("OTEL_")}
         environment = {**variables, "OTEL_EXPORTER_OTLP_ENDPOINT": otlp_http_url}

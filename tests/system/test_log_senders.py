@@ -1,8 +1,5 @@
 """The SDKs of Python, Node.js and Java send the same two log records, each over another protocol."""
 
-import subprocess
-from pathlib import Path
-
 import pytest
 from opentelemetry._logs import SeverityNumber
 from opentelemetry.exporter.otlp.proto.http._log_exporter import OTLPLogExporter
@@ -15,13 +12,10 @@ from tests.demo.node_service import installed_services
 from tests.engines.answers import request_as_owner
 from tests.support.command import running_server
 from tests.support.logs import logs_request, record
-from tests.support.maven import download_jars
 from tests.support.polling import eventually
-from tests.support.programs import require_program
+from tests.system.senders.java import run_java
 
 pytestmark = pytest.mark.slow
-
-JAVA_SDK = "1.54.1"
 
 
 @pytest.fixture(scope="module")
@@ -60,9 +54,4 @@ def test_node_sends_json_over_http(server, pytestconfig):
 
 
 def test_java_sends_over_grpc(server, tmp_path):
-    java = [require_program("java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-    artifacts = [f"io.opentelemetry:opentelemetry-{name}:{JAVA_SDK}" for name in ("sdk", "exporter-otlp")]
-    class_path = download_jars(tmp_path, f"opentelemetry-{JAVA_SDK}", *artifacts)
-    source, endpoint = Path(__file__).parent / "senders/SendLogs.java", f"http://{server.addresses['otlp_grpc']}"
-    ids = subprocess.run([*java, "-cp", class_path, source, endpoint], stdout=subprocess.PIPE, text=True, check=True)
-    assert_stored(server, "java", *ids.stdout.split())
+    assert_stored(server, "java", *run_java(tmp_path, "SendLogs.java", server.grpc_url).split())

@@ -71,6 +71,7 @@ DESCRIPTIONS: Mapping[str, Description] = {
     "SpanhouseReplicaReadOnly": Description("Replica is read-only", "A replica has read-only tables"),
     "SpanhouseReplicaLags": Description("Replica lags", "Lag", "s"),
     "SpanhouseQueriesFail": Description("Queries fail", "The database cannot answer queries"),
+    "SpanhousePrivacyKeysDiffer": Description("Privacy keys differ", "Collectors hash values with different keys"),
     "SpanhouseQueriesHitLimits": Description("Queries reach limits", "Over 5% of the queries are cancelled"),
     "SpanhouseAlertingFileInvalid": Description("Alerting files are invalid", "The files cannot be reloaded"),
     "SpanhouseRulesBehind": Description("Rules are evaluated late", "A rule group is behind"),

@@ -25,6 +25,15 @@ groups:
       description: >-
         These metrics keep their last values, so alerts based on them are unreliable, such as SpanhouseTooManyParts. See
         the log of Spanhouse for the reason.
+  # The wait allows for a change of the key, one collector after the other.
+  - alert: SpanhousePrivacyKeysDiffer
+    expr: max(spanhouse_privacy_key_fingerprint > 0) != min(spanhouse_privacy_key_fingerprint > 0)
+    for: 10m
+    labels:
+      severity: warning
+    annotations:
+      summary: Collectors hash values with different keys
+      description: A search for a hash misses the data of some collectors. Give all the same privacy_key_file.
 
 - name: spanhouse-ingest
   interval: 2m

@@ -99,6 +99,11 @@ class CollectorMetrics(DeclaredMetrics):
         "`other` beyond 1,000 series.",
         ("tenant", "rule", "action"),
     )
+    privacy_key = gauge(
+        "spanhouse_privacy_key_fingerprint",
+        "number",
+        "A number that is equal for equal `privacy_key_file`s, 0 without one.",
+    )
     rate_limited = counter(
         "spanhouse_otlp_requests_rate_limited_total",
         "requests",

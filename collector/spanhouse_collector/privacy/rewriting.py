@@ -109,4 +109,6 @@ class _NativeCensor(MessageCensor):
 
     def _describe(self, steps: Steps) -> list[tuple[str, int, int]]:
         counters = self._counters
-        return [(rule.action, rule.length, counters.setdefault((rule.origin, rule.action), len(counters))) for rule in steps]
+        return [
+            (rule.action, rule.length, counters.setdefault((rule.origin, rule.action), len(counters))) for rule in steps
+        ]

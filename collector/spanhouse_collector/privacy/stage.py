@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hmac
 import re
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -23,6 +24,8 @@ class PrivacyStage:
         self._policy = policy
         self._metrics = metrics
         self._labels: set[tuple[str, str, str]] = set()
+        if policy and policy.key:
+            metrics.privacy_key.set(1 + int.from_bytes(hmac.digest(policy.key, b"fingerprint", "sha256")[:3]))
 
     @property
     def has_rules(self) -> bool:

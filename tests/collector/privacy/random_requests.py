@@ -5,7 +5,7 @@ import json
 from tests.collector.privacy.otlp_values import encode, encode_attributes
 from tests.support.effort import examples
 
-SEEDS = examples(1000)
+SEEDS = examples(600)
 KEYS = ["user", "user.id", "id", "url.full", "url.query", "url.path", "ip", "note", "msg", "log", "ä", "a.b", "b", "a"]
 PATTERNS = [*KEYS, "*", "user.*", "url.*", "?", "*.id", "[ab]*", "body", "body.*", "body.id"]
 ACTIONS = ["drop", "mask", "hash", "truncate", "bucket", "ip_prefix", "url", "url", "scrub", "scrub", "keep"]

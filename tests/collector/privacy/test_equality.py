@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from spanhouse_collector.privacy.messages import MessageCensor
 from spanhouse_collector.signals import LOGS, METRICS, TRACES
 from spanhouse_instrumentation.privacy.censor import censor_attributes
 from spanhouse_instrumentation.privacy.rules import Rules
@@ -20,6 +21,7 @@ from tests.collector.privacy.otlp_values import (
     rewrite_span,
 )
 from tests.support.native import remove_native, require_native
+from tests.support.spans import request, span
 
 VECTORS = yaml.safe_load(Path(__file__).with_name("vectors.yaml").read_text())
 
@@ -67,7 +69,25 @@ def test_native_module_equals_python_for_random_requests(signal, monkeypatch):
             assert rewriter.rewrite(signal, body) == result, "a repeated request would not be recognized"
             yield signal.request_type.FromString(result.body), result.hits, result.has_fewer_items
 
-    native_results = list(rewrite_all())
+    with monkeypatch.context() as patch:
+        patch.delattr(MessageCensor, "request")  # so that Python cannot take over a whole request
+        native_results = list(rewrite_all())
     remove_native(monkeypatch)
     for seed, (native_result, python_result) in enumerate(zip(native_results, rewrite_all(), strict=True)):
         assert native_result == python_result, seed
+
+
+@pytest.mark.parametrize("action", ["scrub", "url", "ip_prefix", "bucket", "hash"])
+def test_native_actions_equal_those_of_spanhouse_run(action):
+    require_native()
+    generator, rules = random.Random(action), f"{action}: '*'"
+    values = [random_requests.create_value(generator, 0) for _ in range(20 * random_requests.SEEDS)]
+    values += [round(generator.lognormvariate(0, 12), generator.choice([None, 9])) % 2**63 for _ in range(500)]
+    attributes = {f"key{index % 50}.{index // 50}": value for index, value in enumerate(values)}
+    assert rewrite_attributes(rules, attributes) == send_with_spanhouse_run(rules, attributes)
+
+
+def test_native_module_returns_an_unchanged_request_as_it_is():
+    require_native()
+    body = request({"shop": [span(attributes={"url.path": "/orders"})]}).SerializeToString()
+    assert create_rewriter("[{drop: user.id}, {url: url.*}, {scrub: '*'}]").rewrite(TRACES, body).body is body

@@ -1,0 +1,111 @@
+"""What privacy rules remove from the data of real SDKs is in no file, backup or log."""
+
+import json
+import signal
+from base64 import b64encode
+from zipfile import ZipFile
+
+import pytest
+
+from tests.demo.node_service import installed_services
+from tests.support.command import FREE_PORTS, run_command, running_server
+from tests.support.native import require_native
+from tests.support.polling import eventually
+from tests.support.stores import EmbeddedStores
+from tests.system.api import is_log_empty
+from tests.system.senders.java import run_java
+from tests.system.senders.send_markers import send_markers
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+
+MARKER = "zq7personal7marker"
+# Lists, maps and bytes are stored in base64, in which a text has three forms.
+FORMS = [MARKER.encode(), *(b64encode(MARKER[start : start + 15].encode()) for start in range(3))]
+PLACES = ["resource", "scope", "version", "name", "span", "state", "status", "event-name", "event", "link", "key"]
+PLACES += ["description", "point", "body", "severity", "log-event", "record"]
+MORE_PLACES = ["node-link-state", "java-link-state", "java-exemplar", "python-exemplar", "python-scope-attribute"]
+JSON = {"content-type": "application/json"}
+
+
+def read_files(directory):
+    return {path: path.read_bytes() for path in directory.rglob("*") if path.is_file() and path.name != "spare"}
+
+
+def read_tables(data_dir):
+    with EmbeddedStores().reopen(data_dir / "engine") as store:
+        tables = "SELECT name FROM system.tables WHERE database = currentDatabase() AND engine LIKE '%MergeTree'"
+        rows = "SELECT hex(formatRow('RowBinary', *)) AS row FROM `{}`"
+        names = [table["name"] for table in store.rows(tables)]
+        return {name: bytes.fromhex("".join(row["row"] for row in store.rows(rows.format(name)))) for name in names}
+
+
+def find_markers(contents):
+    return [name for name, content in contents.items() if any(form in content for form in FORMS)]
+
+
+def find_missing_places(contents, languages):
+    """Return the places whose text has not arrived, so that a test without markers would prove nothing about them."""
+    places = [f"{language}-{place}" for language in languages for place in PLACES]
+    places += [place for place in MORE_PLACES if place.startswith(tuple(languages))]
+    content = b"".join(contents.values())
+    return [place for place in places if f"{place}:[mail]".encode() not in content]
+
+
+def send_invalid_requests(server):
+    """Return the responses to requests that are rejected, wholly or in part, and the status after each."""
+    attributes = [{"key": "secret", "value": {"intValue": MARKER}}, {"key": "secret", "value": {"stringValue": MARKER}}]
+    without_ids = {"resourceSpans": [{"scopeSpans": [{"spans": [{"attributes": attributes}]}]}]}
+    without_time = {"name": f"{MARKER}@shop.example", "gauge": {"dataPoints": [{"attributes": attributes[1:]}]}}
+    requests = [
+        ("/v1/traces", json.dumps(without_ids)),
+        ("/v1/traces", json.dumps(without_ids)[:-3]),
+        ("/v1/traces", json.dumps({"resourceSpans": MARKER})),
+        ("/v1/metrics", json.dumps({"resourceMetrics": [{"scopeMetrics": [{"metrics": [without_time]}]}]})),
+        ("/api/v2/spans", json.dumps([{"traceId": MARKER, "id": MARKER, "tags": {"secret": MARKER}}])),
+        ("/loki/api/v1/push", json.dumps({"streams": [{"stream": {"secret": MARKER}, "values": [[MARKER, "a"]]}]})),
+    ]
+    return {
+        f"{path} {index}": server.post(path, body.encode(), JSON)[1] + server.get("/api/v1/status")[1]
+        for index, (path, body) in enumerate(requests)
+    }
+
+
+@pytest.mark.parametrize("module", ["spanhouse_cli", "tests.support.without_native"], ids=["native", "python"])
+def test_markers_are_in_no_file_backup_or_log(module, tmp_path, pytestconfig):
+    languages = ["python"]
+    if module == "spanhouse_cli":
+        require_native()
+        languages += ["node", "java"]
+    data_dir, backups, rules = tmp_path / "data", tmp_path / "backups", tmp_path / "privacy.yaml"
+    rules.write_text("- drop: '*secret'\n")
+    options = ["--privacy=strict", f"--privacy-file={rules}", "--no-local-agent", "--log-level=debug"]
+    long_segments = ["--segment-age=60s", "--metrics-segment-age=60s"]
+    with running_server("up", data_dir, *options, *long_segments, module=module) as server:
+        if "java" in languages:
+            installed_services(pytestconfig).send_markers(server.http_url, MARKER)
+            run_java(tmp_path, "SendMarkers.java", server.grpc_url, MARKER)
+        send_markers(server.http_url, MARKER)
+        responses = send_invalid_requests(server)
+        assert b'spanhouse_privacy_rule_hits_total{action="drop",rule="privacy_file:1"' in server.get("/metrics")[1]
+        server.stop(signal.SIGKILL)
+    assert find_markers(responses | read_files(tmp_path)) == []
+
+    with running_server("up", data_dir, *options, module=module) as server:
+        eventually(lambda: is_log_empty(server))
+        backups.mkdir()
+        assert run_command("backup", str(backups), "--data-dir", str(data_dir)).returncode == 0
+        assert server.stop() == 0
+    with ZipFile(next(backups.glob("*.zip"))) as backup:
+        assert find_markers({name: backup.read(name) for name in backup.namelist()}) == []
+    tables = read_tables(data_dir)
+    assert find_markers(tables | read_files(tmp_path)) == []
+    assert find_missing_places(tables, languages) == []
+
+
+def test_invalid_rules_stop_the_start(tmp_path):
+    (tmp_path / "privacy.yaml").write_text("- drop: user.id\n- hash: session.id\n")
+    result = run_command(
+        "up", f"--data-dir={tmp_path / 'data'}", f"--privacy-file={tmp_path / 'privacy.yaml'}", *FREE_PORTS
+    )
+    assert result.returncode != 0
+    assert f"privacy_file: {tmp_path}/privacy.yaml:2: hash needs a secret key" in result.stderr
