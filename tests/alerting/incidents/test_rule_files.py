@@ -44,6 +44,7 @@ CLUSTER_ALERTS = {
     "SpanhouseReplicaLags": {"late": 1},
 }
 DAMAGE_ALERTS = {"SpanhouseDataDamaged": "logs", "SpanhousePartsReplaced": "red_1m"}
+KEY_ALERT = "SpanhousePrivacyKeysDiffer"
 LIMITS = {
     "spanhouse_log_quota_bytes{": "1000x120",
     "spanhouse_log_disk_reserve_bytes{": "1000x120",
@@ -92,7 +93,9 @@ def test_rules_for_spanhouse_fire_only_for_the_faulty_instance(tmp_path):
     names = [rule.name for group in builtin_groups().values() for rule in group.rules]
     tested = ["SignInFailures", "AccessRefusals", *OWN_RULES]  # the first two by the next test
     own_names = [
-        name for name in names if name.startswith("Spanhouse") and name not in {*CLUSTER_ALERTS, *DAMAGE_ALERTS}
+        name
+        for name in names
+        if name.startswith("Spanhouse") and name not in {*CLUSTER_ALERTS, *DAMAGE_ALERTS, KEY_ALERT}
     ]
     assert own_names == [f"Spanhouse{name}" for name in tested]
 
@@ -110,6 +113,23 @@ def test_rules_for_damage_fire_once_for_each_table_until_it_is_discarded(tmp_pat
     checks = [
         {"expr": "count by (alertname, table) (ALERTS)", "eval_time": time, "exp_samples": samples}
         for time, samples in (("6m", firing), ("12m", []))
+    ]
+    tests = [{"interval": "1m", "input_series": series, "promql_expr_test": checks}]
+    path = tmp_path / "tests.yaml"
+    path.write_text(yaml.safe_dump({"rule_files": [str(DIRECTORY / "spanhouse.yaml")], "tests": tests}))
+
+    promtool("test", "rules", path)
+
+
+def test_rule_for_privacy_keys_fires_only_while_collectors_have_different_keys(tmp_path):
+    keys = {"first": "7x60", "second": "7x19 9x19 7x20", "without": "0x60"}
+    series = [
+        {"series": f'spanhouse_privacy_key_fingerprint{{instance="{name}"}}', "values": keys[name]} for name in keys
+    ]
+    expression = f'count(ALERTS{{alertname="{KEY_ALERT}", alertstate="firing"}})'
+    checks = [
+        {"expr": expression, "eval_time": time, "exp_samples": [{"labels": "{}", "value": 1}] * is_firing}
+        for time, is_firing in (("18m", False), ("36m", True), ("50m", False))
     ]
     tests = [{"interval": "1m", "input_series": series, "promql_expr_test": checks}]
     path = tmp_path / "tests.yaml"

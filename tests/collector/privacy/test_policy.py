@@ -1,6 +1,10 @@
+import re
+from pathlib import Path
+
 import pytest
 from spanhouse_collector.privacy.parser import parse_rules
 from spanhouse_collector.privacy.policy import PrivacyPolicy, read_key
+from spanhouse_collector.privacy.schema import TEXT_NAMES
 from spanhouse_instrumentation.privacy import key as sender_key
 from spanhouse_runtime.config_file import InvalidFile
 
@@ -83,3 +87,13 @@ def test_key_file_is_read_as_spanhouse_run_does(path):
     path.write_text("short")
     with pytest.raises(InvalidFile, match="has less than 16 bytes"):
         read_key(path)
+
+
+def test_documented_rules_are_valid_and_complete(path):
+    root = Path(__file__).parents[3]
+    guide, reference = ((root / f"docs/{part}/privacy.md").read_text() for part in ("guides", "reference"))
+    for example in re.findall(r"```yaml\n(.*?)```", guide, re.DOTALL) + re.findall("`(- .*?)`", guide + reference):
+        path.write_text(example)
+        assert PrivacyPolicy(path, key=b"key").has_rules
+    assert (root / "collector/spanhouse_collector/privacy/strict.yaml").read_text() in reference
+    assert [name for name in TEXT_NAMES if f"`{name}`" not in reference] == []
