@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Any
 
+from spanhouse_collector.privacy.conditions import ItemFilter
 from spanhouse_collector.privacy.rules import Rules, Steps
-from spanhouse_collector.privacy.schema import SEVERITIES, list_fields
+from spanhouse_collector.privacy.schema import list_fields
 from spanhouse_collector.privacy.series import merge_points
 from spanhouse_collector.privacy.values import Censor, Members, Place
 
@@ -21,8 +21,7 @@ class MessageCensor(Censor):
     def __init__(self, rules: Rules) -> None:
         super().__init__(rules)
         self.has_fewer_items = False
-        self._resource: Any = None
-        self._metric_name = ""
+        self._filter = ItemFilter(rules)
 
     def request(self, request: Any) -> None:
         """Apply the rules to an export request of any signal."""
@@ -63,7 +62,7 @@ class MessageCensor(Censor):
     def _message(self, message: Any) -> None:
         type_name = message.DESCRIPTOR.name
         if type_name == "Metric":
-            self._metric_name = message.name
+            self._filter.enter_metric(message)
             series = _list_series(message)
         for field in _FIELDS[type_name]:
             value = getattr(message, field.name)
@@ -74,9 +73,9 @@ class MessageCensor(Censor):
             elif field.kind == "text":
                 setattr(message, field.name, self.text(field.target, value))
             elif field.is_repeated:
-                self._children(field.name, value)
-            elif field.name == "resource":  # conditions see it as it was sent
-                self._resource = type(value).FromString(value.SerializeToString())
+                _retain(value, [self._child(field.name, child) for child in value])
+            elif field.name == "resource":
+                self._filter.enter_resource(value)
                 self._message(value)
             elif message.HasField(field.name) and field.kind == "message":
                 self._message(value)
@@ -85,50 +84,16 @@ class MessageCensor(Censor):
         if type_name == "Metric" and _list_series(message) != series:
             self.has_fewer_items |= merge_points(message)
 
-    def _children(self, name: str, children: Any) -> None:
-        if rules := self.rules.for_items(ITEM_ACTIONS.get(name, "")):
-            _retain(children, [not self._drops_item(child, rules) for child in children])
+    def _child(self, name: str, child: Any) -> bool:
+        """Apply the rules to a message in the list `name`, and return whether it stays."""
+        if name in ITEM_ACTIONS and (rule := self._filter.find_rule(ITEM_ACTIONS[name], child)):
+            self.hits[rule.origin, rule.action] += 1
+            self.has_fewer_items = True
+            return False
         # Without its items, the name of a metric or the attributes of a resource must not stay either.
-        were_empty = (
-            [_is_empty(child) for child in children] if name.startswith(("resource_", "scope_", "metrics")) else []
-        )
-        for child in children:
-            self._message(child)
-        if were_empty:
-            _retain(
-                children,
-                [was_empty or not _is_empty(child) for child, was_empty in zip(children, were_empty, strict=True)],
-            )
-
-    def _drops_item(self, item: Any, rules: Steps) -> bool:
-        for rule in rules:
-            conditions = rule.condition_expressions.items()
-            if all(any(map(expression.match, self._find_texts(item, key))) for key, expression in conditions):
-                self.hits[rule.origin, rule.action] += 1
-                self.has_fewer_items = True
-                return True
-        return False
-
-    def _find_texts(self, item: Any, key: str) -> Iterator[str]:
-        """Yield what a condition compares: a field of an item, or the values of its attribute or the resource's."""
-        is_record = item.DESCRIPTOR.name == "LogRecord"
-        if key in ("span:name", "metric:name"):
-            yield item.name if key == "span:name" else self._metric_name
-        elif is_record and key == "severity":
-            has_number = 1 <= item.severity_number <= 4 * len(SEVERITIES)
-            yield SEVERITIES[(item.severity_number - 1) // 4] if has_number else item.severity_text.lower()
-        elif is_record and key == "body":
-            yield from _to_texts(_read(item.body))
-        else:
-            for attribute in (*item.attributes, *self._resource.attributes):
-                if attribute.key == key:
-                    yield from _to_texts(_read(attribute.value))
-
-
-def _to_texts(value: Any) -> Iterator[str]:
-    for item in value if isinstance(value, list) else [value]:
-        if isinstance(item, (str, int)):
-            yield str(item).lower() if isinstance(item, bool) else str(item)
+        had_items = name.startswith(("resource_", "scope_", "metrics")) and not _is_empty(child)
+        self._message(child)
+        return not (had_items and _is_empty(child))
 
 
 def _list_points(metric: Any) -> Any:

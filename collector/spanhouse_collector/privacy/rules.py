@@ -82,9 +82,6 @@ class Rules:
             self._text_steps[name] = steps
         return self._text_steps[name]
 
-    def for_items(self, action: str) -> Steps:
-        return tuple(rule for rule in self.rules if rule.action == action)
-
 
 def is_dropping(steps: Steps) -> bool:
     return bool(steps) and steps[-1].action == "drop"

@@ -7,6 +7,8 @@ mod conditions;
 mod messages;
 mod values;
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
 use foldhash::HashMap;
 use hmac::{Hmac, Mac};
 use pyo3::exceptions::PyValueError;
@@ -136,7 +138,9 @@ impl PrivacyRewriter {
             outer_matches: Vec::new(),
             series_changes: 0,
         };
-        rewrite.message(&self.settings.types[request_type], body.as_bytes())?;
+        let result =
+            catch_unwind(AssertUnwindSafe(|| rewrite.message(&self.settings.types[request_type], body.as_bytes())));
+        result.map_err(|_| Error::Malformed("internal error of spanhouse-native"))??;
         let mut counts = vec![0; rewrite.hits.iter().max().map_or(0, |counter| counter + 1)];
         rewrite.hits.iter().for_each(|&counter| counts[counter] += 1);
         let is_unchanged = rewrite.output == body.as_bytes();
