@@ -1,7 +1,7 @@
 """Measure the CPU time that ten typical privacy rules add to ingest, with and without the native module.
 
 `ingest_us` is the CPU time of `spanhouse up` for each item until all are stored and merged, and `with_rules_us` that
-with the rules. `rules_us` is that of the rules alone, which varies less. All are medians of the rounds.
+with the rules. `rules_us` is that of the rules alone, which varies less. Each is the least of the rounds.
 
     python -m benchmarks.bench_privacy
 """
@@ -14,7 +14,6 @@ import os
 import time
 from collections.abc import Sequence
 from pathlib import Path
-from statistics import median
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
@@ -52,7 +51,7 @@ _SAMPLE_REQUESTS = 40
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--items", type=int, default=1_000_000, help="in each round; a tenth without the module")
+    parser.add_argument("--items", type=int, default=1_000_000, help="in each round; a fifth without the module")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--save", type=Path, help="save the results to this file")
     options = parser.parse_args()
@@ -66,7 +65,7 @@ def main() -> None:
         for workload in ("mesh", "shop", "logs", "changed logs"):
             (directory / "privacy.yaml").write_text(_RULES + (_LINE_RULE if workload == "changed logs" else ""))
             for is_native in (True, False):
-                items = options.items if is_native else options.items // 10
+                items = options.items if is_native else options.items // 5
                 name = f"{workload}, {'with' if is_native else 'without'} the module"
                 result[name] = _compare(directory, workload, items, options.rounds, is_native)
                 log_progress(f"{name}: {result[name]}")
@@ -91,7 +90,7 @@ def _compare(directory: Path, workload: str, items: int, rounds: int, is_native:
         )
         for _ in range(rounds)
     ]
-    ingest, with_rules, rules = (round(median(column), 2) for column in zip(*times, strict=True))
+    ingest, with_rules, rules = (round(min(column), 2) for column in zip(*times, strict=True))
     return {"ingest_us": ingest, "with_rules_us": with_rules, "rules_us": rules, "share": round(rules / ingest, 2)}
 
 

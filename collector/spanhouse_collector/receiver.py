@@ -184,7 +184,7 @@ class Receiver:
     async def _validate(self, request: Request, received_at: int) -> ValidRequest:
         retention = getattr(self._retention, request.signal.retention_field)
         arrival = Arrival(received_at, received_at - retention * 10**9)
-        if len(request.body) < (_INLINE_BYTES_WITH_RULES if self._privacy.has_rules else _INLINE_BYTES):
+        if len(request.body) < (_INLINE_BYTES_WITH_RULES if self._privacy.is_slow(request.signal) else _INLINE_BYTES):
             return self._prepare(request, arrival)
         return await self.executor.run(request.tenant, len(request.body), self._prepare, request, arrival)
 
