@@ -215,7 +215,7 @@ pictures: $(TOOLS) ## Take the screenshots for the manual, with data from the de
 	@$(BIN)/python -m tests.web_page.pictures
 
 NAME := ingest
-BENCHMARKS := ingest suite comparison queries analyze logs log_ingest metrics alerting page idle outage \
+BENCHMARKS := ingest suite comparison queries analyze logs log_ingest privacy metrics alerting page idle outage \
 	backup demo_faults baselines remote_write instrumentation access.store_outage size_limit \
 	$(addprefix monitors.,agents assignment checks failover locations outage upstream) \
 	$(addprefix cluster.,add_shard keeper_outage kills leader_kills promote restarts shard_outage)
