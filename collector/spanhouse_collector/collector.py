@@ -130,7 +130,7 @@ class Collector:
         if self._claim_exchange:
             self._background_jobs[self._claim_exchange] = (None, None)
         service_names = None if config.qualify_service_names == "never" else ServiceNames(claims)
-        self.authenticator = Authenticator(keys, senders)
+        self.authenticator = Authenticator(keys, senders, config.tenant_attribute)
         self._receiver = Receiver(
             self._pipelines,
             self._metrics,

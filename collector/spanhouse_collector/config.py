@@ -45,6 +45,7 @@ class CollectorConfig:
     max_series: int = 100_000
     # When services are stored as namespace/name: if another namespace has the name ("collision"), "always", "never".
     qualify_service_names: str = "collision"
+    tenant_attribute: str | None = None  # the resource attribute that names the tenant, if no header does
     # A segment of the WAL is sealed at this size or age, whichever comes first.
     segment_bytes: int = 16 * MIB
     segment_age: float = 1.0

@@ -115,14 +115,16 @@ class Pipeline:
         """Start the export task, which ends when the WAL is closed and empty, or after `stop_export`."""
         return asyncio.create_task(self._exporter.run(), name=f"exporter of {self.signal.name}")
 
-    def append(self, tenant: str, body: bytes, received_at: int, result: ValidationResult) -> tuple[bool, Write | None]:
+    def append(
+        self, tenant: str, body: bytes, received_at: int, result: ValidationResult, *, is_retry: bool = False
+    ) -> tuple[bool, Write | None]:
         """Queue a request for the WAL, unless it is a repetition. Raises RetryableError.
 
         Return whether it is one, and the write to wait for, which is None if the request is on disk already.
         """
         digest = hash_body(body)
         key = request_key(tenant, digest)
-        if key in self._recent_requests and not self.signal.may_recur(body):
+        if key in self._recent_requests and (is_retry or not self.signal.may_recur(body)):
             return True, self._recent_requests.pending_write(key)
         header = encode_header(tenant, received_at, body, digest=digest, items=result.items, rejected=result.rejected)
         write = self.wal.append(header, body, result.items - result.rejected, key, self.signal.share)

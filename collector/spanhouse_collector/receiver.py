@@ -6,10 +6,11 @@ import asyncio
 import logging
 import time
 import traceback
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
+from typing import NamedTuple
 
 from spanhouse_collector.admission.authentication import Authenticator
 from spanhouse_collector.admission.fair_executor import FairExecutor
@@ -45,6 +46,7 @@ class Request:
     """An OTLP request in protobuf.
 
     repairs: invalid values that were changed when it was converted to protobuf. omitted: items that were rejected then.
+    groups: the body by value of `tenant_attribute`, if it has no resources with it. is_retry: True if that is certain.
     """
 
     signal: OtlpSignal
@@ -53,6 +55,18 @@ class Request:
     body: bytes
     repairs: Repairs = field(default_factory=Repairs)
     omitted: ValidationResult | None = None
+    groups: Mapping[str, bytes] | None = None
+    is_retry: bool = False
+
+
+class PreparedRequest(NamedTuple):
+    """A valid request that is not stored yet. start: of `time.perf_counter`."""
+
+    request: Request
+    start: float
+    received_at: int
+    valid_request: ValidRequest
+    result: ValidationResult
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,9 +114,14 @@ class Receiver:
 
     async def accept(self, request: Request) -> ValidationResult:
         """Validate a request, and return the result once its data is safe on disk. Raises RequestError."""
-        start = time.perf_counter()
         self._require_running()
         self.check_rate(request.signal, request.tenant)
+        return await self.store(await self.prepare(request))
+
+    async def prepare(self, request: Request) -> PreparedRequest:
+        """Validate a request, and count it towards the rate limit. Raises RequestError."""
+        start = time.perf_counter()
+        self._require_running()
         rate_limiter = self._rate_limiters[request.signal]
         rate_limiter.charge(request.tenant, bytes=len(request.body))
         received_at = time.time_ns()
@@ -112,6 +131,11 @@ class Receiver:
             result = ValidationResult.total([result, request.omitted])
         result = result.with_repairs(request.repairs)
         rate_limiter.charge(request.tenant, **{request.signal.item_name: result.items})
+        return PreparedRequest(request, start, received_at, valid_request, result)
+
+    async def store(self, prepared: PreparedRequest) -> ValidationResult:
+        """Return the result of a request once its data is safe on disk. Raises RetryableError."""
+        request, start, received_at, valid_request, result = prepared
         if result.items and len(valid_request.parts) > 1:
             # Shielded: if the client disconnects meanwhile, the remaining parts are still written.
             task = asyncio.create_task(self._write(request, received_at, valid_request, result))
@@ -205,12 +229,13 @@ class Receiver:
         pipeline = self._pipelines[request.signal]
         is_duplicate = True
         write: Write | None = None
+        append = partial(pipeline.append, request.tenant, is_retry=request.is_retry)
         # Each part gets another nanosecond, because the arrival of its first frame identifies a segment.
         for arrival, (body, part) in enumerate(valid_request.parts, received_at):
             if write is not None:
                 await pipeline.wait_for(write)
             is_empty = not body or (part.body is not None and part.rejected == part.items)
-            is_known, write = (False, None) if is_empty else pipeline.append(request.tenant, body, arrival, part)
+            is_known, write = (False, None) if is_empty else append(body, arrival, part)
             is_duplicate &= is_known
         if write is not None:
             try:

@@ -89,6 +89,7 @@ def collector_config(settings: Settings) -> CollectorConfig:
         max_items=settings.max_items,
         max_series=settings.max_series,
         qualify_service_names=settings.qualify_service_names,
+        tenant_attribute=settings.tenant_attribute,
         segment_bytes=settings.segment_bytes,
         segment_age=settings.segment_age,
         metrics_segment_age=settings.metrics_segment_age,

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import logging
 import secrets
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import NamedTuple
 
 from spanhouse_access.audit.records import Event
 from spanhouse_access.authentication import parse_authorization
@@ -23,15 +25,39 @@ from spanhouse_collector.errors import Forbidden, MalformedRequest, RetryableErr
 AUTHORIZATION = "authorization"
 TENANT_HEADER = tenant.TENANT_HEADER.lower()
 
+Tenants = frozenset[str | None]  # None stands for all
+
+_ALL_TENANTS: Tenants = frozenset([None])
 _RETRY_SECONDS = 2.0
 
 logger = logging.getLogger(__name__)
 
 
+class Routing(NamedTuple):
+    """How resources select their tenant. tenants: the allowed ones. default_tenant: without a value."""
+
+    attribute: str
+    tenants: Tenants
+    default_tenant: str
+    record_refusal: Callable[[], None]
+
+
+class Admission(NamedTuple):
+    """A tenant for which a request may send. With `routing`, it only accounts for what belongs to no other tenant."""
+
+    tenant: str
+    routing: Routing | None = None
+
+    @property
+    def has_one_tenant(self) -> bool:
+        return self.routing is None or self.routing.tenants == {self.tenant}
+
+
 class Authenticator:
     """Determines the tenant of a request from its API token or key. Without `keys` and `senders`, all may send."""
 
-    def __init__(self, keys: ApiKeyFile | None, senders: Senders | None = None) -> None:
+    def __init__(self, keys: ApiKeyFile | None, senders: Senders | None = None, attribute: str | None = None) -> None:
+        self._attribute = attribute
         self._keys = keys
         self._senders = senders
         self._issued_keys: dict[str, str] = {}
@@ -48,20 +74,17 @@ class Authenticator:
 
         peer: IP address of the connection. Raises RetryableError too, if the store cannot tell whether a token exists.
         """
-        authorization, tenant_header = headers.get(AUTHORIZATION), headers.get(TENANT_HEADER)
-        try:
-            try:
-                return self.authenticate(authorization, tenant_header)
-            except Unauthenticated:
-                if self._senders is None or not is_secret(parse_authorization(authorization or "")):
-                    raise
-                if not await self._senders.refresh():
-                    message = "cannot check the API token now: the store is unavailable or busy"
-                    raise RetryableError(message, retry_delay(_RETRY_SECONDS), RetryCause.TOKEN) from None
-            return self.authenticate(authorization, tenant_header)
-        except (Unauthenticated, Forbidden) as error:
-            self._record_refusal(headers, peer, str(error))
-            raise
+        return (await self._admit(headers, peer, is_routed=False))[0]
+
+    async def admit_data(self, headers: Mapping[str, str], peer: str | None) -> Admission:
+        """Do the same for a request with telemetry, whose resources may select their tenants if no header does."""
+        attribute = None if headers.get(TENANT_HEADER) else self._attribute
+        default_tenant, tenants = await self._admit(headers, peer, is_routed=bool(attribute))
+        if not attribute or not tenants:
+            return Admission(default_tenant)
+        record = partial(self._record_refusal, headers, peer, f"not allowed to send to the tenant in {attribute}")
+        name = default_tenant if tenants & {default_tenant, None} else min(filter(None, tenants))
+        return Admission(name, Routing(attribute, tenants, default_tenant, record))
 
     def authenticate(self, authorization: str | None, tenant_header: str | None) -> str:
         """Return the tenant of a request with these headers.
@@ -69,20 +92,47 @@ class Authenticator:
         Raises Unauthenticated without a known token or key, Forbidden if that may not send for the tenant, and
         MalformedRequest for an invalid tenant name.
         """
+        return self._identify(authorization, tenant_header, is_routed=False)[0]
+
+    async def _admit(self, headers: Mapping[str, str], peer: str | None, *, is_routed: bool) -> tuple[str, Tenants]:
+        authorization, tenant_header = headers.get(AUTHORIZATION), headers.get(TENANT_HEADER)
+        try:
+            try:
+                return self._identify(authorization, tenant_header, is_routed=is_routed)
+            except Unauthenticated:
+                if self._senders is None or not is_secret(parse_authorization(authorization or "")):
+                    raise
+                if not await self._senders.refresh():
+                    message = "cannot check the API token now: the store is unavailable or busy"
+                    raise RetryableError(message, retry_delay(_RETRY_SECONDS), RetryCause.TOKEN) from None
+            return self._identify(authorization, tenant_header, is_routed=is_routed)
+        except (Unauthenticated, Forbidden) as error:
+            self._record_refusal(headers, peer, str(error))
+            raise
+
+    def _identify(self, authorization: str | None, header: str | None, *, is_routed: bool) -> tuple[str, Tenants]:
+        """Return the tenant of a request, and those to which it may be routed: none for the keys of `issue_key`."""
         if self._keys is None and self._senders is None:
-            if authorization and not tenant_header:
+            if self._find_issued_key(authorization):
+                return _parse_tenant(header), frozenset()
+            if authorization and not header:
                 self._warn_about_ignored_token(authorization)
-            return _parse_tenant(tenant_header)
+            return _parse_tenant(header), _ALL_TENANTS
         if sender := self._find_sender(authorization):
-            return _select_tenant(sender, tenant_header)
+            is_deferred = is_routed and sender.tenants  # its resources may all name another tenant than the default
+            return sender.default_tenant if is_deferred else _select_tenant(sender, header), sender.tenants
         if not (key := parse_authorization(authorization or "")):
             raise Unauthenticated("an API key is needed, or a token with the role sender: Authorization: Bearer KEY")
-        key_tenant = (self._keys and self._keys.find_tenant(key)) or self._issued_keys.get(hash_secret(key))
+        file_tenant = self._keys.find_tenant(key) if self._keys else None
+        key_tenant = file_tenant or self._find_issued_key(authorization)
         if key_tenant is None:
             raise Unauthenticated("the API key or token is unknown, incomplete, expired or revoked")
-        if tenant_header is not None and _parse_tenant(tenant_header) != key_tenant:
+        if header is not None and _parse_tenant(header) != key_tenant:
             raise Forbidden(f"the API key does not belong to the tenant in {TENANT_HEADER}; leave the header out")
-        return key_tenant
+        return key_tenant, frozenset([file_tenant] if file_tenant else [])
+
+    def _find_issued_key(self, authorization: str | None) -> str | None:
+        return self._issued_keys.get(hash_secret(parse_authorization(authorization))) if authorization else None
 
     def _warn_about_ignored_token(self, authorization: str) -> None:
         if not self._has_warned and is_secret(parse_authorization(authorization)):

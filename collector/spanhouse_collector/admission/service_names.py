@@ -26,7 +26,7 @@ _MAX_REPORTS = 1000
 _NOT_NAMESPACED = ("", "")
 
 
-def _create_request_type(*, merges_parts: bool) -> Any:
+def create_request_type(*, merges_parts: bool) -> Any:
     """Create a type for OTLP requests whose resources stay bytes. merges_parts: read all parts as one."""
     file = descriptor_pb2.FileDescriptorProto(name="resources.proto", syntax="proto3")
     parts = file.message_type.add(name="Request").field.add(name="parts", number=1, type_name=".Part")
@@ -38,7 +38,7 @@ def _create_request_type(*, merges_parts: bool) -> Any:
     return message_factory.GetMessageClass(pool.FindMessageTypeByName("Request"))
 
 
-_MergedRequest, _Request = _create_request_type(merges_parts=True), _create_request_type(merges_parts=False)
+_MergedRequest, _Request = create_request_type(merges_parts=True), create_request_type(merges_parts=False)
 
 
 class ServiceNames:

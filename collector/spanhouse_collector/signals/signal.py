@@ -46,7 +46,8 @@ class ValidationResult:
     """The number of items (spans, metric points or log records) in a request, and what was wrong with them.
 
     rejected: number of items that will not be stored. message: the reasons, for the sender. repairs: number of repaired
-    values. body: the request to store, if it differs from the one that was sent.
+    values. body: the request to store, if it differs from the one that was sent. has_refusals: whether some of the
+    rejected items were not allowed to reach their tenant.
     """
 
     items: int
@@ -54,6 +55,7 @@ class ValidationResult:
     message: str = ""
     repairs: int = 0
     body: bytes | None = field(default=None, compare=False, repr=False)
+    has_refusals: bool = False
 
     @staticmethod
     def total(parts: Sequence[ValidationResult]) -> ValidationResult:
@@ -61,7 +63,8 @@ class ValidationResult:
         if len(parts) == 1:
             return parts[0]
         message = "; ".join(dict.fromkeys(part.message for part in parts if part.message))
-        return ValidationResult(sum(part.items for part in parts), sum(part.rejected for part in parts), message)
+        items, rejected = sum(part.items for part in parts), sum(part.rejected for part in parts)
+        return ValidationResult(items, rejected, message, has_refusals=any(part.has_refusals for part in parts))
 
     def with_repairs(self, repairs: Repairs) -> ValidationResult:
         """Return a copy of this result that also counts and mentions values that were repaired elsewhere."""

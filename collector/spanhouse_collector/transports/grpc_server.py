@@ -32,7 +32,7 @@ class GrpcServer:
         self._remove_socket: Callable[[], None] | None = None
         self._health = health.aio.HealthServicer()
         self._server = aio.server(options=_channel_options(config))
-        handlers = tuple(ExportService(signal, receiver).handler() for signal in SIGNALS.values())
+        handlers = tuple(ExportService(signal, receiver, config).handler() for signal in SIGNALS.values())
         self._server.add_generic_rpc_handlers(handlers)
         health_pb2_grpc.add_HealthServicer_to_server(self._health, self._server)
         services = (*_OTLP_SERVICES, health.SERVICE_NAME, reflection.SERVICE_NAME)

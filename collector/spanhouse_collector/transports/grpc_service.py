@@ -12,8 +12,10 @@ from google.rpc.error_details_pb2 import RetryInfo
 from google.rpc.status_pb2 import Status
 from grpc import aio
 
+from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.errors import ERROR_STATUS, MalformedRequest, PayloadTooLarge, RequestError, RetryableError
 from spanhouse_collector.receiver import Receiver, Request
+from spanhouse_collector.routing import Router
 from spanhouse_collector.signals import OtlpSignal
 
 TRANSPORT = "grpc"
@@ -24,9 +26,10 @@ Context = aio.ServicerContext[bytes, bytes]
 
 
 class ExportService:
-    def __init__(self, signal: OtlpSignal, receiver: Receiver) -> None:
+    def __init__(self, signal: OtlpSignal, receiver: Receiver, config: CollectorConfig) -> None:
         self._signal = signal
         self._receiver = receiver
+        self._router = Router(receiver, config)
 
     def handler(self) -> grpc.GenericRpcHandler:
         """Return the handler to register on a gRPC server.
@@ -50,15 +53,16 @@ class ExportService:
         metadata = reversed(tuple(context.invocation_metadata() or ()))  # the first of equal keys counts
         headers = {name: value for name, value in metadata if isinstance(value, str)}
         peer = unquote(context.peer().partition(":")[2])  # such as ipv6:%5B::1%5D:50000
-        tenant = await self._receiver.authenticator.admit(headers, peer)
+        admission = await self._receiver.authenticator.admit_data(headers, peer)
         with self._receiver.limiter.slot(self._signal.share) as slot:
-            self._receiver.check_rate(self._signal, tenant)
+            if admission.has_one_tenant:
+                self._receiver.check_rate(self._signal, admission.tenant)
             async with self._receiver.body_timeout():
                 body = await context.read()
             if not isinstance(body, bytes):
                 raise await self._missing_message_error()
             slot.reserve(len(body))
-            result = await self._receiver.accept(Request(self._signal, tenant, TRANSPORT, body))
+            result = await self._router.accept(Request(self._signal, admission.tenant, TRANSPORT, body), admission)
             return self._signal.create_response(result).SerializeToString() if result.message else b""
 
     async def _missing_message_error(self) -> MalformedRequest:

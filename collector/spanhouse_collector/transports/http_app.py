@@ -19,7 +19,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from spanhouse_collector.admission.authentication import Authenticator
 from spanhouse_collector.config import CollectorConfig
-from spanhouse_collector.errors import RequestError
+from spanhouse_collector.errors import MalformedRequest, RequestError
 from spanhouse_collector.receiver import Receiver
 from spanhouse_collector.signals import LOGS, METRICS, SIGNALS, TRACES, Repairs, ValidationResult
 from spanhouse_collector.transports.log_shippers.endpoints import LogsEndpoint, LokiPushEndpoint
@@ -52,6 +52,9 @@ class _ZipkinEndpoint(OtlpEndpoint):
         return request_from_zipkin(body, repairs, self._recent_spans, tenant)
 
     def _success_response(self, result: ValidationResult, media_type: str) -> Response:
+        if result.has_refusals:  # the protocol has no partial success
+            message = f"accepted {result.items - result.rejected} spans; {result.message}"
+            return error_response(MalformedRequest(message), JSON)
         return Response(status_code=HTTPStatus.ACCEPTED)
 
 

@@ -27,6 +27,7 @@ from spanhouse_collector.errors import (
     UnsupportedMediaType,
 )
 from spanhouse_collector.receiver import Receiver, Request
+from spanhouse_collector.routing import Router
 from spanhouse_collector.signals import OtlpSignal, Repairs, ValidationResult
 from spanhouse_collector.transports.collector_files import is_packed, unpack, unwrap_tempo_trace
 from spanhouse_collector.transports.decompression import decompress, too_large
@@ -66,6 +67,7 @@ class OtlpEndpoint:
     def __init__(self, signal: OtlpSignal, receiver: Receiver, config: CollectorConfig) -> None:
         self._signal = signal
         self._receiver = receiver
+        self._router = Router(receiver, config)
         self._config = config
         self._max_body = config.max_body
 
@@ -83,10 +85,12 @@ class OtlpEndpoint:
 
     async def _export(self, head: RequestHead, peer: str | None, receive: Receive) -> Response:
         try:
-            tenant = await self._receiver.authenticator.admit(head.headers, peer)
+            admission = await self._receiver.authenticator.admit_data(head.headers, peer)
             with self._receiver.limiter.slot(self._signal.share) as slot:
-                request = await self._read_request(tenant, head, receive, slot)
-                result = await self._receiver.accept(request)
+                if admission.has_one_tenant:
+                    self._receiver.check_rate(self._signal, admission.tenant)
+                request = await self._read_request(admission.tenant, head, receive, slot)
+                result = await self._router.accept(request, admission)
             return self._success_response(result, head.media_type)
         except ClientDisconnect:
             return Response(status_code=HTTPStatus.BAD_REQUEST)  # nobody gets it
@@ -95,7 +99,6 @@ class OtlpEndpoint:
             return self._error_response(error, head.media_type)
 
     async def _read_request(self, tenant: str, head: RequestHead, receive: Receive, slot: RequestSlot) -> Request:
-        self._receiver.check_rate(self._signal, tenant)
         if head.media_type not in self.media_types:
             allowed = ", ".join(filter(None, self.media_types))
             raise UnsupportedMediaType(f"content type {head.media_type!r:.60} is not supported; allowed: {allowed}")

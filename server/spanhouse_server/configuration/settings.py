@@ -256,6 +256,12 @@ class Settings:
         "When spans and logs are stored with the service name `namespace/name`: if another `service.namespace` used "
         "the name first, whenever they have a namespace, or never.",
     )
+    tenant_attribute: str | None = INGEST.option(
+        types.TEXT,
+        None,
+        "Resource attribute whose value is the tenant of spans, logs and metrics, such as "
+        "`deployment.environment.name`. It does not apply to requests with the header `X-Scope-OrgID`.",
+    )
     tenant_rates: tuple[TenantRate, ...] = INGEST.option(
         TENANT_RATES,
         (),

@@ -13,6 +13,7 @@ from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from spanhouse_runtime.varint import encode_field
 from spanhouse_storage.metric_units import REMOTE_WRITE
 
+from spanhouse_collector.admission.resource_groups import spellings
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge
 from spanhouse_collector.signals import Repairs, ValidationResult
@@ -44,10 +45,13 @@ class _InvalidLabels(Exception):
 
 
 class Conversion:
-    """Converts one request. repairs: the exemplars that were left out."""
+    """Converts one request. repairs: the exemplars that were left out. groups: as in `Request`."""
 
     def __init__(self, tenant: str, help_texts: HelpTexts, config: CollectorConfig) -> None:
         self.repairs = Repairs()
+        self.groups: dict[str, bytes] = {}
+        self._tenant_labels = spellings(config.tenant_attribute) if config.tenant_attribute else ()
+        self._point_groups: defaultdict[bytes, list[str]] = defaultdict(list)
         self._exemplars = Exemplars(self.repairs)
         self._tenant = tenant
         self._help_texts = help_texts
@@ -64,8 +68,13 @@ class Conversion:
             self._read_fields(body)
         except (ValueError, DecodeError) as error:
             raise MalformedRequest(f"the body is not a protobuf prometheus.WriteRequest: {error}") from error
-        metrics = b"".join([self._encode_metric(name, points) for name, points in self._points.items()])
-        request = metrics and encode_field(_FIRST, _RESOURCE + encode_field(_SECOND, metrics))
+        metrics: defaultdict[str, list[bytes]] = defaultdict(list)
+        for name in self._points:
+            for group, points in self._group_points(name).items():
+                metrics[group].append(self._encode_metric(name, points))
+        for group, fields in metrics.items():
+            self.groups[group] = encode_field(_FIRST, _RESOURCE + encode_field(_SECOND, b"".join(fields)))
+        request = b"".join(self.groups.values())
         reasons = (
             f"rejected {count} {reason} (metric {self._examples[reason]!r:.100})"
             for reason, count in self._rejected.items()
@@ -96,7 +105,7 @@ class Conversion:
             self._count(1, 0)
             return
         try:
-            name, attributes = self._convert_labels(series.labels)
+            name, attributes, group = self._convert_labels(series.labels)
         except _InvalidLabels as error:
             self._reject(series, count, f"samples {error}")
             return
@@ -104,14 +113,16 @@ class Conversion:
         if exemplars:
             self._exemplars.add(name, attributes, exemplars[:])
         points = self._points[name]
+        if self._tenant_labels:
+            self._point_groups[name] += [group] * len(samples)
         for sample in samples[:]:  # a slice is faster than the iterator
             bits, timestamp = sample.bits, sample.timestamp
             time = timestamp * 10**6 if 0 < timestamp < messages.MAX_TIMESTAMP else 0  # validation rejects 0
             point = attributes + _pack_sample(_TIME_TAG, time, _DOUBLE_TAG, bits)
             points.append(point + _NO_VALUE if bits == _STALE_MARKER else point)
 
-    def _convert_labels(self, labels: Any) -> tuple[bytes, bytes]:
-        """Return the name of the metric, and the encoded attributes. Raises _InvalidLabels."""
+    def _convert_labels(self, labels: Any) -> tuple[bytes, bytes, str]:
+        """Return the name of the metric, the encoded attributes, and the tenant label. Raises _InvalidLabels."""
         if len(labels) > _MAX_LABELS:
             raise _InvalidLabels(f"with more than {_MAX_LABELS} labels")
         attributes = dict(map(self._convert_label, labels[:]))
@@ -119,7 +130,10 @@ class Conversion:
             raise _InvalidLabels("with a repeated label name")
         if not (name := attributes.pop(_NAME, b"")):
             raise _InvalidLabels(f"without the label {_NAME}")
-        return name, b"".join(attributes.values())
+        for key in self._tenant_labels:
+            if label := attributes.get(key):
+                return name, b"".join(attributes.values()), _read_value(label)
+        return name, b"".join(attributes.values()), ""
 
     def _reject(self, series: Any, count: int, reason: str) -> None:
         self._count(count, 0)
@@ -137,10 +151,17 @@ class Conversion:
         if self._size > self._config.max_body:
             raise too_large(self._config.max_body, " with the labels of each sample")
 
-    def _encode_metric(self, name: bytes, points: list[bytes]) -> bytes:
+    def _group_points(self, name: bytes) -> dict[str, list[bytes]]:
+        points = self._points[name]
         self._exemplars.attach(name, points)
-        if not points:
-            return b""
+        if not self._tenant_labels:
+            return {"": points} if points else {}
+        groups = defaultdict(list)
+        for group, point in zip(self._point_groups[name], points, strict=True):
+            groups[group].append(point)
+        return groups
+
+    def _encode_metric(self, name: bytes, points: list[bytes]) -> bytes:
         tag, properties = (_SUM_TAG, _SUM) if is_counter(name) else (_GAUGE_TAG, b"")
         description = encode_field(_SECOND, self._help_texts.find(self._tenant, name))
         data = encode_field(tag, b"".join([encode_field(_FIRST, point) for point in points]) + properties)
@@ -162,6 +183,10 @@ def _convert_label(encoded: bytes) -> tuple[str, bytes]:
         return name, value
     attribute = encode_field(_FIRST, name.encode()) + encode_field(_SECOND, encode_field(_FIRST, value))
     return name, encode_field(_ATTRIBUTE_TAG, attribute)
+
+
+def _read_value(attribute: bytes) -> str:
+    return otlp.NumberDataPoint.FromString(attribute).attributes[0].value.string_value
 
 
 def _metric_name(series: Any) -> str:

@@ -55,4 +55,4 @@ class RemoteWriteEndpoint(PlainTextEndpoint):
         content = decompress_snappy(body)
         conversion = Conversion(tenant, self._help_texts, self._config)
         request, omitted = conversion.run(content)
-        return Request(METRICS, tenant, self.transport, request, conversion.repairs, omitted)
+        return Request(METRICS, tenant, self.transport, request, conversion.repairs, omitted, conversion.groups)
