@@ -17,7 +17,7 @@ from starlette.testclient import TestClient
 
 from tests.query.service import Service, fresh_tenant
 from tests.support.clock import NOW, current_time, simulated_clock, using_clock
-from tests.support.spans import MILLISECOND, SECOND, SERVER, request, span
+from tests.support.spans import MILLISECOND, SECOND, SERVER, key_values, request, span
 
 MINUTE = 60 * SECOND
 START = NOW // MINUTE * MINUTE - 25 * MINUTE
@@ -35,8 +35,8 @@ def explain(tmp_path_factory, open_shared_store):
             releases = [_traffic("1.0", START - 25 * MINUTE, 30), _traffic("2.0", START, 300)]
             Service(store, client, tmp_path_factory.mktemp("mcp")).feed(releases, tenant=tenant)
 
-            def call(arguments):
-                parameters = {"name": "explain", "arguments": arguments}
+            def call(arguments, tool="explain"):
+                parameters = {"name": tool, "arguments": arguments}
                 message = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": parameters}
                 response = client.post("/mcp", json=message, headers={"X-Scope-OrgID": tenant})
                 return response.json()["result"]["content"][0]["text"]
@@ -47,7 +47,9 @@ def explain(tmp_path_factory, open_shared_store):
 def _traffic(version, start, milliseconds):
     starts = range(start, start + 25 * MINUTE, 10 * SECOND)
     spans = [span("GET /cart", kind=SERVER, start=time, duration=milliseconds * MILLISECOND) for time in starts]
-    return request({"cart": spans}, version=version)
+    export = request({"cart": spans}, version=version)
+    export.resource_spans[0].resource.attributes.extend(key_values({"deployment.environment.name": "production"}))
+    return export
 
 
 def link_parameters(text):
@@ -58,10 +60,14 @@ def test_start_is_found_without_from(explain):
     text = explain({})
 
     assert text.splitlines()[1] == f"The change began at {instant(START)}."
-    assert 'Possible triggers:\n"cart runs the new version 2.0' in text
+    assert 'Possible triggers:\n"cart runs the new version 2.0 in production' in text
     assert "score" not in text
     link = link_parameters(text)
     assert [int(link[name]) for name in ("baseline_from", "baseline_to", "from")] == [START - 60 * MINUTE, START, START]
+
+
+def test_overview_names_the_environment_of_a_release(explain):
+    assert '"cart" in "production" from "1.0" to "2.0"' in explain({}, "overview")
 
 
 def test_given_start_is_kept(explain):

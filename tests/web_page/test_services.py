@@ -107,6 +107,17 @@ def test_worst_services_come_first_with_marks_and_changes(session: BrowserSessio
     )
 
 
+def test_service_in_several_environments_gets_a_hint(session: BrowserSession) -> None:
+    for path in ("/services", "/services/ads"):
+        page = open_page(session, path)
+        option = page.get_by_text("--tenant-attribute deployment.environment.name")
+        expect(option).to_be_hidden()
+        page.get_by_text("ads runs in several environments: production, staging").click()
+        expect(option).to_be_visible()
+
+    expect(open_page(session, "/services/search").get_by_text("several environments")).to_have_count(0)
+
+
 def test_charts_show_only_services_with_problems(session: BrowserSession) -> None:
     charts = open_page(session, "/services").get_by_role("figure", name="Error rate")
 

@@ -109,6 +109,7 @@ class NewVersionAnswer(Answer):
     """A version of a service that appeared shortly before an incident."""
 
     service: str
+    environment: str
     version: str
     since: Time
 

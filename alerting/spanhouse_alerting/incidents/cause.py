@@ -58,7 +58,12 @@ async def find_cause(
     nodes.update(candidate.node for candidate in cause.candidates)
     since = min(alert.active_at for alert in alerts) - _NEW_FOR
     runs = await read_releases(context.reader, since * MILLISECOND_NS, nodes)
-    releases = [NewVersion(service=run.service, version=run.version, since=run.start // MILLISECOND_NS) for run in runs]
+    releases = [
+        NewVersion(
+            service=run.service, environment=run.environment, version=run.version, since=run.start // MILLISECOND_NS
+        )
+        for run in runs
+    ]
     releases.sort(key=lambda release: release.service != cause.node)
     return replace(
         cause,

@@ -46,6 +46,11 @@ class NewVersion:
     service: str
     version: str
     since: int
+    environment: str = ""
+
+    @property
+    def place(self) -> str:
+        return f" in {self.environment}" if self.environment else ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,7 +121,11 @@ class Cause:
         """The cause and its evidence, in one line."""
         others = [candidate.node for candidate in self.candidates[1:3] if self.verdict == "unclear"]
         names = [self.node, *others]
-        releases = [f" Version {new.version} of {new.service} is new." for new in self.changes if new.service in names]
+        releases = [
+            f" Version {new.version} of {new.service} is new{new.place}."
+            for new in self.changes
+            if new.service in names
+        ]
         failure = f" The {'new ' if self.has_evidence else ''}analysis {self.failure}." if self.failure else ""
         reason = add_log_evidence(self._reason(), self.evidence)
         return f"{self._opening()}: {' or '.join(names)}{reason}{''.join(releases[:1])}{failure}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from spanhouse_query.interface.errors import STACK_PATTERNS, count_unmuted, logged_exceptions_sql
 from spanhouse_query.interface.filters import LOG
 from spanhouse_query.interface.series import METRIC_NAME
-from spanhouse_query.interface.services import read_releases
+from spanhouse_query.interface.services import ENVIRONMENT_SQL, read_releases
 from spanhouse_query.interface.tenant_data import SPANS_IN_RANGE, TenantQueries, TimeRange, range_parameters
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
 from spanhouse_storage.write_counts import TableWatch
@@ -18,6 +18,9 @@ _COMPARED_NS = 3 * HOUR_NS
 _MAX_RELEASES = 10
 # Without spans of an earlier version, nothing is known about its exceptions.
 _MIN_EARLIER_SPANS = 100
+
+# Logs from files often name no environment, so they count for each.
+_ELSEWHERE = f"WHERE tenant = {{tenant:String}} AND {ENVIRONMENT_SQL} NOT IN ('', {{environment:String}})"
 
 _NEW_TYPES_SQL = f"""
 SELECT type, later AS exceptions
@@ -38,7 +41,9 @@ FROM
                     events.name, events.attributes),
                 ''))) AS type
         FROM all_spans
-        WHERE {SPANS_IN_RANGE} AND service = {{service:String}}%s
+        WHERE {SPANS_IN_RANGE} AND service = {{service:String}} AND resource_id NOT IN (
+            SELECT id FROM resources {_ELSEWHERE}
+        )%s
     )
     GROUP BY type
 )
@@ -62,7 +67,7 @@ _LOGGED_SQL = f"""
                 OR has(senders.2, resource_id) AND ts >= fromUnixTimestamp64Nano({{start:Int64}}) AS is_released,
             type
         FROM ({logged_exceptions_sql(of_service=True)})
-        WHERE type != '' AND (
+        WHERE type != '' AND resource_id NOT IN (SELECT id FROM log_resources {_ELSEWHERE}) AND (
             SELECT count() FROM log_counts_1m
             WHERE tenant = {{tenant:String}} AND service = {{service:String}}
                 AND minute < toDateTime(intDiv({{start:Int64}}, 1000000000) - 120)
@@ -95,7 +100,7 @@ class NewExceptionCounter:
             self._watch.confirm()
             self._is_settled = is_unchanged and not releases  # resources are stored after their spans
             for release in [run for run in releases if not run.is_rollback][:_MAX_RELEASES]:
-                names = {"service": release.service, "version": release.version}
+                names = {"service": release.service, "environment": release.environment, "version": release.version}
                 time_range = TimeRange(release.start - _COMPARED_NS, now * MILLISECOND_NS)
                 sql = _NEW_TYPES_SQL % (_LOGGED_SQL if await context.reader.freshness(LOG.resources) else "")
                 parameters = {**range_parameters(time_range), **names, **STACK_PATTERNS, "start": release.start}
@@ -103,6 +108,7 @@ class NewExceptionCounter:
                 unmuted = await count_unmuted(context, release.service, [row["type"] for row in rows], time_range)
                 for row in rows:
                     labels = {METRIC_NAME: "traces_new_exceptions", **names, "exception_type": row["type"]}
+                    labels = {name: value for name, value in labels.items() if value}
                     samples.append((labels, now, min(row["exceptions"], unmuted.get(row["type"], row["exceptions"]))))
         if samples:
             await store_series(self._queries.store, self._queries.tenant, samples)

@@ -106,10 +106,12 @@ groups:
   # Spanhouse counts exceptions during the 30 minutes after a release, if their type did not occur in the three hours
   # before it. A type with ten of them would very probably have occurred then, had it been as frequent.
   - alert: NewExceptionAfterRelease
-    expr: max by (service, version, exception_type) (last_over_time(traces_new_exceptions[2m])) >= 10
+    expr: max by (service, environment, version, exception_type) (last_over_time(traces_new_exceptions[2m])) >= 10
     labels:
       severity: warning
       type: errors
     annotations:
       summary: "{{ $labels.service }} {{ $labels.version }} raises {{ $labels.exception_type }}, which is new"
-      description: It has occurred {{ $value }} times since the release, and not in the three hours before.
+      description: >-
+        It has occurred {{ $value }} times since the release{{ with $labels.environment }} in {{ . }}{{ end }}, and not
+        in the three hours before.

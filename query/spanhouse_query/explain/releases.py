@@ -11,6 +11,7 @@ from spanhouse_query.explain.answer import Trigger
 from spanhouse_query.explain.finding import format_clock, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.services.ownership import find_environment
 from spanhouse_query.traces.resources import read_resources
 
 _MAX_RESOURCES = 2000
@@ -22,19 +23,20 @@ _MAX_PAUSE = 30 * SECOND_NS
 
 
 async def find_releases(context: RequestContext, forest: Forest) -> list[Trigger]:
-    """Return a release for each service with a version that was missing or rare in the baseline."""
+    """Return a release for each service and environment with a version that was missing or rare in the baseline."""
     spans = forest.spans
     ids, resource, counts = np.unique(spans.resource_id, return_inverse=True, return_counts=True)
     busiest = np.argsort(-counts)[:_MAX_RESOURCES]
     resources = await read_resources(context, ids[busiest].tolist())
-    by_version: defaultdict[str, defaultdict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
+    by_version: defaultdict[tuple[str, str], defaultdict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
     for index in busiest.tolist():
         stored = resources[int(ids[index])]
-        if version := dict(stored.attributes.pairs).get("service.version"):
-            by_version[stored.service][version].append(index)
+        attributes = dict(stored.attributes.pairs)
+        if version := attributes.get("service.version"):
+            by_version[stored.service, find_environment(attributes)][version].append(index)
     totals = np.bincount(2 * resource + forest.in_window, minlength=2 * len(ids)).reshape(-1, 2)
     releases = []
-    for service, versions in sorted(by_version.items()):
+    for (service, environment), versions in sorted(by_version.items()):
         stored_spans = np.array([totals[indexes].sum(axis=0) for indexes in versions.values()])
         before, after = (stored_spans / np.maximum(stored_spans.sum(axis=0), 1)).T
         new = int(np.argmax(after - before))
@@ -45,6 +47,7 @@ async def find_releases(context: RequestContext, forest: Forest) -> list[Trigger
             # The start is only known if spans of the time before it were read.
             is_known = ((first - _MAX_PAUSE <= spans.start) & (spans.start < first - _MAX_PAUSE / 2)).any()
             since = f" since {format_clock(first)}" if is_known else ""
-            text = f"{shown(service)} runs the new version {shown(version)}{since}."
+            place = f" in {shown(environment)}" if environment else ""
+            text = f"{shown(service)} runs the new version {shown(version)}{place}{since}."
             releases.append(Trigger(type="release", text=text, service=service))
     return releases

@@ -15,6 +15,7 @@ from spanhouse_query.service_map.slowdowns import judge_map
 from spanhouse_query.service_map.topology.answer import Status
 from spanhouse_query.service_map.topology.health import judge_errors, judge_latency, judge_region
 from spanhouse_query.services.judgement import SampleSource
+from spanhouse_query.services.ownership import ENVIRONMENT_SQL
 from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.services.releases import read_releases
 from spanhouse_query.thresholds import Failure, Judgement, Sample, judge

@@ -23,9 +23,11 @@ def _first_of(keys: Sequence[str]) -> str:
     return f"arrayFirst(value -> value != '', [{values}])"
 
 
+ENVIRONMENT_SQL = _first_of(_ENVIRONMENT)
+
 # Metrics of a service that is stored as namespace/name keep the plain name, which belongs to another service.
 OWNERSHIP_SQL = f"""
-WITH {_first_of(_ENVIRONMENT)} AS environment, {_first_of(_TEAM)} AS owner, attributes['service.namespace'] AS namespace
+WITH {ENVIRONMENT_SQL} AS environment, {_first_of(_TEAM)} AS owner, attributes['service.namespace'] AS namespace
 SELECT
     service::String AS name,
     arraySort(groupUniqArray(environment)) AS environments,
@@ -49,9 +51,13 @@ _FROM_SPANS = f"""
     FROM all_spans
     WHERE {SPANS_IN_RANGE} AND service IN {{shared:Array(String)}} AND resource_id IN (
         SELECT id FROM resources
-        WHERE tenant = {{tenant:String}} AND {_first_of(_ENVIRONMENT)} = {{environment:String}}
+        WHERE tenant = {{tenant:String}} AND {ENVIRONMENT_SQL} = {{environment:String}}
     )
     GROUP BY start, service, operation, kind, entry"""
+
+
+def find_environment(attributes: Mapping[str, str]) -> str:
+    return next(filter(None, map(attributes.get, _ENVIRONMENT)), "")
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""Endpoint for releases: the times at which services began to run another `service.version`.
+"""Endpoint for releases: the times at which services began to run another `service.version` in an environment.
 
 The table `resources` has the times at which each process sent data, so finding releases reads no spans. Spans are only
 read to correct the time of a release, because they may have arrived late.
@@ -20,6 +20,7 @@ from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
+from spanhouse_query.services.ownership import ENVIRONMENT_SQL
 from spanhouse_query.store_access.check_spans import IS_NO_CHECK
 from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
@@ -30,10 +31,12 @@ _LOOKBACK = HOUR_NS
 """Spans before the range tell whether a version began in it."""
 _MAX_PAUSE = 5 * MINUTE_NS
 """A version that pauses for longer has ended. If it returns after another version, that is a rollback."""
+_deployment = attrgetter("service", "environment")
 
 SENDERS_SQL = f"""
 SELECT
     service,
+    environment,
     version,
     toUnixTimestamp64Milli(min(first)) * 1000000 AS start,
     toUnixTimestamp64Milli(max(last)) * 1000000 AS end,
@@ -43,6 +46,7 @@ FROM
     SELECT
         id,
         any(r.service) AS service,
+        any({ENVIRONMENT_SQL}) AS environment,
         any(attributes['service.version']) AS version,
         min(first_seen) AS first,
         max(last_seen) AS last,
@@ -54,8 +58,8 @@ FROM
     GROUP BY id
 )
 WHERE version != '' AND lacks_spans = service_lacks_spans
-GROUP BY service, version, toStartOfFiveMinutes(first)
-ORDER BY service, version, start
+GROUP BY service, environment, version, toStartOfFiveMinutes(first)
+ORDER BY service, environment, version, start
 """
 FIRST_SPANS_SQL = f"""
 SELECT resource_id, toUnixTimestamp64Nano(min(ts)) AS start
@@ -67,12 +71,16 @@ GROUP BY resource_id
 
 class ReleasesParameters(RangeParameters):
     services: list[str] = Field([], max_length=1000, description="Only these services. Repeat the parameter for each.")
+    environment: str | None = Field(
+        None, description="Only this deployment.environment.name or deployment.environment."
+    )
 
 
 class Release(BaseModel):
-    """A change of service.version, which may be a rollback. The first version of a service is not a release."""
+    """A change of service.version in an environment, which may be a rollback. The first version there is none."""
 
     service: str
+    environment: str = Field(description="Empty for senders without one.")
     version: str
     previous: str = Field(description="The version that began before this one.")
     t: str = Field(
@@ -95,6 +103,7 @@ class VersionRun:
     """A period in which a version sent data, in nanoseconds since 1970. resources: ids of its senders."""
 
     service: str
+    environment: str
     version: str
     start: int
     end: int
@@ -105,6 +114,8 @@ class VersionRun:
 async def releases(context: RequestContext, parameters: ReleasesParameters) -> ReleasesAnswer:
     time_range = parameters.range
     runs = _merge_runs(await context.reader.rows(SENDERS_SQL, services=parameters.services))
+    if parameters.environment:
+        runs = [run for run in runs if run.environment == parameters.environment]
     versions: dict[str, list[str]] = {}
     for service, version in sorted({(run.service, run.version) for run in runs if run.end >= time_range.start}):
         versions.setdefault(service, []).append(version)
@@ -112,7 +123,13 @@ async def releases(context: RequestContext, parameters: ReleasesParameters) -> R
     changes = sorted(_version_changes(runs), key=lambda change: change[1].start)
     return ReleasesAnswer(
         releases=[
-            Release(service=run.service, version=run.version, previous=previous.version, t=str(run.start))
+            Release(
+                service=run.service,
+                environment=run.environment,
+                version=run.version,
+                previous=previous.version,
+                t=str(run.start),
+            )
             for previous, run in changes
             if time_range.start <= run.start < time_range.end
         ],
@@ -132,11 +149,11 @@ async def read_releases(
 
 
 def _merge_runs(rows: Iterable[dict[str, Any]]) -> list[VersionRun]:
-    """Join the periods of a version that follow each other. They must be sorted by service, version and start."""
+    """Join the periods of a version that follow each other. They must be sorted as in `SENDERS_SQL`."""
     runs: list[VersionRun] = []
     for row in rows:
         run, last = VersionRun(**row), runs[-1] if runs else None
-        run.is_rollback = last is not None and (last.service, last.version) == (run.service, run.version)
+        run.is_rollback = last is not None and (_deployment(last), last.version) == (_deployment(run), run.version)
         if last and run.is_rollback and run.start <= last.end + _MAX_PAUSE:
             last.end = max(last.end, run.end)
             last.resources.extend(run.resources)
@@ -146,8 +163,8 @@ def _merge_runs(rows: Iterable[dict[str, Any]]) -> list[VersionRun]:
 
 
 def _version_changes(runs: Iterable[VersionRun]) -> Iterator[tuple[VersionRun, VersionRun]]:
-    """Yield the consecutive runs of a service that have different versions."""
-    for _, service_runs in groupby(sorted(runs, key=attrgetter("service", "start")), attrgetter("service")):
+    """Yield the consecutive runs of a service in an environment that have different versions."""
+    for _, service_runs in groupby(sorted(runs, key=attrgetter("service", "environment", "start")), _deployment):
         yield from ((first, second) for first, second in pairwise(service_runs) if first.version != second.version)
 
 

@@ -17,15 +17,23 @@ from spanhouse_query.filters.span_filter import (
 from spanhouse_query.filters.values import Bindings, value_of
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
+from spanhouse_query.services.ownership import ENVIRONMENT_SQL
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, Latency, build_latency, exact_percentiles_sql
 from spanhouse_query.services.rollups import summarize_red_sampling
 from spanhouse_query.store_access.reader import Meta
 
 _DURATION = f"least(duration, {MAX_DURATION})"
+_IN_ENVIRONMENT = f"""
+    AND resource_id IN (
+        SELECT id FROM resources WHERE tenant = {{tenant:String}} AND {ENVIRONMENT_SQL} = {{environment:String}}
+    )"""
 
 
 class VersionsParameters(RangeParameters):
     service: str = Field(description="Name of the service.")
+    environment: str | None = Field(
+        None, description="Only this deployment.environment.name or deployment.environment."
+    )
     limit: int = Field(100, ge=1, le=1000, description="Maximum number of versions. The newest are returned.")
 
 
@@ -48,7 +56,9 @@ class VersionsAnswer(BaseModel):
     meta: Meta
 
 
-def versions_sql(where: SpanFilter, bindings: Bindings, *, is_sampled: bool = False) -> str:
+def versions_sql(
+    where: SpanFilter, bindings: Bindings, *, is_sampled: bool = False, in_environment: bool = False
+) -> str:
     """Build the SQL query with a row for each version. is_sampled: whether some of the spans were sampled."""
     return f"""
 SELECT
@@ -61,7 +71,7 @@ SELECT
     toUnixTimestamp64Nano(min(ts)) AS first_seen,
     toUnixTimestamp64Nano(max(ts)) AS last_seen
 FROM all_spans
-WHERE {where.sql} AND {IS_ENTRY_SPAN}
+WHERE {where.sql} AND {IS_ENTRY_SPAN}{_IN_ENVIRONMENT if in_environment else ""}
 GROUP BY version
 ORDER BY first_seen DESC, version
 LIMIT {{limit:UInt32}}
@@ -71,8 +81,10 @@ LIMIT {{limit:UInt32}}
 async def versions(context: RequestContext, parameters: VersionsParameters) -> VersionsAnswer:
     where = await build_span_filter(context.reader, parameters.range, service=parameters.service)
     bindings = Bindings()
-    sql = versions_sql(where, bindings, is_sampled=await has_sampled_spans(context.reader, where))
-    rows = await context.reader.rows(sql, where.parameters | bindings.parameters, limit=parameters.limit + 1)
+    is_sampled = await has_sampled_spans(context.reader, where)
+    sql = versions_sql(where, bindings, is_sampled=is_sampled, in_environment=bool(parameters.environment))
+    values = where.parameters | bindings.parameters | {"environment": parameters.environment or ""}
+    rows = await context.reader.rows(sql, values, limit=parameters.limit + 1)
     return VersionsAnswer(
         versions=[
             ServiceVersion(

@@ -37,18 +37,20 @@ class Installation:
 
 
 @contextmanager
-def running_installation(data_dir, *flags):
+def running_installation(data_dir, *flags, more_tokens=None):
+    """Start a server. more_tokens: the roles of further tokens, by name."""
     copy_schema(data_dir / "engine", retention=True)
     with EmbeddedStores().reopen(data_dir / "engine") as store, pytest.MonkeyPatch.context() as patch:
         patch.setattr(passwords, "_COST", (16, 1, 1))
-        tokens, invitation = anyio.run(_add_clients, store)
+        tokens, invitation = anyio.run(_add_clients, store, more_tokens or {})
     with running_server("up", data_dir, "--jaeger-grpc=127.0.0.1:0", "--no-self-tracing", *flags) as server:
         yield Installation(server, tokens, invitation)
 
 
-async def _add_clients(store):
+async def _add_clients(store, more_tokens):
     process = Process(store, Clock(unix_milliseconds()))
     for name, role in USERS.items():
         await process.add_signed_in_user(name, role)
     tokens = {role: await process.owner.add_token(role, roles(role)) for role in TOKEN_ROLES}
+    tokens |= {name: await process.owner.add_token(name, roles(*texts)) for name, texts in more_tokens.items()}
     return tokens, await process.owner.add_user("ivy", roles("viewer@shop"))

@@ -77,7 +77,7 @@ NAMES_OF_NODES_AND_VERSIONS = {
     "Evidence": "caller callee",
     "Incident": "services latest_event",
     "NewEdge": "client server",
-    "NewVersion": "service version",
+    "NewVersion": "service version environment",
 }
 SAFE_FIELDS = {
     f"{class_name}.{name}"

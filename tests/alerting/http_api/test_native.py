@@ -149,7 +149,9 @@ def test_incident_has_its_cause_and_history_also_after_its_end(api):
 
     assert [during["incident"]["status"], *column(during, "alerts", "state")] == ["acknowledged", "acknowledged"]
     assert [after["incident"]["status"], *column(after, "alerts", "state")] == ["resolved", "resolved"]
-    assert after["incident"]["cause"]["changes"] == [{"service": "ledger", "version": "2.4.1", "since": "1000000000"}]
+    assert after["incident"]["cause"]["changes"] == [
+        {"service": "ledger", "environment": "", "version": "2.4.1", "since": "1000000000"}
+    ]
     assert column(after, "notifications", "id") == ["n1"]
     assert column(after, "history", "text") == [
         "a1 fails",

@@ -90,11 +90,12 @@ class System:
         self.queries = queries
         self.state = TenantState()
 
-    def send(self, spans, at, versions=None, instance=None):
+    def send(self, spans, at, versions=None, instance=None, environment=None):
         export = request(group_by_service(spans))
         for group in export.resource_spans:
             version = (versions or {}).get(group.resource.attributes[0].value.string_value, "1.0")
             attributes = {"service.version": version} | ({"service.instance.id": instance} if instance else {})
+            attributes |= {"deployment.environment.name": environment} if environment else {}
             group.resource.attributes.extend(key_values(attributes))
         self.service.feed([export], tenant=self.queries.tenant, received_at=at * MILLISECOND)
 

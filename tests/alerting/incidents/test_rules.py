@@ -196,6 +196,19 @@ def test_exception_is_new_if_earlier_versions_did_not_raise_it(system):
 
 
 @pytest.mark.slow
+def test_exception_is_new_in_production_even_if_staging_raised_it(system):
+    earlier = AT - 2 * HOUR
+    system.send(requests("web", earlier, 100), earlier, environment="production")
+    system.send(raising("web", earlier, 10, "KeyError"), earlier, {"web": "1.9"}, environment="staging")
+    system.send(raising("web", RECENT, 10, "KeyError"), RECENT, {"web": "2.0"}, environment="production")
+
+    anyio.run(NewExceptionCounter(system.queries).update, AT)
+
+    labels = {"service": "web", "environment": "production", "version": "2.0", "exception_type": "KeyError"}
+    assert results_of("NewExceptionAfterRelease", system.queries, AT) == [labels]
+
+
+@pytest.mark.slow
 def test_logged_exception_is_new_if_earlier_logs_lack_it(system):
     def log(service, at, version, *types):
         records = [record(at=at * MILLISECOND, attributes={"exception.type": name}) for name in types]

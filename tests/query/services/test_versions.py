@@ -16,10 +16,10 @@ def at(minute):
     return START + minute * MINUTE
 
 
-def send(service, tenant, version, minutes, *, instance="a", received=None, **options):
+def send(service, tenant, version, minutes, *, instance="a", received=None, resource=None, **options):
     """Store a request of web in each of some minutes. received: when they arrive, by default in the last."""
     body = request({"web": [span(kind=SERVER, start=at(minute), **options) for minute in minutes]}, version=version)
-    body.resource_spans[0].resource.attributes.extend(key_values({"service.instance.id": instance}))
+    body.resource_spans[0].resource.attributes.extend(key_values({"service.instance.id": instance, **(resource or {})}))
     service.feed([body], tenant=tenant, received_at=at(minutes[-1] if received is None else received))
 
 
@@ -46,6 +46,26 @@ def test_release_and_rollback_count_but_restart_and_first_version_do_not(service
     assert service.get("/api/v1/releases", {"services": "web", "from": at(50)}, tenant=tenant)["versions"] == {
         "web": ["1.0"]
     }
+
+
+@pytest.mark.slow
+def test_each_environment_has_its_own_releases(service, tenant):
+    production, staging = {"deployment.environment.name": "production"}, {"deployment.environment": "staging"}
+    send(service, tenant, "1", [0], resource=production)
+    send(service, tenant, "2", [20], resource=staging)
+    assert releases(service, tenant, -10, 70) == []
+    send(service, tenant, "3", [30], resource=staging)
+    send(service, tenant, "2", [40], resource=production)
+
+    def get(path, **parameters):
+        return service.get(f"/api/v1/{path}", {"from": at(-10), "to": at(70), **parameters}, tenant=tenant)
+
+    assert releases(service, tenant, -10, 70) == [("2", "3", 30), ("1", "2", 40)]
+    assert [item["environment"] for item in get("releases")["releases"]] == ["staging", "production"]
+    answer = get("releases", environment="production")
+    assert ([item["version"] for item in answer["releases"]], answer["versions"]) == (["2"], {"web": ["1", "2"]})
+    versions = get("services/web/versions", environment="production")["versions"]
+    assert [(item["version"], item["requests"]) for item in versions] == [("2", 1), ("1", 1)]
 
 
 def send_metric(service, tenant, name, version, minute):

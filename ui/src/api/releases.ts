@@ -12,6 +12,11 @@ interface Releases {
   releases: readonly Release[];
 }
 
+/** Return the version of a release with its environment, such as "cart 2.0 in staging". */
+export function releaseName({ service, version, environment }: Record<"service" | "version" | "environment", string>, withService = true): string {
+  return `${withService ? `${service} ` : ""}${version}${environment ? ` in ${environment}` : ""}`;
+}
+
 /** Load the releases of services. If that fails, charts have no marks. */
 export function useReleases(services: readonly string[]): Releases {
   const path = services.length ? "/api/v1/releases" : "";
@@ -20,9 +25,9 @@ export function useReleases(services: readonly string[]): Releases {
   const isNamed = services.length > 1;
   const releases = useMemo(
     () =>
-      (isLoading ? [] : (data?.releases ?? [])).map(({ service, version, t }) => ({
-        label: displayName(isNamed ? `${service} ${version}` : version),
-        time: Number(t) / 1e9,
+      (isLoading ? [] : (data?.releases ?? [])).map((release) => ({
+        label: displayName(releaseName(release, isNamed)),
+        time: Number(release.t) / 1e9,
       })),
     [data, isLoading, isNamed],
   );

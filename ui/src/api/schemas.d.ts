@@ -2434,6 +2434,7 @@ export type NewUser = {
 
 export type NewVersionAnswer = {
     service: string;
+    environment: string;
     version: string;
     since: string;
 };
@@ -2946,6 +2947,8 @@ export type Region = {
 
 export type Release = {
     service: string;
+    /** Empty for senders without one. */
+    environment: string;
     version: string;
     /** The version that began before this one. */
     previous: string;

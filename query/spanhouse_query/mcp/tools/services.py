@@ -124,7 +124,8 @@ def _finding_row(row: Json) -> str:
 
 
 def _release_row(row: Json) -> str:
-    return f"{instant(row['t'])} {quote(row['service'])} from {quote(row['previous'])} to {quote(row['version'])}"
+    service = quote(row["service"]) + (f" in {quote(row['environment'])}" if row.get("environment") else "")
+    return f"{instant(row['t'])} {service} from {quote(row['previous'])} to {quote(row['version'])}"
 
 
 def _requests_row(row: Json, key: str) -> str:

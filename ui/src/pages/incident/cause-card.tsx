@@ -1,3 +1,4 @@
+import { releaseName } from "../../api/releases";
 import { Age } from "../../components/age";
 import { Card } from "../../components/card";
 import { Name } from "../../components/name";
@@ -56,7 +57,7 @@ function describeAbsence({ analysis }: Incident): string {
 /** What was new before the incident, and the other candidates. */
 function Circumstances({ cause: { changes, new_edges, candidates } }: { cause: Cause }) {
   const facts = [
-    ...changes.map(({ service, version, since }) => [<Name value={`${service} ${version}`} />, ` was released at ${formatTime(since)}.`]),
+    ...changes.map((release) => [<Name value={releaseName(release)} />, ` was released at ${formatTime(release.since)}.`]),
     ...new_edges.map(({ client, server }) => [<Name value={client} />, " began to call ", <Name value={server} />, "."]),
   ];
   const shares = candidates.map(({ node, share }) => `${displayName(node)} ${formatPercent(share)}`);

@@ -1,5 +1,6 @@
 /** Releases, new errors, and services that have begun or stopped to send. */
 import { type QueryResult, useLoad, useQuery } from "../../api/query";
+import { releaseName } from "../../api/releases";
 import type { ErrorGroup, ErrorsAnswer, FirstErrorsAnswer, Release, ReleasesAnswer } from "../../api/schemas";
 import { Age } from "../../components/age";
 import { Card } from "../../components/card";
@@ -89,9 +90,10 @@ export function RecentChanges({ services, releases }: { services: readonly Marke
 
 const servicePath = (service: string) => `/services/${encodeURIComponent(service)}`;
 
-function describeRelease({ service, version, previous, t }: Release): Change {
+function describeRelease(release: Release): Change {
+  const { service, previous, t } = release;
   const href = link(servicePath(service), { view: "releases" });
-  return { icon: "flag", tone: "info", subject: `${service} ${version}`, text: `Released after ${previous}`, href, time: t };
+  return { icon: "flag", tone: "info", subject: releaseName(release), text: `Released after ${previous}`, href, time: t };
 }
 
 function describeError({ id, service, type, message, first_seen }: ErrorGroup): Change {

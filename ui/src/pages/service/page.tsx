@@ -14,6 +14,7 @@ import { PageMenuItems } from "../../shell/slots";
 import { link, parameter, pathSegments } from "../../state/location";
 import { range } from "../../state/range";
 import { useMarkedQuery } from "../services/marked-query";
+import { MixedEnvironments } from "../services/mixed-environments";
 import { BudgetTiles } from "../slos/budget-tiles";
 import { OperationList, WorstOperations } from "./operations";
 import { RegressionCard } from "./regression-card";
@@ -64,6 +65,7 @@ function Service({ service }: { service: string }) {
         {view === "" && (
           <>
             {list.data && <RegressionCard service={service} operations={list.data.operations} marks={marks} />}
+            <MixedEnvironments services={[{ service, environments: query.data?.environments ?? null }]} />
             <ServiceQueues service={service} query={queues} />
             <HealthSummary service={service} query={health} />
             <div class="tiles budget-tiles">

@@ -1,4 +1,5 @@
 import { useQuery } from "../../api/query";
+import { releaseName } from "../../api/releases";
 import type { VersionsAnswer } from "../../api/schemas";
 import type { Operation } from "../../api/types";
 import { Card } from "../../components/card";
@@ -21,7 +22,7 @@ export function RegressionCard({ service, operations, marks: { ownReleases, depe
   const { failing, slower } = findRegressions(operations);
   const release = ownReleases?.at(-1);
   const comparesVersions = release && failing.length + slower.length > 0 && rangeSeconds.value <= MAX_SPAN_SECONDS;
-  const { data } = useQuery<VersionsAnswer>(comparesVersions ? versionsPath(service) : "", range.value);
+  const { data } = useQuery<VersionsAnswer>(comparesVersions ? versionsPath(service) : "", { ...range.value, environment: release?.environment });
   const sentences = describeRegression(operations, release, data?.versions ?? []);
   if (!sentences.length) return null;
   return (
@@ -36,13 +37,13 @@ export function RegressionCard({ service, operations, marks: { ownReleases, depe
           {dependencyReleases.length > 0 && (
             <p>
               Releases of dependencies with a problem:{" "}
-              {dependencyReleases.map(({ service, version, t }, index) => (
+              {dependencyReleases.map((other, index) => (
                 <>
                   {index > 0 && ", "}
-                  <a href={viewLink(service, "releases")}>
-                    <Name value={`${service} ${version}`} />
+                  <a href={viewLink(other.service, "releases")}>
+                    <Name value={releaseName(other)} />
                   </a>{" "}
-                  at {formatTimeOrDate(t)}
+                  at {formatTimeOrDate(other.t)}
                 </>
               ))}
               .

@@ -28,7 +28,7 @@ export function describeRegression(
 ): string[] {
   const { failing, slower } = findRegressions(operations);
   const [before, after] = [release?.previous, release?.version].map((name) => versions.find(({ version }) => version === name));
-  const withRelease = `with ${displayName(release?.version ?? "")}`;
+  const withRelease = `with ${displayName(release?.version ?? "")}${release?.environment ? ` in ${displayName(release.environment)}` : ""}`;
   const sentences: string[] = [];
   if (failing[0]) {
     const { before_ratio, after_ratio } = failing[0].failure!;

@@ -2,9 +2,11 @@ import { useMemo } from "preact/hooks";
 
 import { alertSummary } from "../../api/alert-summary";
 import { useQuery } from "../../api/query";
+import { releaseName } from "../../api/releases";
 import type { AlertsAnswer, Release as ReleaseAnswer, ReleasesAnswer, ServiceHealth } from "../../api/schemas";
 import type { Marker, Release } from "../../components/chart-series";
 import { displayName } from "../../format";
+import { parameter } from "../../state/location";
 import { range } from "../../state/range";
 import { useAlertQuery } from "../alerts/requests";
 import type { Alert } from "../alerts/types";
@@ -31,13 +33,13 @@ export function useTimeMarks(service: string, health: ServiceHealth | undefined)
     .filter((other) => other.type === "service" && ["failing", "slower"].includes(shownState(other)))
     .slice(0, MAX_DEPENDENCIES);
   const services = [service, ...dependencies.map(({ name }) => name).sort()];
-  const { data, error } = useQuery<ReleasesAnswer>("/api/v1/releases", { ...range.value, services });
+  const { data, error } = useQuery<ReleasesAnswer>("/api/v1/releases", { ...range.value, services, environment: parameter("environment") });
   const query = useAlertQuery<AlertsAnswer>(alertSummary.value ? "/api/v1/alerts" : "", { ...range.value, node: service, limit: MAX_ALERTS });
   return useMemo(() => {
     const alerts = query.data?.alerts.filter((alert) => alert.fired) ?? (query.error && []);
     const releases = data?.releases ?? (error && []);
     const toRelease = (release: ReleaseAnswer): Release => ({
-      label: displayName(release.service === service ? release.version : `${release.service} ${release.version}`),
+      label: displayName(releaseName(release, release.service !== service)),
       time: Number(release.t) / 1e9,
     });
     return {

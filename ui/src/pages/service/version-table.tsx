@@ -1,3 +1,4 @@
+import { releaseName } from "../../api/releases";
 import type { Release, ServiceVersion } from "../../api/schemas";
 import { Card } from "../../components/card";
 import { EmptyState } from "../../components/empty-state";
@@ -23,7 +24,7 @@ export function VersionTable({ service, versions }: { service: string; versions:
 }
 
 const RELEASE_COLUMNS: readonly Column<Release>[] = [
-  { title: "Version", cell: ({ version }) => <bdi>{versionName(version)}</bdi>, width: "auto" },
+  { title: "Version", cell: (release) => <bdi>{versionName(releaseName(release, false))}</bdi>, width: "auto" },
   { title: "Previous version", cell: ({ previous }) => <bdi>{versionName(previous)}</bdi>, width: "auto" },
   { title: "First span", cell: ({ t }) => formatTime(t), sortValue: ({ t }) => Number(t), width: 11 },
 ];
@@ -35,7 +36,7 @@ export function ReleaseList({ releases }: { releases: readonly Release[] | undef
       {!releases ? (
         <Loading />
       ) : releases.length ? (
-        <Table caption="Releases" columns={RELEASE_COLUMNS} rows={releases.toReversed()} rowKey={({ version, t }) => `${version} ${t}`} />
+        <Table caption="Releases" columns={RELEASE_COLUMNS} rows={releases.toReversed()} rowKey={(release) => `${releaseName(release)} ${release.t}`} />
       ) : (
         <EmptyState icon="flag" title="No releases in this time range">
           A release is a change of the resource attribute <code>service.version</code>.

@@ -14,6 +14,7 @@ import { ListFilters, NoMatches, environmentCondition, matchesMark } from "./lis
 import { useMarkedQuery } from "./marked-query";
 import { type MarkedService, useMarkedServices } from "./marked-services";
 import { hasMark, hasProblem } from "./marks";
+import { MixedEnvironments } from "./mixed-environments";
 import { NoServices } from "./no-services";
 import { ServiceTable } from "./service-table";
 
@@ -51,6 +52,7 @@ function ServiceList({ answer, queues }: { answer: Services; queues: readonly Qu
       <ListFilters noun="service" total={services.length} rows={candidates} environments={environments ?? []}>
         <ParameterSelect label="Team" name="team" values={teams} />
       </ListFilters>
+      <MixedEnvironments services={services} />
       <Charts rows={rows.filter((row) => row.requests > 0)} q={q} />
       {rows.length ? <ServiceTable rows={rows} /> : <NoMatches noun="service" />}
     </>
