@@ -101,13 +101,13 @@ class Router:
 def _find_error(value: str, routing: Routing) -> RequestError | None:
     if value == OWN_TENANT or (value and not re.fullmatch(TENANT_PATTERN, value)):
         return MalformedRequest(
-            f"{routing.attribute} {value!r:.80} is no valid tenant: use 1 to 64 letters, digits, '_', '.' and '-', and "
-            "begin with a letter or digit"
+            f"{routing.attribute} is no valid tenant (1 to 64 letters, digits and . _ -, beginning with a letter or "
+            f"digit): {value!r:.80}"  # last, because privacy rules cut a message where it quotes the request
         )
     tenant = value or routing.default_tenant
     if tenant in routing.tenants or None in routing.tenants:
         return None
     return Forbidden(
-        f"the key or token may not send to the tenant {tenant!r}, to which data {'with this' if value else 'without'} "
+        f"the key or token may not send to the tenant {tenant}, to which data {'with this' if value else 'without'} "
         f"{routing.attribute} belongs; use a token with the role sender for it, or name a tenant in {TENANT_HEADER}"
     )

@@ -76,6 +76,8 @@ def gateway(tmp_path_factory):
     key = add_key(directory / "keys", "gateway", "shop")
     flags = [f"--tenant-attribute={NAME}", f"--keys-file={directory / 'keys'}", "--max-items=2000"]
     flags += ["--sender-access=required", "--tenant-rates=limited=1spans/s"]
+    (directory / "privacy.yaml").write_text("private:\n  - drop_spans: operation\n")
+    flags += [f"--privacy-file={directory / 'privacy.yaml'}"]
     tokens = {"all": ["sender"], "two": ["sender@staging", "sender@production"]}
     with running_installation(directory / "data", *flags, more_tokens=tokens) as installation:
         yield Gateway(installation.server, {"key": key, **installation.tokens})
@@ -101,7 +103,7 @@ def traces(service, *resources, spans=1):
 def test_each_resource_reaches_its_tenant_once_and_refusals_are_reported(gateway, service, transport):
     older = {"deployment.environment": "staging"}
     body = traces(service, "staging", "production", older, {**older, NAME: "production"}, {}, "", 7)
-    body += traces(service, "_spanhouse", "eu west", True)
+    body += traces(service, "_spanhouse", "eu west", True, "private")
     with_header = traces(service, "staging", "eu west")
     by_key = traces(service, "shop", "staging", {})
     by_token = traces(service, "staging", "shop", {})
@@ -109,17 +111,18 @@ def test_each_resource_reaches_its_tenant_once_and_refusals_are_reported(gateway
     for _ in range(2):
         result = gateway.export(transport, body)
         assert result.rejected_spans == 3
-        assert f"{NAME} 'eu west' is no valid tenant" in result.error_message
+        assert f"{NAME} is no valid tenant" in result.error_message
         assert not gateway.export(transport, with_header, **{"x-scope-orgid": "named"}).error_message
         result = gateway.export(transport, by_key, "key")
         assert result.rejected_spans == 1
-        assert "may not send to the tenant 'staging'" in result.error_message
+        assert "may not send to the tenant staging" in result.error_message
         result = gateway.export(transport, by_token, "two")
         assert result.rejected_spans == 2
-        assert f"'default', to which data without {NAME} belongs" in result.error_message
+        assert f"default, to which data without {NAME} belongs" in result.error_message
 
     expected = {"staging": 3, "production": 2, "default": 2, "7": 1, "named": 2, "shop": 2, "_spanhouse": 0}
     eventually(lambda: gateway.count_spans(service, *expected) == list(expected.values()))
+    assert gateway.count_spans(service, "private") == [0]  # by its privacy rule
 
 
 @pytest.mark.parametrize("transport", ["http", "grpc"])
@@ -127,7 +130,7 @@ def test_request_with_an_error_stores_nothing(gateway, service, transport):
     gateway.export(transport, traces("flood", "limited", spans=2000))
 
     for credential, body, message in [
-        ("key", traces(service, "staging"), "may not send to the tenant 'staging'"),
+        ("key", traces(service, "staging"), "may not send to the tenant staging"),
         ("viewer@shop", traces(service, "shop"), "this needs the role sender"),
         ("all", traces(service, "_spanhouse"), "is no valid tenant"),
         ("all", traces(service, "staging", "limited"), "tenant limited sends faster"),
@@ -191,5 +194,5 @@ def test_protocols_without_partial_success_get_an_error(gateway, service):
     ):
         assert status == 400
         assert b"accepted 1 " in text
-        assert b"may not send to the tenant 'staging'" in text
+        assert b"may not send to the tenant staging" in text
     eventually(lambda: gateway.count_spans(service, "shop", "staging") == [1, 0])

@@ -10,7 +10,7 @@ const SLOW = [
   { ...USUAL, slowdown: slowdown(80, 240) },
   { ...USUAL, operation: "SELECT products", kind: "client" as const, slowdown: slowdown(50, 245) },
 ];
-const RELEASE = { service: "catalog", version: "1.10.0", previous: "1.9.3", t: "0" };
+const RELEASE = { service: "catalog", environment: "", version: "1.10.0", previous: "1.9.3", t: "0" };
 const versions = (p95: number) => [
   { version: "1.10.0", error_ratio: 0, latency_ns: latency(p95) },
   { version: "1.9.3", error_ratio: 0, latency_ns: latency(100) },
