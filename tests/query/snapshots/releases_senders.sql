@@ -1,5 +1,6 @@
 SELECT
     service,
+    environment,
     version,
     toUnixTimestamp64Milli(min(first)) * 1000000 AS start,
     toUnixTimestamp64Milli(max(last)) * 1000000 AS end,
@@ -9,6 +10,7 @@ FROM
     SELECT
         id,
         any(r.service) AS service,
+        any(arrayFirst(value -> value != '', [attributes['deployment.environment.name'], attributes['deployment.environment']])) AS environment,
         any(attributes['service.version']) AS version,
         min(first_seen) AS first,
         max(last_seen) AS last,
@@ -20,5 +22,5 @@ FROM
     GROUP BY id
 )
 WHERE version != '' AND lacks_spans = service_lacks_spans
-GROUP BY service, version, toStartOfFiveMinutes(first)
-ORDER BY service, version, start
+GROUP BY service, environment, version, toStartOfFiveMinutes(first)
+ORDER BY service, environment, version, start
