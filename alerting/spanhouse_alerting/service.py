@@ -13,6 +13,7 @@ from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import format_duration_ms
 from spanhouse_storage import ShardUnavailable, Store, StoreError
 from spanhouse_storage.cluster.health import find_shard_error
+from spanhouse_storage.encryption.keys import UnreadableSecret
 from spanhouse_storage.leases import HOLD_SECONDS
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
@@ -287,6 +288,9 @@ class Alerting:
             pass
         except StoreError as error:
             self._outage.record_failure(error)
+            if isinstance(error, UnreadableSecret):  # a process that has the key must send the notifications
+                with suppress(StoreError):
+                    await self.journal.step_down()
         else:
             self._outage.record_success()
         await self._end_lost_term()

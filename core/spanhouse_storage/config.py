@@ -7,6 +7,8 @@ from pathlib import Path
 
 from spanhouse_runtime.units import DAY_S
 
+from spanhouse_storage.encryption.keys import SecretKeys
+
 MIB = 1 << 20
 
 
@@ -106,3 +108,4 @@ class StoreConfig:
     engine: EmbeddedConfig | ServerConfig
     query_clients: int = 4
     limits: QueryLimits = field(default_factory=QueryLimits)
+    secret_keys: SecretKeys = field(default_factory=SecretKeys)

@@ -52,7 +52,7 @@ class Store:
     history_since: while `spanhouse promote` copies the history, the unix seconds from which it is complete; else 0.
     size_cutoff: the unix seconds before which `max_data_size` has deleted spans and logs, or 0.
     deletions: grows when `spanhouse delete` has removed data. What was read before must not be used again.
-    damage: the parts that are damaged or missing.
+    damage: the parts that are damaged or missing. secret_keys: for the stored receivers and checks.
     telemetry_gate: where queries for spans and metrics wait until the newest history is copied.
     """
 
@@ -70,6 +70,7 @@ class Store:
         self.damage = DamageRegister(config.engine.path if isinstance(config.engine, EmbeddedConfig) else None)
         quorum = None if isinstance(config.engine, EmbeddedConfig) else config.engine.quorum
         self.shards = ShardMap(engine.client, engine.layout, quorum)
+        self.secret_keys = config.secret_keys
         self.history_since = 0
         self.deletions = 0
         self.telemetry_gate, self._gate, self._write_gate = Gate(), Gate(), Gate()

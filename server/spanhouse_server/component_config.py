@@ -9,9 +9,11 @@ from spanhouse_access.roles import Grants
 from spanhouse_collector import CollectorConfig, Rate, RollupConfig
 from spanhouse_runtime.resources import own_resources
 from spanhouse_storage import DataDirectory, EmbeddedConfig, QueryLimits, Retention, ServerConfig, StoreConfig
+from spanhouse_storage.encryption.keys import MIN_KEY_BYTES, SecretKey, SecretKeys
 
 from spanhouse_server.configuration.settings import Settings, default_data_dir
 from spanhouse_server.configuration.sizing import full_memory
+from spanhouse_server.errors import ConfigurationError
 
 # The rollup of a minute begins 30 seconds after its end, and SDKs send spans within five.
 _UNREAD_SEGMENT_SECONDS = 20.0
@@ -42,7 +44,8 @@ def store_config(settings: Settings) -> StoreConfig:
             quorum=settings.store_quorum or None,
         )
     )
-    return StoreConfig(engine=engine, query_clients=settings.query_clients, limits=limits)
+    keys = SecretKeys(_read_key(settings, "secrets_key_file"), _read_key(settings, "secrets_previous_key_file"))
+    return StoreConfig(engine=engine, query_clients=settings.query_clients, limits=limits, secret_keys=keys)
 
 
 def access_config(settings: Settings) -> AccessConfig:
@@ -127,6 +130,15 @@ def retention(settings: Settings) -> Retention:
 def lookback_minutes(settings: Settings) -> int:
     """Return `edge_lookback` in minutes, which must be the same for all code that computes the service map."""
     return round(settings.edge_lookback / 60)
+
+
+def _read_key(settings: Settings, option: str) -> SecretKey | None:
+    if (path := getattr(settings, option)) is None:
+        return None
+    if len((key := SecretKey.read(path)).material) < MIN_KEY_BYTES:
+        advice = "`openssl rand -hex 32` prints such a key"
+        raise ConfigurationError(f"{option}: {path} must contain at least {MIN_KEY_BYTES} random bytes; {advice}")
+    return key
 
 
 def _read_password(settings: Settings) -> str:

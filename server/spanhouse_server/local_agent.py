@@ -24,15 +24,21 @@ class LocalAgent:
     """Runs the agent as a child process, from the moment at which a check may run in the location `local`.
 
     directory: for its key, its id and undelivered data. open_port: function that starts a server for the agent, and
-    returns its URL and a key.
+    returns its URL and a key. saves_checks: whether the agent may write its checks, with their secrets, to a file.
     """
 
     def __init__(
-        self, catalogue: Catalogue, directory: Path, open_port: Callable[[], Awaitable[tuple[str, str]]]
+        self,
+        catalogue: Catalogue,
+        directory: Path,
+        open_port: Callable[[], Awaitable[tuple[str, str]]],
+        *,
+        saves_checks: bool = True,
     ) -> None:
         self._catalogue = catalogue
         self._directory = directory
         self._open_port = open_port
+        self._saves_checks = saves_checks
         self._task: asyncio.Task[None] | None = None
         self._process: asyncio.subprocess.Process | None = None
 
@@ -75,6 +81,8 @@ class LocalAgent:
             "location": LOCAL_LOCATION,
             "data-dir": self._directory,
         }
+        if not self._saves_checks:
+            flags["save-checks"] = "no"
         while True:
             # The agent ends when the pipe closes, so also after a kill of this process. Ctrl-C must not reach it
             # directly, or its end would look like a crash.

@@ -102,7 +102,9 @@ class MonitorService:
             await servers.start(RequiredKeyMiddleware(self.add_routes(collector), key), listener)
             return f"http://127.0.0.1:{listener.getsockname()[1]}", key
 
-        agent = LocalAgent(self._monitors.catalogue, data.agent, open_port)
+        agent = LocalAgent(
+            self._monitors.catalogue, data.agent, open_port, saves_checks=not self._settings.secrets_key_file
+        )
         self._stack.push_async_callback(lambda: agent.stop(self._shutdown.remaining(share=0.3)))
         agent.start()
         self._monitors.trials.has_local_agent = True

@@ -226,6 +226,7 @@ class Server:
             await asyncio.to_thread(store_setup.prepare_for_inserts, store, self._settings, self._stack)
         else:
             await asyncio.to_thread(check_schema, store)
+        await store_setup.prepare_secrets(store, self._settings, self._stack, collects=self._role.collects)
         await store_setup.follow_size_limit(store, self._settings, self._stack, collects=self._role.collects)
         store_setup.follow_clock(store, self._settings, self._stack)
         self._stack.callback(asyncio.create_task(damage_monitor.run(), name="damage-monitor").cancel)

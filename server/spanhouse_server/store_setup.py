@@ -12,6 +12,7 @@ from contextlib import AsyncExitStack
 from spanhouse_runtime.clock_steps import ClockWatch, warn_of_setback
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import (
+    DataDirectory,
     QueryTimeout,
     Retention,
     Store,
@@ -22,6 +23,8 @@ from spanhouse_storage import (
     migrate,
     open_store,
 )
+from spanhouse_storage.encryption.keys import UnreadableSecret
+from spanhouse_storage.encryption.stored_secrets import StoredSecrets
 from spanhouse_storage.errors import code_of
 from spanhouse_storage.expiry import Expiry
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff
@@ -29,6 +32,7 @@ from spanhouse_storage.size_limit.part_settings import reset_parts
 
 from spanhouse_server.component_config import retention, store_config
 from spanhouse_server.configuration.settings import Settings
+from spanhouse_server.errors import ConfigurationError
 from spanhouse_server.shutdown import Shutdown
 
 logger = logging.getLogger("spanhouse")
@@ -36,6 +40,8 @@ logger = logging.getLogger("spanhouse")
 _RETRY_SECONDS = 1.0
 _CUTOFF_SECONDS = 5.0
 _CLOCK_SECONDS = 5.0
+_ENCRYPTION_WAIT_SECONDS = 60.0
+_ENCRYPTION_SECONDS = 600.0
 _RETENTION_WAIT_SECONDS = 20.0
 _RETENTION_RETRY_SECONDS = 10.0
 
@@ -75,6 +81,29 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
         logger.info("applied migration %d (%s)", migration.version, migration.name)
     if not (store.expiry_hold and store.expiry_hold.is_active()):  # otherwise `follow_clock` does it later
         _log_changes(apply_retention(store, retention(settings)))
+
+
+async def prepare_secrets(store: Store, settings: Settings, stack: AsyncExitStack, *, collects: bool) -> None:
+    """Raise ConfigurationError if a secret cannot be decrypted. A collector also encrypts all with the current key."""
+    secrets = StoredSecrets(store)
+    try:
+        await secrets.require_readable(settings.secrets_lost_key)
+    except UnreadableSecret as error:
+        raise ConfigurationError(f"{error}. If the key is lost, see docs/operate/secrets.md") from None
+    except StoreError as error:  # such as a damaged part. Alerting and checks still fail if they cannot decrypt.
+        logger.warning("cannot check the stored secrets: %s", error)
+    if not (collects and settings.secrets_key_file):
+        return
+    for path in DataDirectory(settings.data_dir).agent.glob("checks.json*"):  # of the local agent
+        path.unlink()
+    job = Job("encrypt the stored secrets", secrets.encrypt)
+    first_attempt = asyncio.create_task(job.attempt(), name="encryption")
+    stack.callback(first_attempt.cancel)
+    await asyncio.wait([first_attempt], timeout=_ENCRYPTION_WAIT_SECONDS)
+    # During a rolling update, other processes still store secrets without the new key.
+    if not store.is_embedded or job.is_failing or not first_attempt.done():
+        repetition = job.repeat(_ENCRYPTION_SECONDS, delay=_ENCRYPTION_SECONDS)
+        stack.callback(asyncio.create_task(repetition, name="encryption").cancel)
 
 
 def follow_clock(store: Store, settings: Settings, stack: AsyncExitStack) -> None:

@@ -36,6 +36,7 @@ class Replica:
         self.queries = store.queries
         self.deletions = store.deletions
         self.expiry_hold = store.expiry_hold
+        self.secret_keys = store.secret_keys
         self.missing: dict[str, str] = {}
         self.on_write: dict[str, Callable[[Statement], Awaitable[None]]] = {}
         self.statements: list[str] = []

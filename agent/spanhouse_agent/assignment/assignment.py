@@ -31,15 +31,21 @@ class Assignment:
 
 
 class AssignmentFile:
-    """A file with the last assignment. It is ignored if the agent has moved to another location or other collectors."""
+    """A file with the last assignment. It is ignored if the agent has moved to another location or other collectors.
 
-    def __init__(self, path: Path, *, location: str, collectors: Sequence[str]) -> None:
+    is_used: if false, an existing file is deleted, and none is written.
+    """
+
+    def __init__(self, path: Path, *, location: str, collectors: Sequence[str], is_used: bool = True) -> None:
         self._path = path
         self._location = location
         self._collectors = collectors
+        self._is_used = is_used
 
     def read(self) -> Assignment:
         try:
+            if not self._is_used:
+                self._path.unlink()
             document = json.loads(self._path.read_bytes())
             assignment = Assignment.parse(document)
             if document["location"] == self._location and set(document["collectors"]) & set(self._collectors):
@@ -51,6 +57,8 @@ class AssignmentFile:
         return Assignment()
 
     def write(self, assignment: Assignment) -> None:
+        if not self._is_used:
+            return
         owner = {"location": self._location, "collectors": self._collectors}
         try:
             replace_file(self._path, json.dumps({**owner, "version": assignment.version, "checks": assignment.checks}))

@@ -65,7 +65,9 @@ class Agent:
         )
         identity = {"agent": self._id, "location": options.location, "region": options.region, "zone": options.zone}
         collectors = [visible_url(collector) for collector in options.collectors]
-        file = AssignmentFile(directory / "checks.json", location=options.location, collectors=collectors)
+        file = AssignmentFile(
+            directory / "checks.json", location=options.location, collectors=collectors, is_used=options.save_checks
+        )
         self._poller = Poller(options.collectors, identity, access, file, self._clock)
         self._assignment = Assignment()
         self._started_at = self._clock.steady()

@@ -49,6 +49,7 @@ class Options:
     host_root: Path = _option(Path("/"), values.path, "DIR", "where a container sees the host's file system")
     targets: tuple[str, ...] = _option((), values.names, "PATTERNS", "the only networks and names to check")
     data_dir: Path = _option(Path(), values.path, "DIR", "directory for the id, the checks and the spool")
+    save_checks: bool = _option(True, values.switch, "yes|no", "keep the checks, with their secrets, for a restart")
     spool_size: float = _option(64 << 20, values.size, "SIZE", "limit for undelivered data; default: 64MiB")
 
 

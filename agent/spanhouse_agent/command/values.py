@@ -26,6 +26,12 @@ def header_text(value: object) -> str:
     return result
 
 
+def switch(value: object) -> bool:
+    if (word := text(value).lower()) not in ("yes", "no", "true", "false"):
+        raise ValueError("expected yes or no")
+    return word in ("yes", "true")
+
+
 def path(value: object) -> Path:
     if not isinstance(value, str) or "\0" in value:
         raise ValueError("expected a path")

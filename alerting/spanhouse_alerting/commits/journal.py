@@ -55,7 +55,7 @@ class Journal:
         self._maintenance_pool = store.open_pool(1, QueryLimits(seconds=240, threads=1))
         self._lease = Lease(pool, LEASE, is_only_process=is_only_process, clock=clock, monotonic=monotonic)
         self._decoder = RecordDecoder(record_types)
-        self._tables = Tables(pool, self._decoder)
+        self._tables = Tables(pool, self._decoder, store.secret_keys)
         self._is_only_process = is_only_process
         self._clock = clock
         self._watch = ClockWatch(clock)

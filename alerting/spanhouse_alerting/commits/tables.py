@@ -8,6 +8,7 @@ from typing import Any
 
 from anyio import to_thread
 from spanhouse_storage import QueryPool
+from spanhouse_storage.encryption.keys import RECEIVERS, SecretKeys
 from spanhouse_storage.leases import Epoch
 from spanhouse_storage.rows import encode_rows, select_row, select_rows
 
@@ -38,13 +39,14 @@ _BATCHES_PER_QUERY = 1000
 class Tables:
     """The versions of records in the store. JSON is converted in worker threads, because a commit can be large."""
 
-    def __init__(self, pool: QueryPool, decoder: RecordDecoder) -> None:
+    def __init__(self, pool: QueryPool, decoder: RecordDecoder, keys: SecretKeys) -> None:
         self._pool = pool
         self._decoder = decoder
+        self._keys = keys
 
     async def insert(self, versions: Sequence[Version], at: int, epoch: int = 0) -> None:
         """Insert the changes of an epoch, or user changes if there is no epoch. at: the present time."""
-        columns, block = await to_thread.run_sync(_encode, versions, at, epoch)
+        columns, block = await to_thread.run_sync(_encode, versions, at, epoch, self._keys)
         await self._pool.insert(CHANGES if epoch else USER_CHANGES, columns, block)
 
     async def read_updates(self, checksum: int = 0) -> tuple[int, set[int] | None]:
@@ -83,13 +85,13 @@ class Tables:
 
     async def _decode(self, rows: Collection[Mapping[str, Any]]) -> list[Version]:
         def decode() -> list[Version]:
-            records = ((row, self._decoder.decode(row["kind"], row["body"])) for row in rows)
+            records = ((row, self._decoder.decode(row["kind"], self._keys.decrypt(RECEIVERS, row))) for row in rows)
             return [Version(row["tenant"], record, row["version"], row["batch"]) for row, record in records if record]
 
         return await to_thread.run_sync(decode) if rows else []
 
 
-def _encode(versions: Sequence[Version], at: int, epoch: int) -> tuple[list[str], bytes]:
+def _encode(versions: Sequence[Version], at: int, epoch: int, keys: SecretKeys) -> tuple[list[str], bytes]:
     rows = [
         {
             "tenant": version.tenant,
@@ -105,4 +107,5 @@ def _encode(versions: Sequence[Version], at: int, epoch: int) -> tuple[list[str]
         }
         for version in versions
     ]
+    rows = [keys.encrypt(RECEIVERS, row) if RECEIVERS.has_secrets(row) else row for row in rows]
     return list(rows[0]), encode_rows(rows, {"batch": "UInt64", "epoch": "UInt64", "is_confirmed": "Bool"})

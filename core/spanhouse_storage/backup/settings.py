@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from spanhouse_storage.backup.archive import BackupError, SettingRows
+from spanhouse_storage.encryption.keys import SECRET_COLUMNS, SecretKeys
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.promotion.tables import read_tables
 from spanhouse_storage.rows import ColumnTypes, insert_rows, select_rows
@@ -27,6 +28,13 @@ async def read_settings(pool: QueryPool) -> SettingRows:
     tables = await read_tables(pool)
     queries = {name: f"SELECT * FROM {table.merged}" for name, table in tables.items()} | {"alert_acts": _ALERTING}
     return {name: await select_rows(pool, queries[name], may_be_large=True) for name in SETTINGS if name in tables}
+
+
+def encrypt_settings(settings: SettingRows, keys: SecretKeys) -> SettingRows:
+    """Return the rows of a backup with the current key, whichever the backup had. Raises UnreadableSecret."""
+    columns = (column for column in SECRET_COLUMNS if column.table in settings)
+    encrypted = {column.table: [keys.encrypt(column, row) for row in settings[column.table]] for column in columns}
+    return {**settings, **encrypted}
 
 
 async def restore_settings(pool: QueryPool, settings: SettingRows) -> None:

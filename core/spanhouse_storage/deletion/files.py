@@ -8,6 +8,8 @@ from collections.abc import Callable, Collection
 
 from spanhouse_storage.deletion.mutations import Mutations
 from spanhouse_storage.errors import StoreUnavailable
+from spanhouse_storage.pool import QueryPool
+from spanhouse_storage.rows import select_rows
 
 _OF_TABLES = "database IN {databases:Array(String)} AND table IN {tables:Array(String)}"
 _MASKED = f"SELECT DISTINCT table, partition_id FROM %s WHERE {_OF_TABLES} AND active AND has_lightweight_delete"
@@ -29,19 +31,19 @@ async def rewrite_parts(mutations: Mutations, tables: Collection[str], report: C
         await mutations.rewrite(row["table"], row["partition_id"])
 
 
-async def remove_replaced_parts(mutations: Mutations, tables: Collection[str]) -> None:
+async def remove_replaced_parts(pool: QueryPool, tables: Collection[str]) -> None:
     """Make the embedded engine clean up now. By itself it takes minutes, and it does not do so when it is closed."""
 
     async def find() -> set[tuple[str, str]]:
-        return {(row["table"], row["name"]) for row in await mutations.select(_REPLACED)}
+        return {(row["table"], row["name"]) for row in await select_rows(pool, _REPLACED)}
 
     for table in tables:  # after a start, it loads them in the background
-        await mutations.pool.command(f"SYSTEM WAIT LOADING PARTS {table}")
+        await pool.command(f"SYSTEM WAIT LOADING PARTS {table}")
     parts, deadline = await find(), time.monotonic() + _MAX_SECONDS
     while parts:
         if time.monotonic() > deadline:
             raise StoreUnavailable("queries or merges still use the old files; repeat the deletion to remove them")
         for table in {table for table, _ in parts}:
-            await mutations.pool.command(f"SYSTEM START CLEANUP {table}")
+            await pool.command(f"SYSTEM START CLEANUP {table}")
         await asyncio.sleep(_POLL_SECONDS)
         parts &= await find()

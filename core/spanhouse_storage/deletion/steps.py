@@ -127,4 +127,4 @@ async def _remove_from_disk(store: Store, mutations: Mutations, report: Report) 
     await rewrite_parts(mutations, tables, report)
     if store.is_embedded:
         report("Removing the old files.")
-        await remove_replaced_parts(mutations, [*tables, *DELETIONS[Deletion.QUOTES]])
+        await remove_replaced_parts(mutations.pool, [*tables, *DELETIONS[Deletion.QUOTES]])

@@ -58,7 +58,7 @@ class Catalogue:
         self._path = file
         self._is_shared = is_editable and not is_only_process
         self.is_editable = is_editable
-        self._stored = StoredChecks(store.queries, clock)
+        self._stored = StoredChecks(store.queries, store.secret_keys, clock)
         self._lock = anyio.Lock()
         self._is_stale = True
         self._store_reading = Job("read the stored checks", self._read_store)

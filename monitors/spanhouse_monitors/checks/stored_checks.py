@@ -9,6 +9,7 @@ from typing import Any
 from anyio import to_thread
 from pydantic import ValidationError
 from spanhouse_storage import QueryPool
+from spanhouse_storage.encryption.keys import CHECKS, SecretKeys
 from spanhouse_storage.rows import insert_rows, select_row, select_rows
 
 from spanhouse_monitors.checks.check import Check
@@ -26,8 +27,9 @@ class StoredChecks:
     by_tenant: the checks by tenant and name.
     """
 
-    def __init__(self, pool: QueryPool, clock: Callable[[], int]) -> None:
+    def __init__(self, pool: QueryPool, keys: SecretKeys, clock: Callable[[], int]) -> None:
         self._pool = pool
+        self._keys = keys
         self._clock = clock
         self._digest: int | None = None
         self._versions: dict[tuple[str, str], tuple[int, str]] = {}
@@ -48,7 +50,7 @@ class StoredChecks:
         # The previous version may come from a process whose clock is ahead.
         version = max(self._clock(), self._versions.get((tenant, name), (0,))[0] + 1)
         content = definition.to_json() if definition else ""
-        row = {"tenant": tenant, "name": name, "definition": content, "version": version}
+        row = self._keys.encrypt(CHECKS, {"tenant": tenant, "name": name, "definition": content, "version": version})
         await insert_rows(self._pool, "check_definitions", [row], {"version": "UInt64"})
         self._apply(self._parse_updates([row]))
 
@@ -58,7 +60,7 @@ class StoredChecks:
         for row in rows:
             known = self._versions.get((row["tenant"], row["name"]), (0, ""))
             if row["version"] >= known[0] and (row["version"], row["definition"]) != known:
-                updates.append((row, _parse(row["tenant"], row["name"], row["definition"])))
+                updates.append((row, _parse(row["tenant"], row["name"], self._keys.decrypt(CHECKS, row))))
         return updates
 
     def _apply(self, updates: list[tuple[Mapping[str, Any], Check | None]]) -> set[str]:

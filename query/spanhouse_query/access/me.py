@@ -41,11 +41,13 @@ class Me(BaseModel):
         description="What `spanhouse users` needs to find the store. Clients on other machines get no path."
     )
     is_encrypted: bool = Field(description="Whether the client uses https, or is on the machine of Spanhouse.")
+    should_encrypt_secrets: bool = Field(description="Whether the client may store secrets, which stay plain text.")
     provider: ProviderAnswer | None
 
 
 async def show_me(context: RequestContext, parameters: NoParameters) -> Me:
     identity, config = context.identity, context.access.config
+    may_store_secrets = context.may(Action.CHANGE_RECEIVERS) or context.may(Action.CHANGE_CHECKS)
     return Me(
         access="required" if config.is_required else "open",
         method=identity.method,
@@ -58,6 +60,7 @@ async def show_me(context: RequestContext, parameters: NoParameters) -> Me:
         has_users=identity.method == "password" or await _has_users(context),
         store_flag=_store_flag(context),
         is_encrypted=context.origin.is_encrypted,
+        should_encrypt_secrets=may_store_secrets and context.reader.store.secret_keys.current is None,
         provider=ProviderAnswer(name=config.provider.name) if config.provider else None,
     )
 

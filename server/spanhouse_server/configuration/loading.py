@@ -34,6 +34,7 @@ _REQUIRED_WITH = (
     *(("tls_cert", "tls_key"), ("tls_key", "tls_cert"), ("tls_client_ca", "tls_cert")),
     *(("member", "members"), ("members", "members_key_file")),
     ("upstream_key_file", "upstream"),
+    ("secrets_previous_key_file", "secrets_key_file"),
     *(("proxy_user_header", "trusted_proxies"), ("proxy_groups_header", "proxy_user_header")),
     *(("oidc_issuer", "public_url"), ("oidc_issuer", "oidc_client_id")),
     *(("oidc_client_id", "oidc_issuer"), ("oidc_client_secret_file", "oidc_issuer")),

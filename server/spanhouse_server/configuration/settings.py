@@ -217,6 +217,15 @@ class Settings:
         "How long to wait for the ClickHouse server at startup. Then the command exits with code 1, so that a "
         "supervisor can restart it. A running collector waits without limit.",
     )
+    secrets_key_file: Path | None = STORE.option(
+        types.READABLE_FILE,
+        None,
+        "File with at least 32 random bytes. This key encrypts the receivers and checks in the store and in backups, "
+        "also the existing ones. All processes of the store, and those that restore its backups, then need it.",
+    )
+    secrets_previous_key_file: Path | None = STORE.option(
+        types.READABLE_FILE, None, "File with an earlier key, whose secrets are encrypted with the current one again."
+    )
     engine_memory: int = STORE.option(
         types.size(256 * MIB, TIB),
         GB,
@@ -500,6 +509,9 @@ class Settings:
     )
     self_metrics_interval: float = OPERATION.option(
         types.duration(1.0, 3600.0), 60.0, "Interval at which these metrics are stored or sent."
+    )
+    secrets_lost_key: str | None = OPERATION.option(
+        types.TEXT, None, "Id of a lost key. The start deletes the receivers and checks that this key has encrypted."
     )
     shutdown_timeout: float = OPERATION.option(
         types.duration(0.5, 600.0),

@@ -18,7 +18,7 @@ from spanhouse_query.store_access.damage import DamagedPart, describe_part
 from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.backup.archive import SettingRows, open_archive
 from spanhouse_storage.backup.creation import back_up_all, back_up_settings
-from spanhouse_storage.backup.settings import restore_settings
+from spanhouse_storage.backup.settings import encrypt_settings, restore_settings
 from spanhouse_storage.damage.parts import Damage
 from starlette.responses import Response
 
@@ -67,7 +67,7 @@ async def restore_backup_settings(
     def read(report: Report) -> tuple[SettingRows, BackupFile]:
         with open_archive(Path(parameters.body.path)) as archive:
             archive.verify(report, skips_damaged=True)
-            return archive.read_settings(), _describe(archive.path)
+            return encrypt_settings(archive.read_settings(), maintenance.store.secret_keys), _describe(archive.path)
 
     async def work(report: Report) -> BackupFile:
         settings, file = await asyncio.to_thread(read, report)

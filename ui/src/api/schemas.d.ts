@@ -2137,6 +2137,8 @@ export type Me = {
     store_flag: string;
     /** Whether the client uses https, or is on the machine of Spanhouse. */
     is_encrypted: boolean;
+    /** Whether the client may store secrets, which stay plain text. */
+    should_encrypt_secrets: boolean;
     provider: ProviderAnswer | null;
 };
 

@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 
 import { type Outcome, sendJson } from "../../api/client";
 import type { CheckTrial } from "../../api/schemas";
+import { EncryptionNotice } from "../../components/encryption-notice";
 import { FormDialog } from "../../components/form-dialog";
 import { Select } from "../../components/inputs";
 import { displayName } from "../../format";
@@ -84,6 +85,7 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
           )}
         </label>
         {isInvalid && <FormError text={outcome.error?.replace(`${outcome.parameter}: `, "")} />}
+        {key === "headers" && draft[key] && <EncryptionNotice />}
         {key === "locations" && locations.length > 0 && <small class="quiet">Known: {locations.join(", ")}</small>}
       </div>
     );

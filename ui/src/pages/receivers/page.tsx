@@ -7,6 +7,7 @@ import type { NotificationAnswer } from "../../api/schemas";
 import { Badge } from "../../components/badge";
 import { Card } from "../../components/card";
 import { EmptyState } from "../../components/empty-state";
+import { EncryptionNotice } from "../../components/encryption-notice";
 import { FormDialog } from "../../components/form-dialog";
 import { Icon } from "../../components/icon";
 import { Menu } from "../../components/menu";
@@ -55,6 +56,7 @@ function ReceiverList({ list }: { list: Receivers }) {
           ))}
         </ul>
       </Card>
+      {list.can_change && list.receivers.some(({ secrets }) => secrets.length > 0) && <EncryptionNotice />}
       {canCreate && parameter("new") && (
         <ReceiverForm
           onCancel={closeForm}
