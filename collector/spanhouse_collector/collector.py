@@ -113,16 +113,18 @@ class Collector:
                 await wait_for_spans()
 
         edges = EdgeRollup(store, config.rollup, insert_limiter, self._metrics)
+        metric_rollup = MetricRollup(store, config.rollup, insert_limiter, self._metrics)
         self._background_jobs: dict[BackgroundJob, tuple[Callable[[], Awaitable[None]] | None, RollupLease | None]] = {
             lease: (None, None),
             edges: (wait_for_own_spans, lease),
-            MetricRollup(store, config.rollup, insert_limiter, self._metrics): (None, lease),
+            metric_rollup: (None, lease),
             SeriesLimits(store, config.max_series): (wait_for_points, None),
             PolledGauges(store, QuarantineDirectory(data.quarantine), self._metrics): (wait_for_spans, None),
         }
         self._size_limit: SizeLimit | None = None
         if config.max_data_size:
             self._size_limit = SizeLimit(store, config.max_data_size, config.rollup.retention, edges, self._metrics)
+            self._size_limit.metric_rollup = metric_rollup if config.delete_points_by_size else None
             # Its step takes the locks of other jobs, so `pause` must take its lock first.
             self._background_jobs = {self._size_limit: (None, lease), **self._background_jobs}
         claims = ServiceClaims() if config.qualify_service_names == "collision" else None
@@ -138,6 +140,7 @@ class Collector:
             self.authenticator,
             service_names,
             privacy=PrivacyStage(privacy, self._metrics),
+            earliest_point=metric_rollup.earliest_point,
         )
         self._grpc = GrpcServer(config, self._receiver, credentials)
         self._tasks: list[asyncio.Task[None]] = []

@@ -58,6 +58,7 @@ class CollectorConfig:
     log_sync_interval: float = 0.1
     disk_reserve: int = 256 * MIB  # free space on the WAL's disk that is left for storing accepted data
     max_data_size: int | None = None  # of the store; beyond it, the oldest spans and logs are deleted
+    delete_points_by_size: bool = False
     pending_bytes: int = 128 * MIB  # bodies of concurrent requests in memory
     max_requests: int = 1024  # concurrent requests on all transports
     grpc_max_connection_age: float | None = None  # until clients are asked to reconnect; None is never

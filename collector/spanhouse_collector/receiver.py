@@ -6,7 +6,7 @@ import asyncio
 import logging
 import time
 import traceback
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -94,6 +94,7 @@ class Receiver:
         service_names: ServiceNames | None = None,
         *,
         privacy: PrivacyStage | None = None,
+        earliest_point: Callable[[int], int] = lambda _: 0,
     ) -> None:
         self.authenticator = authenticator
         self.limiter = RequestLimiter(config.pending_bytes, config.max_requests)
@@ -108,6 +109,7 @@ class Receiver:
         self._metrics = metrics
         self._max_items = config.max_items
         self._retention = config.rollup.retention
+        self._earliest_point = earliest_point
         self._outages: dict[type[Exception], Outage] = {}
         self._stop_deadline: float | None = None
         self._body_timeouts: set[asyncio.Timeout] = set()
@@ -207,7 +209,8 @@ class Receiver:
 
     async def _validate(self, request: Request, received_at: int) -> ValidRequest:
         retention = getattr(self._retention, request.signal.retention_field)
-        arrival = Arrival(received_at, received_at - retention * 10**9)
+        earliest = self._earliest_point(received_at // 10**6) if request.signal is METRICS else 0
+        arrival = Arrival(received_at, max(received_at - retention * 10**9, earliest * 10**9))
         if len(request.body) < (_INLINE_BYTES_WITH_RULES if self._privacy.is_slow(request.signal) else _INLINE_BYTES):
             return self._prepare(request, arrival)
         return await self.executor.run(request.tenant, len(request.body), self._prepare, request, arrival)

@@ -8,9 +8,10 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 
 from anyio import to_thread
+from spanhouse_runtime.units import DAY_S
 from spanhouse_storage import QueryLimits, Retention, Store
-from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff, record_cutoff
-from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES, delete_before, find_cutoff
+from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff, record_cutoff, record_points_cutoff
+from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES, POINT_TABLES, day_of, delete_before, find_cutoff
 from spanhouse_storage.size_limit.part_settings import limit_parts
 from spanhouse_storage.tables import TABLES
 from spanhouse_storage.usage import Partition, read_partitions
@@ -19,6 +20,7 @@ from spanhouse_storage.write_counts import TableWatch
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
+from spanhouse_collector.metric_rollup.rollup import MetricRollup
 
 logger = logging.getLogger(__name__)
 
@@ -33,7 +35,7 @@ _MIN_SHARE = 0.2
 class SizeLimit(BackgroundJob):
     """Deletes all spans and logs before one time, the cutoff. max_size: bytes of the active parts of all tables.
 
-    readers: jobs that get a turn before each deletion.
+    readers: jobs that get a turn before each deletion. metric_rollup: set if metric points may be deleted too.
     """
 
     def __init__(
@@ -47,6 +49,7 @@ class SizeLimit(BackgroundJob):
         self._rollup = rollup
         self._metrics = metrics
         self.readers: list[BackgroundJob] = []
+        self.metric_rollup: MetricRollup | None = None
         self.forget_progress()
         metrics.size_limit_retention.set_function(self._shortened_retention)
 
@@ -65,6 +68,8 @@ class SizeLimit(BackgroundJob):
             return
         await correct_cutoff(store)
         self._watch.begin()
+        if self.metric_rollup:
+            await self._delete_points(self.metric_rollup)
         partitions, allowance = await self._measure()
         if self._prepared_engine != store.inserter or self._job.is_failing:
             await limit_parts(store, self._step_bytes // len(await to_thread.run_sync(store.shards.current)))
@@ -75,6 +80,29 @@ class SizeLimit(BackgroundJob):
             partitions, allowance = await self._delete(cutoff)
         if _size(partitions) <= allowance:
             self._watch.confirm()
+
+    async def _delete_points(self, rollup: MetricRollup) -> None:
+        """Delete days of metric points that are rolled up, and not newer than the oldest spans and logs."""
+        everything = await read_partitions(self._pool)
+        points = [partition for partition in everything if partition.table in POINT_TABLES]
+        others = [partition for partition in everything if partition.table in LIMITED_TABLES]
+        last_day = time.time() - 2 * DAY_S  # checks, hosts and rules read the points of the last 24 hours
+        if _size(others) > self._max_size * _MIN_SHARE:  # otherwise they do not have to yield
+            last_day = min(last_day, *map(day_of, others))
+        excess = _size(everything) - self._max_size
+        for day in sorted(set(map(day_of, points))):
+            if excess <= 0 or day > last_day:
+                break
+            async with rollup.step_lock:  # its next step must know the cutoff
+                if not await rollup.has_rolled_up(day + DAY_S):
+                    break
+                await record_points_cutoff(self._store, day + DAY_S)
+            of_day = [partition for partition in points if day_of(partition) == day]
+            await delete_before(self._pool, of_day, day + DAY_S, is_embedded=self._store.is_embedded)
+            excess -= _size(of_day)
+            self._metrics.size_limit_deletions.inc()
+            date = datetime.fromtimestamp(day, UTC).date()
+            logger.info("deleted the metric points of %s, because the store exceeded max_data_size", date)
 
     async def _measure(self) -> tuple[list[Partition], int]:
         """Return the partitions of spans and logs, and how many bytes they may have."""

@@ -46,6 +46,7 @@ class Retention:
     alerts: for the history of alerting, from when a version ends. It is independent of the other periods.
     audit: for the audit log, also independent. logs: for log records, also independent.
     important: for the copies of important traces and their log records.
+    shorter_points: for the metric points that have rollups, if they stay shorter than `minutes`.
     """
 
     spans: int = 7 * DAY_S
@@ -56,6 +57,11 @@ class Retention:
     audit: int = 365 * DAY_S
     logs: int = 7 * DAY_S
     important: int = 30 * DAY_S
+    shorter_points: int | None = None
+
+    @property
+    def points(self) -> int:
+        return self.shorter_points or self.minutes
 
     @property
     def spans_and_logs(self) -> int:

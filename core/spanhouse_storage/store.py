@@ -14,6 +14,7 @@ from typing import Any
 import anyio
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import ClickHouseError
+from spanhouse_runtime.units import DAY_S
 
 from spanhouse_storage import native
 from spanhouse_storage.cluster.layout import Layout
@@ -51,6 +52,7 @@ class Store:
     expiry_hold: whether the clock allows deleting data by its age; None on a server.
     history_since: while `spanhouse promote` copies the history, the unix seconds from which it is complete; else 0.
     size_cutoff: the unix seconds before which `max_data_size` has deleted spans and logs, or 0.
+    points_cutoff: the same for metric points; see `points_deleted_before`.
     deletions: grows when `spanhouse delete` has removed data. What was read before must not be used again.
     damage: the parts that are damaged or missing. secret_keys: for the stored receivers and checks.
     telemetry_gate: where queries for spans and metrics wait until the newest history is copied.
@@ -75,13 +77,17 @@ class Store:
         self.deletions = 0
         self.telemetry_gate, self._gate, self._write_gate = Gate(), Gate(), Gate()
         self._span_source = SpanSource(self.write_count)
-        self.size_cutoff = 0
+        self.size_cutoff = self.points_cutoff = 0
         self._pools: list[QueryPool] = []
         self.queries = self._add_pool(config.query_clients, config.limits, None, self.telemetry_gate)
 
     @property
     def layout(self) -> Layout:
         return self._engine.layout
+
+    def points_deleted_before(self, now: int) -> int:
+        """Return `points_cutoff`. It never includes the last day, even if the clock was ahead. now: unix seconds."""
+        return min(self.points_cutoff, now - DAY_S)
 
     def write_count(self, *tables: str) -> int | None:
         """Return a number that grows with each write to the tables, or None if other processes can write too.

@@ -10,6 +10,7 @@ from spanhouse_runtime.units import DAY_S
 
 Period = Literal[
     "spans",
+    "points",
     "minutes",
     "hours",
     "days",
@@ -138,9 +139,9 @@ TABLES = {
     "edge_minutes": Entry(_EVERYWHERE, Ttl("minute", "minutes", _VERSION_MARGIN), History("minute")),
     "edge_hours": Entry(_EVERYWHERE, Ttl("hour", "hours", _VERSION_MARGIN), History("hour")),
     "edge_days": Entry(_EVERYWHERE, Ttl("day", "days", _VERSION_MARGIN), History("day")),
-    "metric_numbers": Entry(_SERIES, Ttl("toDateTime(ts)", "minutes"), History("ts")),
-    "metric_histograms": Entry(_SERIES, Ttl("toDateTime(ts)", "minutes"), History("ts")),
-    "metric_exponential_histograms": Entry(_SERIES, Ttl("toDateTime(ts)", "minutes"), History("ts")),
+    "metric_numbers": Entry(_SERIES, Ttl("toDateTime(ts)", "points"), History("ts")),
+    "metric_histograms": Entry(_SERIES, Ttl("toDateTime(ts)", "points"), History("ts")),
+    "metric_exponential_histograms": Entry(_SERIES, Ttl("toDateTime(ts)", "points"), History("ts")),
     "metric_summaries": Entry(_SERIES, Ttl("toDateTime(ts)", "minutes"), History("ts")),
     "metric_numbers_1m": Entry(_WINDOW, Ttl("until", "minutes"), History("until")),
     "metric_numbers_5m": Entry(_WINDOW, Ttl("until", "minutes"), History("until")),

@@ -102,6 +102,7 @@ def collector_config(settings: Settings) -> CollectorConfig:
         log_sync_interval=settings.log_sync_interval,
         disk_reserve=settings.disk_reserve,
         max_data_size=settings.max_data_size,
+        delete_points_by_size=settings.delete_points_by_size,
         tenant_rates={
             rate.tenant: Rate(rate.bytes, rate.spans, rate.points, rate.records) for rate in settings.tenant_rates
         },
@@ -124,6 +125,7 @@ def retention(settings: Settings) -> Retention:
         audit=settings.retention_audit,
         logs=settings.retention_logs,
         important=settings.retention_important,
+        shorter_points=settings.retention_points,
     )
 
 

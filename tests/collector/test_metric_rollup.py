@@ -386,3 +386,12 @@ async def test_series_beyond_the_memory_limit_are_rolled_up_in_slices(store, mem
     for suffix, windows in (("5m", 12), ("1h", 1), ("1d", 1)):
         rows = store.rows(f"SELECT count() AS n, sum(count) AS points FROM metric_numbers_{suffix} FINAL")
         assert rows == [{"n": SERIES * windows, "points": SERIES * 240}], suffix
+
+
+async def test_points_are_accepted_only_while_their_hour_can_be_rolled_up_again(store):
+    def earliest_point(retention):
+        config, metrics = RollupConfig(retention=retention), CollectorMetrics(CollectorRegistry())
+        return MetricRollup(store, config, CapacityLimiter(1), metrics).earliest_point(START * 1000)
+
+    assert earliest_point(Retention()) == 0
+    assert earliest_point(Retention(shorter_points=DAY)) == START - 22 * HOUR

@@ -7,9 +7,12 @@ from contextlib import AsyncExitStack
 from types import SimpleNamespace
 
 import pytest
+from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
 from spanhouse_cli.commands.status import _format_status
+from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
+from spanhouse_collector.metric_rollup.rollup import MetricRollup
 from spanhouse_collector.size_limit import SizeLimit
 from spanhouse_query import QueryConfig, create_app
 from spanhouse_server.configuration.settings import Settings
@@ -22,8 +25,11 @@ from spanhouse_storage.tables import TTLS
 from starlette.testclient import TestClient
 
 from tests.collector.minute_rollups import MINUTE, create_rollup, edges_with_calls, minutes_ago
+from tests.query.metrics.ingest import feed, numbers
+from tests.query.metrics.rollup import age_arrivals
 from tests.query.service import Service
 from tests.support.logs import logs_request, record, store_logs
+from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
 pytestmark = [pytest.mark.anyio, pytest.mark.not_on_cluster(reason="a DELETE reaches only the first test shard")]
@@ -218,3 +224,41 @@ def test_status_has_size_growth_and_oldest_data(service):
     assert status["deleted_before"] is None
     text = _format_status(SimpleNamespace(url=""), True, {"store": status})
     assert re.search(r"store.data.logs +[\d.]+ KiB, [\d.]+ KiB per day, since \d", text)
+
+
+@pytest.mark.slow
+async def test_points_go_only_with_the_switch_and_after_their_rollup(service):
+    def send_point(value, at):
+        feed(service, "default", {"web": [gauge("level", number(value, at=at))]}, received_at=time.time_ns())
+        age_arrivals(service, "default")
+
+    def total():
+        parameters = {"metric": "level", "over_time": "sum", "from": old - MINUTE, "to": old + 2 * MINUTE}
+        answer = service.get("/api/v1/metrics/query", parameters)
+        return numbers(answer)[()], answer["meta"]["tiers"]
+
+    store, old, recent = service.store, minutes_ago(3 * DAY) + 30 * SECOND, minutes_ago(DAY - 60)
+    rollup = MetricRollup(store, RollupConfig(), CapacityLimiter(1), CollectorMetrics(CollectorRegistry()))
+    job = service.start(1000)
+    send_point(5, old)
+    send_point(7, recent)
+    try:
+        job.metric_rollup = rollup
+        await job.step()
+        await rollup.step()
+        job.metric_rollup = None
+        await job.step()
+        assert (service.times("metric_numbers"), total()) == ([old, recent], (5, None))
+
+        job.metric_rollup = rollup
+        await job.step()
+        assert (service.times("metric_numbers"), total()) == ([recent], (5, ["five_minutes"]))
+
+        store.points_cutoff = 0
+        await load_cutoff(store)
+        assert rollup.earliest_point(time.time_ns() // 10**6) == (old // SECOND // 86_400 + 1) * 86_400
+        send_point(100, old + 1_000_000)  # from the WAL; a new rollup of its hour would lack the first point
+        await rollup.step()
+        assert total()[0] == 5
+    finally:
+        store.points_cutoff = 0

@@ -43,12 +43,13 @@ WHERE until <= toDateTime({settled:Int64}, 'UTC') AND arrived >= fromUnixTimesta
 LIMIT 1
 """
 
+# An hour without a rollup gets one from whatever points remain, as after a downtime. Others need all their points.
 _DUE_HOURS = """
 SELECT tenant, toUnixTimestamp(a.until) AS until
 FROM (SELECT tenant, until, max(arrived) AS newest FROM metric_arrivals GROUP BY tenant, until) AS a
 LEFT JOIN (SELECT * FROM metric_rolled FINAL WHERE seconds = 3600) AS r ON r.tenant = a.tenant AND r.until = a.until
-WHERE a.newest >= r.seen
-    AND a.until <= toDateTime({settled:Int64}, 'UTC') AND a.until > toDateTime({earliest:Int64}, 'UTC')
+WHERE a.newest >= r.seen AND a.until <= toDateTime({settled:Int64}, 'UTC')
+    AND a.until > toDateTime(if(r.seconds = 0, {earliest_new:Int64}, {earliest:Int64}), 'UTC')
 ORDER BY tenant, until
 """
 
@@ -127,7 +128,7 @@ class MetricRollup(BackgroundJob):
             now = await self._now()
         await self._future_versions.remove(now, {HOURS: self._earliest_hour, DAYS: self._earliest_day})
         settled_until = now // 1000 - _SETTLE_SECONDS
-        hours = await self._rows(_DUE_HOURS, settled=settled_until, earliest=self._earliest_hour(now))
+        hours = await self._find_due_hours(settled_until, now)
         errors = await self._roll_up_all(hours, self._roll_up_hour, now - _INSERT_MARGIN_MS)
         hours_done = await self._now()
         days = await self._rows(_DUE_DAYS, settled=settled_until, earliest=self._earliest_day(now))
@@ -137,6 +138,19 @@ class MetricRollup(BackgroundJob):
         if errors:
             raise errors[0]
         return len(hours) + len(days)
+
+    async def has_rolled_up(self, until: int) -> bool:
+        """Return whether the rollups have the points of all tenants before the end of an hour, in unix seconds."""
+        return not await self._find_due_hours(until, await self._now())
+
+    def earliest_point(self, now: int) -> int:
+        """Return the unix seconds before which a new point would be missing in rollups that outlive it, or 0."""
+        earliest = self._earliest_hour(now)
+        return earliest if earliest > self._earliest_new_hour(now) else 0
+
+    async def _find_due_hours(self, settled: int, now: int) -> list[_Period]:
+        earliest, earliest_new = self._earliest_hour(now), self._earliest_new_hour(now)
+        return await self._rows(_DUE_HOURS, settled=settled, earliest=earliest, earliest_new=earliest_new)
 
     async def _roll_up_all(
         self, periods: list[_Period], roll_up: Callable[[_Period, int], Awaitable[None]], seen_until: int
@@ -185,6 +199,10 @@ class MetricRollup(BackgroundJob):
 
     def _earliest_hour(self, now: int) -> int:
         """Return the first end of an hour whose points do not expire during the work, in unix seconds."""
+        by_age = now // 1000 - self._retention.points + 2 * HOURS.seconds
+        return max(by_age, self._store.points_deleted_before(now // 1000))
+
+    def _earliest_new_hour(self, now: int) -> int:
         return now // 1000 - self._retention.minutes + 2 * HOURS.seconds
 
     def _earliest_day(self, now: int) -> int:

@@ -32,7 +32,10 @@ from spanhouse_collector.signals.signal import (
 )
 
 NO_NAME = "of a metric without a name"
-INVALID_TIME = "with a time that is older than 30 days or retention_minutes, or more than one hour ahead"
+INVALID_TIME = (
+    "with a time that is older than 30 days or than retention_minutes, retention_points and max_data_size allow, or "
+    "more than one hour ahead"
+)
 NO_VALUE = "without a value and without the flag that says so"
 INVALID_BOUNDS = "with bounds that are not numbers in ascending order, or not one less than bucket counts"
 INVALID_COUNT = "whose bucket counts do not add up to their count"

@@ -18,12 +18,18 @@ from spanhouse_storage.usage import Partition, kind_of
 
 LIMITED_TABLES = [name for name in reversed(HISTORY) if kind_of(name) in ("spans", "logs")]
 """Each has a partition for each day. Tables that refer to spans or log records come before these."""
+POINT_TABLES = [name for name, ttl in TTLS.items() if ttl.period == "points"]
+_ORDER = [*LIMITED_TABLES, *POINT_TABLES]
 
 _SPACE = """
 SELECT max(bytes_on_disk) AS part, (SELECT max(unreserved_space) FROM system.disks) AS free FROM system.parts
 WHERE active AND database = currentDatabase() AND table = {table:String} AND partition_id = {id:String}
 """
 _SPACE_FACTOR = 1.2  # ClickHouse reserves a little more than the size of a part to rewrite it
+
+
+def day_of(partition: Partition) -> int:
+    return int(datetime.strptime(partition.id, "%Y%m%d").replace(tzinfo=UTC).timestamp())
 
 
 async def find_cutoff(pool: QueryPool, partitions: Sequence[Partition], size: int) -> int:
@@ -46,8 +52,8 @@ async def find_cutoff(pool: QueryPool, partitions: Sequence[Partition], size: in
 
 async def delete_before(pool: QueryPool, partitions: Sequence[Partition], cutoff: int, *, is_embedded: bool) -> None:
     """Delete the earlier rows of the partitions. Whole days go first, because that needs no free disk space."""
-    for partition in sorted(partitions, key=lambda partition: (partition.id, LIMITED_TABLES.index(partition.table))):
-        day = int(datetime.strptime(partition.id, "%Y%m%d").replace(tzinfo=UTC).timestamp())
+    for partition in sorted(partitions, key=lambda partition: (partition.id, _ORDER.index(partition.table))):
+        day = day_of(partition)
         if max(day, partition.oldest) >= cutoff:
             continue
         alter, name = f"ALTER TABLE {pool.layout.local_table(partition.table)}", f"PARTITION ID {literal(partition.id)}"

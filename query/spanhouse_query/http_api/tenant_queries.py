@@ -16,7 +16,7 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.compute_budget import limit_computation
 from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.store_access.tiers import points_retention_start, spans_retention_start
+from spanhouse_query.store_access.tiers import metrics_retention_start, spans_retention_start
 
 # As a parent, it keeps the queries of rules out of Spanhouse's own traces, in which they would bury those of users.
 _UNSAMPLED = trace.NonRecordingSpan(trace.SpanContext(trace_id=1, span_id=1, is_remote=False))
@@ -43,12 +43,12 @@ class TenantQueries:
         self, now_ns: int, admission: Admission | None, seconds: float | None = None
     ) -> Iterator[RequestContext]:
         """Create the context of a handler, and limit its computation. seconds: replaces `query_timeout`."""
-        points_start = points_retention_start(self.config.retention, now_ns)
         reader = Reader(
             self.store,
             self.tenant,
             now_ns,
-            points_start=points_start,
+            points_start=metrics_retention_start(self.config.retention.points, now_ns),
+            minutes_start=metrics_retention_start(self.config.retention.minutes, now_ns),
             spans_start=spans_retention_start(self.config.retention, now_ns),
             pool=self.pool,
             cache=self.cache,

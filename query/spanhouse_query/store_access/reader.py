@@ -169,6 +169,7 @@ class Reader:
 
     now: time of the request, in nanoseconds since 1970.
     points_start: time before which metric points may be deleted, in milliseconds since 1970.
+    minutes_start: the same for their rollups by one and five minutes, if these stay longer.
     spans_start: time before which spans may be deleted, in nanoseconds since 1970.
     pool: the database clients to use instead of `store.queries`. cache: the results of earlier requests.
     time_range: of the request, for `find_damage`.
@@ -181,6 +182,7 @@ class Reader:
         now: int,
         *,
         points_start: int = 0,
+        minutes_start: int | None = None,
         spans_start: int = 0,
         pool: QueryPool | None = None,
         cache: QueryCache | None = None,
@@ -191,7 +193,8 @@ class Reader:
         self._cache = cache or QueryCache()
         self.tenant = tenant
         self.now = now
-        self.points_start = points_start
+        self.points_start = max(points_start, store.points_deleted_before(now // SECOND_NS) * 1000)
+        self.minutes_start = points_start if minutes_start is None else minutes_start
         self.spans_start = max(spans_start, self.size_cutoff)
         self.time_range = TimeRange(0, MAX_STORED_TIME)
         self.rows_read = 0

@@ -54,9 +54,9 @@ def spans_retention_start(retention: Retention, now: int) -> int:
     return max(0, now - retention.spans * SECOND_NS)
 
 
-def points_retention_start(retention: Retention, now: int) -> int:
-    """Return the time before which metric points may already be deleted, in milliseconds since 1970."""
-    return max(0, now - retention.minutes * SECOND_NS) // 1_000_000
+def metrics_retention_start(seconds: int, now: int) -> int:
+    """Return the time before which metrics with some retention may already be deleted, in milliseconds since 1970."""
+    return max(0, now - seconds * SECOND_NS) // 1_000_000
 
 
 def finest_tier(start: int, retention: Retention, now: int) -> Tier:

@@ -28,12 +28,16 @@ from spanhouse_server.errors import ConfigurationError
 _PRECEDENCE = ("default", "file", "environment", "flag")
 # Everything before the host of a URL may contain a password, also in an invalid URL.
 _CREDENTIALS = re.compile(r"(\w+://)?.*@", re.DOTALL)
-_RETENTION = ("retention_spans", "retention_minutes", "retention_hours", "retention_days")
+_RETENTION_ORDER = (
+    *pairwise(("retention_spans", "retention_minutes", "retention_hours", "retention_days")),
+    *(("retention_spans", "retention_important"), ("retention_points", "retention_minutes")),
+)
 _FOLLOW_SPANS = ("retention_important", "retention_minutes", "retention_hours")
 _REQUIRED_WITH = (
     *(("tls_cert", "tls_key"), ("tls_key", "tls_cert"), ("tls_client_ca", "tls_cert")),
     *(("member", "members"), ("members", "members_key_file")),
     ("upstream_key_file", "upstream"),
+    ("delete_points_by_size", "max_data_size"),
     ("secrets_previous_key_file", "secrets_key_file"),
     *(("proxy_user_header", "trusted_proxies"), ("proxy_groups_header", "proxy_user_header")),
     *(("oidc_issuer", "public_url"), ("oidc_issuer", "oidc_client_id")),
@@ -138,9 +142,9 @@ def _find_conflicts(settings: Settings, origins: Mapping[str, Origin]) -> Iterat
         )
     if settings.member and settings.members and settings.member not in (names := dict(settings.members)):
         yield Problem(origins["member"], f"members has no {settings.member!r}; it has: {', '.join(names)}")
-    for finer, coarser in (*pairwise(_RETENTION), ("retention_spans", "retention_important")):
+    for finer, coarser in _RETENTION_ORDER:
         limit = getattr(settings, coarser)
-        if limit is not None and limit < getattr(settings, finer):
+        if limit is not None and limit < (getattr(settings, finer) or 0):
             texts = [OPTIONS[name].type.format(getattr(settings, name)) for name in (finer, coarser)]
             origin = origins.get(finer, origins.get(coarser, DEFAULT))
             yield Problem(origin, f"{coarser} ({texts[1]}) must be at least as long as {finer} ({texts[0]})")

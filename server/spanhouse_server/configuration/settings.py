@@ -360,6 +360,13 @@ class Settings:
         7 * DAY_S,
         "How long log records are stored. Their counts by minute follow `retention_minutes`.",
     )
+    retention_points: int | None = RETENTION.option(
+        types.age(DAY_S, 366 * DAY_S),
+        None,
+        "How long raw metric points are stored, if shorter than `retention_minutes`. Older metrics have a resolution "
+        "of five minutes. Summaries have no rollups, and follow `retention_minutes`.",
+        default_text="as retention_minutes",
+    )
     retention_minutes: int = RETENTION.option(
         types.age(DAY_S, 366 * DAY_S),
         30 * DAY_S,
@@ -389,6 +396,11 @@ class Settings:
         None,
         "Size of the store beyond which the oldest spans and logs are deleted before their retention ends. Metrics, "
         "rollups, kept traces and settings count, but stay.",
+    )
+    delete_points_by_size: bool = RETENTION.option(
+        types.SWITCH,
+        False,
+        "Let `max_data_size` also delete the oldest days of raw metric points, once they are rolled up.",
     )
 
     query_timeout: float = QUERIES.option(types.duration(0.001, 3600.0), 10.0, "Time limit of a query.")

@@ -14,7 +14,7 @@ from spanhouse_query.metrics.clickhouse.hour_cache import HourCache, is_cacheabl
 from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
 from spanhouse_query.metrics.clickhouse.selection import MAX_CLOCK_SKEW, select_series
 from spanhouse_query.metrics.clickhouse.series_ids import SeriesSearch
-from spanhouse_query.metrics.clickhouse.tier_coverage import points_per_series
+from spanhouse_query.metrics.clickhouse.tier_coverage import lacks_points, points_per_series
 from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.metric import CatalogueEntry, Metric
@@ -76,7 +76,8 @@ class StoredMetrics:
             grouping,
         )
         slices = await evaluation.split_by_tier(query)
-        if self._cache is None or slices or not is_cacheable(query.steps, (kind[0] for kind in layout.kinds)):
+        needs_tiers = slices or lacks_points(self._reader, query.steps.start - query.window, query.steps.last)
+        if self._cache is None or needs_tiers or not is_cacheable(query.steps, (kind[0] for kind in layout.kinds)):
             return (await evaluation.evaluate(query, slices)).matrix
         grouping_key = grouping and (grouping.aggregation, *grouping.key(_POINT_LABELS))
         cache = HourCache(self._reader, self._cache, (layout.fingerprint, selection.point_matchers, grouping_key))

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
 
+from spanhouse_query.metrics.series.annotations import add_warning
 from spanhouse_query.metrics.series.steps import Steps
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.tiers import TierName
@@ -36,11 +37,8 @@ class Tier:
     window: int
 
 
-TIERS = (
-    Tier("day", "_1d", DAY_MS),
-    Tier("hour", "_1h", HOUR_MS),
-    Tier("five_minutes", "_5m", 300_000),
-)
+FIVE_MINUTES = Tier("five_minutes", "_5m", 300_000)
+TIERS = (Tier("day", "_1d", DAY_MS), Tier("hour", "_1h", HOUR_MS), FIVE_MINUTES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,16 +86,45 @@ WHERE a.newest >= r.seen
 """
 
 
+def lacks_points(reader: Reader, after: int, until: int) -> bool:
+    """Return whether a part of (after, until] has rollups by minutes, but its data points may be deleted."""
+    return max(after, reader.minutes_start) < min(until, reader.points_start)
+
+
+def replace_deleted_points(reader: Reader, slices: Sequence[TierSlice]) -> list[TierSlice]:
+    """Return slices that read the rollup by five minutes wherever data points may be deleted."""
+    result = []
+    for part in slices:
+        if part.tier or not lacks_points(reader, part.after, part.until):
+            result.append(part)
+            continue
+        boundary = min(part.until, -(-reader.points_start // FIVE_MINUTES.window) * FIVE_MINUTES.window)
+        result.append(TierSlice(FIVE_MINUTES, part.after, boundary))
+        if boundary < part.until:
+            result.append(TierSlice(None, boundary, part.until))
+        reader.record_tier(FIVE_MINUTES.name)
+        add_warning("the points of this time are deleted, so the result is an estimate from rollups by five minutes")
+    return result
+
+
 async def split_by_tier(reader: Reader, steps: Steps, window: int) -> list[TierSlice]:
     """Split the time range of a query into parts, each with the rollup table to read.
 
     Return an empty list if reading raw data points is better. window: length in milliseconds of the time windows that
-    end at the steps. All these windows have to consist of whole windows of a rollup, unless there is only one.
+    end at the steps. They have to consist of whole windows of a rollup, unless there is only one or points are deleted.
     """
+    after, until = steps.start - window, steps.last
+    slices = await _find_exact_slices(reader, steps, window)
+    if lacks_points(reader, after, until):
+        return replace_deleted_points(reader, slices or [TierSlice(None, after, until)])
+    return slices
+
+
+async def _find_exact_slices(reader: Reader, steps: Steps, window: int) -> list[TierSlice]:
     after, until = steps.start - window, steps.last
     multiples = (steps.start, steps.step, window) if steps.count > 1 else ()
     tiers = [tier for tier in TIERS if not any(value % tier.window for value in multiples)]
-    if until - after < _MIN_RANGE or not tiers:
+    if not tiers or (until - after < _MIN_RANGE and not lacks_points(reader, after, until)):
         return []
     hours_until, days_until = await run_both(
         rolled_up_until(reader, HOUR_MS, after, until), rolled_up_until(reader, DAY_MS, after, until)

@@ -25,7 +25,13 @@ from spanhouse_storage.counter_resets import CounterPoint, is_reset_sql
 
 from spanhouse_query.metrics.clickhouse.evaluation import split_into_batches
 from spanhouse_query.metrics.clickhouse.points.columns import TABLES, Column, PointRange, decode_rows
-from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice, points_per_series, split_by_tier
+from spanhouse_query.metrics.clickhouse.tier_coverage import (
+    TierSlice,
+    lacks_points,
+    points_per_series,
+    replace_deleted_points,
+    split_by_tier,
+)
 from spanhouse_query.metrics.queries.histograms import Bucket, ExponentialCounts, merge_explicit, merge_exponential
 from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric
 from spanhouse_query.metrics.series import Series, Steps
@@ -235,10 +241,12 @@ class IncrementReader:
         step = self.steps.step
         start = self.steps.start - step
         after = max(1, start - self.lookback) - 1
-        slices = [] if self.metric.type == "summary" else await split_by_tier(self.reader, self.steps, step)
+        has_tiers = self.metric.type != "summary"
+        slices = await split_by_tier(self.reader, self.steps, step) if has_tiers else []
         rows = points_per_series(self.steps.last - start)
-        if slices:
-            slices = [TierSlice(None, after, start), *slices]
+        if slices or (has_tiers and lacks_points(self.reader, after, start)):
+            slices = slices or [TierSlice(None, start, self.steps.last)]
+            slices = replace_deleted_points(self.reader, [TierSlice(None, after, start), *slices])
             rows = 2 * sum(part.rows_per_series for part in slices)  # rollups keep two points for each of their windows
         parts = []
         for batch in split_into_batches(list(zip(series, group.tolist(), strict=True)), cost * rows):

@@ -21,14 +21,17 @@ from spanhouse_query.http_api.parameters import (
     align_to_step,
 )
 from spanhouse_query.http_api.problems import invalid_parameter
+from spanhouse_query.metrics.clickhouse.tier_coverage import FIVE_MINUTES, lacks_points
 from spanhouse_query.metrics.queries.evaluation import MetricQuery, QueryResult
 from spanhouse_query.metrics.queries.grouping import Grouping, parse_grouping
 from spanhouse_query.metrics.queries.metric_lookup import QueriedMetric, find_metric
 from spanhouse_query.metrics.queries.plan import AGGREGATIONS, OVER_TIME, Plan, is_aggregation, make_plan, quantile_of
 from spanhouse_query.metrics.queries.series_selection import select_series
 from spanhouse_query.metrics.series import MetricType, Steps
-from spanhouse_query.store_access.reader import RangeAnswer, format_range
+from spanhouse_query.store_access.reader import RangeAnswer, Reader, format_range
 from spanhouse_query.store_access.time_range import TimeRange
+
+_ROLLUP_NS = FIVE_MINUTES.window * MILLISECOND_NS
 
 
 def _aggregation(value: Any) -> str:
@@ -125,6 +128,10 @@ class SeriesParameters(MetricParameters, RangeParameters):
     )
     limit: int = Field(50, ge=1, le=1000, description="Maximum number of groups, those with the greatest values.")
 
+    def needs_rollups(self, reader: Reader) -> bool:
+        """Return whether some data points of the time range are deleted, and only their rollups remain."""
+        return lacks_points(reader, self.range.start // MILLISECOND_NS, self.range.end // MILLISECOND_NS)
+
     async def query(self, context: RequestContext, steps: Steps, averaged_steps: int = 1) -> MetricQuery:
         """Return the metric query that the request parameters describe.
 
@@ -157,16 +164,17 @@ class PointsParameters(SeriesParameters):
         description="Each point is the mean of the steps that end within this time before it.",
     )
 
-    @property
-    def effective(self) -> tuple[TimeRange, int]:
-        """The time range extended to whole steps, and the length of a step in nanoseconds.
+    def effective(self, reader: Reader) -> tuple[TimeRange, int]:
+        """Return the time range extended to whole steps, and the length of a step in nanoseconds.
 
         Raises Problem for an invalid step.
         """
         if self.step is not None and self.step % MILLISECOND_NS:
             raise invalid_parameter("step", "step must be a multiple of 1ms")
+        needs_rollups = self.needs_rollups(reader)
+        min_step = _ROLLUP_NS if needs_rollups else MINUTE_NS
         effective, step = align_to_step(
-            self.range, self.step, min_step=MINUTE_NS, require_multiple=False, default_points=self.max_points
+            self.range, self.step, min_step=min_step, require_multiple=needs_rollups, default_points=self.max_points
         )
         count = (effective.end - effective.start) // step
         if count > self.max_points and "max_points" in self.model_fields_set:
@@ -199,6 +207,10 @@ class ComparedParameters(SeriesParameters):
             raise PydanticCustomError("compare", "compare must be at least 1ms", {"parameter": "compare"})
         return self
 
+    def needs_rollups(self, reader: Reader) -> bool:
+        start, end = ((at - (self.compare or 0)) // MILLISECOND_NS for at in (self.range.start, self.range.end))
+        return super().needs_rollups(reader) or lacks_points(reader, start, end)
+
     async def evaluate(
         self, context: RequestContext, steps: Steps, averaged_steps: int = 1
     ) -> tuple[MetricQuery, QueryResult]:
@@ -207,6 +219,14 @@ class ComparedParameters(SeriesParameters):
         query = await self.query(context, earlier_steps, averaged_steps)
         result = await query.evaluate(steps)
         return query, result.compare(await query.evaluate(earlier_steps)) if self.compare else result
+
+    def readable_range(self, reader: Reader) -> TimeRange:
+        """Return the time range, widened to whole windows of a rollup if its data points are deleted."""
+        if not self.needs_rollups(reader):
+            return self.range
+        aligned = self.range.align(_ROLLUP_NS)
+        # Time that has not passed would lower rates.
+        return aligned if aligned.end <= reader.now else TimeRange(aligned.start, self.range.end)
 
     def compared_range(self, time_range: TimeRange) -> RangeAnswer | None:
         """Return the earlier time range with which a range is compared, or None without a comparison."""

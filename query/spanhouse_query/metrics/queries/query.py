@@ -46,14 +46,16 @@ class MetricsQueryAnswer(BaseModel):
 
 
 async def metrics_query(context: RequestContext, parameters: QueryParameters) -> MetricsQueryAnswer:
-    query, result = await parameters.evaluate(context, window_ends(parameters.range))
+    time_range = parameters.readable_range(context.reader)
+    query, result = await parameters.evaluate(context, window_ends(time_range))
+    effective = None if time_range == parameters.range else time_range
     return MetricsQueryAnswer(
         metric=metric_info(query.metric, query.plan),
         groups=[
             _group_value(result, row, query.group_by, parameters.threshold) for row in range(len(result.values.labels))
         ],
-        compared_with=parameters.compared_range(parameters.range),
-        meta=await context.reader.meta(truncated=result.truncated),
+        compared_with=parameters.compared_range(time_range),
+        meta=await context.reader.meta(truncated=result.truncated, effective=effective),
     )
 
 

@@ -50,7 +50,7 @@ class MetricsRangeAnswer(BaseModel):
 
 
 async def metrics_query_range(context: RequestContext, parameters: QueryRangeParameters) -> MetricsRangeAnswer:
-    effective, step = parameters.effective
+    effective, step = parameters.effective(context.reader)
     steps, averaged_steps = window_ends(effective, step), parameters.count_averaged_steps(step)
     query, result = await parameters.evaluate(context, steps, averaged_steps)
     return MetricsRangeAnswer(

@@ -86,7 +86,7 @@ class TrendAnswer(BaseModel):
 
 
 async def metrics_trend(context: RequestContext, parameters: TrendParameters) -> TrendAnswer:
-    effective, step = parameters.effective
+    effective, step = parameters.effective(context.reader)
     steps = window_ends(effective, step)
     forecast_steps = _forecast_steps(parameters.horizon, step, steps.count)
     query = await parameters.query(context, steps, parameters.count_averaged_steps(step))

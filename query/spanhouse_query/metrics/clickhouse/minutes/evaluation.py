@@ -12,7 +12,7 @@ from spanhouse_runtime.units import DAY_MS, HOUR_MS, MILLISECOND_NS, MINUTE_MS
 from spanhouse_query.metrics.clickhouse.minutes.increase import MinuteWindows, increases
 from spanhouse_query.metrics.clickhouse.minutes.reading import Hours, read_minutes
 from spanhouse_query.metrics.clickhouse.points.evaluation import PointEvaluation
-from spanhouse_query.metrics.clickhouse.tier_coverage import rolled_up_until
+from spanhouse_query.metrics.clickhouse.tier_coverage import lacks_points, rolled_up_until
 from spanhouse_query.metrics.series.matrix import Matrix
 from spanhouse_query.metrics.series.range_functions.rate import MILLISECONDS
 from spanhouse_query.metrics.series.source import Series, WindowQuery
@@ -40,11 +40,12 @@ def can_use_minutes(reader: Reader, query: WindowQuery, kinds: Sequence[Sequence
     boundaries = (steps.start, query.window, steps.step if steps.count > 1 else MINUTE_MS)
     counters = sum(len(kind) for kind in kinds if has_minutes(kind[0]))
     has_past_hours = steps.start <= reader.now // MILLISECOND_NS // HOUR_MS * HOUR_MS
-    min_range = 0 if counters >= _MANY_SERIES and has_past_hours else _MIN_RANGE
+    is_needed = lacks_points(reader, steps.start - query.window, steps.last)
+    min_range = 0 if is_needed or (counters >= _MANY_SERIES and has_past_hours) else _MIN_RANGE
     return (
         query.function in ("rate", "increase")
         and min_range <= query.duration <= _MAX_RANGE
-        and steps.start - query.window >= reader.points_start  # the rollups are deleted together with the points
+        and steps.start - query.window >= reader.minutes_start
         and not any(boundary % MINUTE_MS for boundary in boundaries)
         and counters > 0
         and not any(kind[0].part == "histogram" for kind in kinds)

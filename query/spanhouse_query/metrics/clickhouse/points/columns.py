@@ -36,6 +36,7 @@ class PointRange:
     """The data points of some series in the time range (after, until], in unix milliseconds.
 
     tier_slices: parts of the time range, if rollups replace raw data points of histograms.
+    delta_ids: set if rollups replace deleted points of any type; the series with delta temporality.
     """
 
     table: str
@@ -44,6 +45,7 @@ class PointRange:
     after: int
     until: int
     tier_slices: Sequence[TierSlice] = ()
+    delta_ids: Sequence[int] | None = None
 
     @property
     def source(self) -> str:
@@ -60,11 +62,14 @@ class PointRange:
             "until": self.until,
             "first_hour": first,
             "last_hour": last,
+            **({} if self.delta_ids is None else {"deltas": list(self.delta_ids)}),
         }
 
     @property
     def condition(self) -> str:
         """The SQL condition for the data points. The slices in `source` have their own conditions."""
+        if self.delta_ids is not None:
+            return f"toUnixTimestamp64Milli(ts) BETWEEN {self.after + 1} AND {self.until}"
         return "true" if self.tier_slices else f"{self.condition_of_all_series} AND series IN {{ids:Array(UInt64)}}"
 
     @property

@@ -12,7 +12,12 @@ from spanhouse_query.metrics.clickhouse.points.engine_functions import evaluate_
 from spanhouse_query.metrics.clickhouse.points.histograms import read_histograms
 from spanhouse_query.metrics.clickhouse.points.numbers import LabeledSamples, read_numbers
 from spanhouse_query.metrics.clickhouse.target_info import target_info_samples
-from spanhouse_query.metrics.clickhouse.tier_coverage import TierSlice
+from spanhouse_query.metrics.clickhouse.tier_coverage import (
+    FIVE_MINUTES,
+    TierSlice,
+    lacks_points,
+    replace_deleted_points,
+)
 from spanhouse_query.metrics.series.labels import Labels
 from spanhouse_query.metrics.series.limits import Budget
 from spanhouse_query.metrics.series.matrix import Matrix
@@ -45,9 +50,10 @@ class PointEvaluation:
 
     async def evaluate(self, query: WindowQuery, series: Sequence[Series]) -> Matrix:
         """Evaluate a PromQL range function for some series. Series without a result are left out."""
-        if not is_supported(query, series[0]):
+        after, until = query.steps.start - query.window, query.steps.last
+        if not is_supported(query, series[0]) or lacks_points(self.reader, after, until):
             return await self._evaluate_samples(query, series)
-        points = self._points(series, query.steps.start - query.window, query.steps.last)
+        points = self._points(series, after, until)
         result = await evaluate_in_engine(self.reader, points, series, query, is_complete=self.is_complete(series))
         if not result.remaining:
             return result.matrix
@@ -87,7 +93,12 @@ class PointEvaluation:
     def _points(self, series: Sequence[Series], after: int, until: int) -> PointRange:
         metrics = sorted({s.metric.name for s in series})
         ids = [series_id for s in series for series_id in s.ids]
-        return PointRange(TABLES[series[0].metric.type], metrics, ids, after, until, self.tier_slices)
+        metric = series[0].metric
+        if self.tier_slices or metric.type == "summary" or not lacks_points(self.reader, after, until):
+            return PointRange(TABLES[metric.type], metrics, ids, after, until, self.tier_slices)
+        # The rollup has the first and the last point of each window, also of the one that contains `until`.
+        slices = replace_deleted_points(self.reader, [TierSlice(None, after, until + FIVE_MINUTES.window)])
+        return PointRange(TABLES[metric.type], metrics, ids, after, until, slices, ids if metric.is_delta else ())
 
 
 def _evaluate_numbers(query: WindowQuery, numbers: LabeledSamples, *, deltas: bool) -> Matrix:
