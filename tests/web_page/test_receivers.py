@@ -38,6 +38,7 @@ def test_receiver_is_tested_created_changed_and_deleted(session: BrowserSession,
     form.get_by_role("button", name="Save").click()
     row = page.get_by_role("list", name="Receivers").get_by_role("listitem").filter(has_text="webhook")
     expect(row).to_contain_text("All alerts from warning up")
+    expect(page.get_by_text("Secrets are stored as plain text")).to_contain_text("secrets_key_file")
 
     def choose(action: str) -> None:
         row.get_by_role("button", name="Actions for webhook").click()
