@@ -176,7 +176,8 @@ def duration(
 
     limits = f"{format_duration_s(minimum)} to {format_duration_s(maximum)}"
     syntax = f"a time from {limits} with its unit, such as {examples}{f', or {_FOREVER}' if allow_forever else ''}"
-    return OptionType(metavar, syntax, parse, lambda value: _FOREVER if value is None else format_duration_s(value))
+    no_value = _FOREVER if allow_forever else ""
+    return OptionType(metavar, syntax, parse, lambda value: no_value if value is None else format_duration_s(value))
 
 
 # For the age of data, such as `30d`. The value is a whole number of seconds.
