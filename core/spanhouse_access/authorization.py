@@ -39,10 +39,10 @@ class Authorization:
     async def authorize(self, identity: Identity, action: Action, tenant: str, target: str) -> None:
         """Call `require`, and record the action: a change before this returns. Raises StoreError if that fails."""
         self.require(identity, action, tenant, target)
-        if action in (Action.READ, Action.SEND_TEST_TRACE) and not identity.is_known:
+        if action in (Action.READ, Action.READ_PRIVACY, Action.SEND_TEST_TRACE) and not identity.is_known:
             return
         event = Event.of(identity, action.name.lower(), tenant=tenant, target=target)
-        if action is Action.READ:
+        if action in (Action.READ, Action.READ_PRIVACY):
             self._audit.count_read(event)
         else:
             await self._audit.record(event, is_essential=action in (Action.MANAGE_ACCESS, Action.MANAGE_DATA))

@@ -47,6 +47,8 @@ class Action(Enum):
     CHANGE_CHECKS = "create, change or delete checks", (Role.ADMIN,)
     # The server connects to the address of a receiver.
     CHANGE_RECEIVERS = "create, change or delete receivers", (Role.ADMIN,)
+    READ_PRIVACY = "read or preview privacy rules", (Role.ADMIN,)
+    CHANGE_PRIVACY = "change privacy rules", (Role.ADMIN,)
     HAND_OVER = "make another member the primary", (Role.ADMIN,)
     MANAGE_DATA = "back up, restore or delete data", (Role.ADMIN,)
     MANAGE_ACCESS = "manage users and tokens, or read the audit log", (Role.ADMIN,)

@@ -20,6 +20,7 @@ class DataDirectory:
     promotion: state of `spanhouse promote`. promoted_engine: what was `engine` before that moved its data.
     restoring: file that marks an unfinished restore. restored: its name afterwards, until the directory is used.
     engine_marker: file that says that `engine` has a database, which may be on another disk.
+    privacy_rules: a copy of those that admins have saved, in case their table is damaged.
     """
 
     def __init__(self, path: Path) -> None:
@@ -33,6 +34,7 @@ class DataDirectory:
         self.agent = path / "agent"
         self.runtime = path / "spanhouse.json"
         self.owner_token = path / "owner.token"
+        self.privacy_rules = path / "privacy_rules.json"
         self.restoring = path / "restoring"
         self.restored = path / "restored"
         self._lock_file: int | None = None

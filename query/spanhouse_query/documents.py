@@ -49,7 +49,7 @@ class Documents:
         return await select_rows(self._pool, sql, {"tenant": tenant, "kind": self._kind})
 
     async def get(self, tenant: str, document_id: str) -> Document:
-        document = await self._latest(tenant, document_id)
+        document = await self.latest(tenant, document_id)
         if not document.content:
             raise not_found(f"there is no {self._kind} {document_id!r}")
         return document
@@ -59,7 +59,7 @@ class Documents:
 
     async def replace(self, tenant: str, document_id: str, revision: int, content: str) -> Document:
         """Store a document, unless it has changed. revision: the one that the client has edited; 0 for a new one."""
-        latest = await self._latest(tenant, document_id)
+        latest = await self.latest(tenant, document_id)
         if revision != (latest.revision if latest.content else 0):
             raise self._conflict(latest, revision)
         if not latest.content and len(await self.select(tenant, "id")) >= MAX_DOCUMENTS:
@@ -69,7 +69,8 @@ class Documents:
     async def delete(self, tenant: str, document_id: str) -> None:
         await self._append(tenant, await self.get(tenant, document_id), "")
 
-    async def _latest(self, tenant: str, document_id: str) -> Document:
+    async def latest(self, tenant: str, document_id: str) -> Document:
+        """Return a document, which is empty if it does not exist."""
         rows = await select_rows(self._pool, _LATEST, {"tenant": tenant, "kind": self._kind, "id": document_id})
         return Document(**rows[0]) if rows else Document(document_id, 0, "", 0, "")
 
@@ -80,7 +81,7 @@ class Documents:
         row = {"tenant": tenant, "kind": self._kind, **asdict(document)}
         token = f"{tenant}/{self._kind}/{previous.id}/{revision}"
         await insert_rows(self._pool, "documents", [row], {"revision": "UInt64", "updated": "UInt64"}, token=token)
-        latest = await self._latest(tenant, previous.id)
+        latest = await self.latest(tenant, previous.id)
         if latest.revision < revision:  # only a replica that is down has it, from this writer or another
             raise StoreUnavailable(f"revision {revision} of the {self._kind} is not visible yet; a replica may lag")
         if latest.writer != writer:

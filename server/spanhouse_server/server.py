@@ -21,6 +21,7 @@ from spanhouse_alerting.http_api.summary import AlertingSource
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
+from spanhouse_collector.privacy.saved_rules import SavedRules
 from spanhouse_collector.signals import METRICS, TRACES
 from spanhouse_query import QueryConfig, QueryMetrics
 from spanhouse_query.app import assemble_app
@@ -32,6 +33,7 @@ from spanhouse_query.internal_telemetry.endpoints import Process
 from spanhouse_query.mcp import endpoints as mcp_api
 from spanhouse_query.web.path_prefix import PathPrefixMiddleware
 from spanhouse_runtime.config_file import InvalidFile
+from spanhouse_runtime.periodic import OperationalError
 from spanhouse_storage import DataDirectory, Store, StoreError, check_schema
 from spanhouse_storage.deletion.coordination import follow_deletions
 from starlette.applications import Starlette
@@ -61,6 +63,7 @@ from spanhouse_server.maintenance import endpoints as maintenance_api
 from spanhouse_server.maintenance.maintenance import Maintenance
 from spanhouse_server.monitor_service import MonitorService
 from spanhouse_server.open_pages import OpenPageMiddleware
+from spanhouse_server.privacy import endpoints as privacy_api
 from spanhouse_server.process_tuning import freeze_imports, keep_freed_memory, raise_file_limit, switch_threads_sooner
 from spanhouse_server.promotion import create_move, run_move, settings_at_start
 from spanhouse_server.reloaded_files import ReloadedFiles
@@ -129,6 +132,7 @@ class Server:
     _access: AccessControl
     _monitors: MonitorService
     _collector: Collector | None = None
+    _saved_rules: SavedRules | None = None
     _alerting: Alerting | None = None
     _readiness: ReadinessMiddleware
 
@@ -159,6 +163,7 @@ class Server:
         self._start_access_control()
         self._stack.push_async_callback(self._http_servers.stop)  # after the parts below, before those above
         await self._start_monitors()
+        await self._follow_saved_rules()
         await self._start_collector()
         await self._start_alerting()
         self._start_elections()
@@ -247,6 +252,17 @@ class Server:
         config = self._query_config()
         self._monitors = MonitorService(self._settings, self._store, config, self._group, self._shutdown, self._stack)
         await self._monitors.start()
+
+    async def _follow_saved_rules(self) -> None:
+        """Read the privacy rules that admins have saved. Without them, the collector must not start."""
+        if not self._role.collects:
+            return
+        self._saved_rules = SavedRules(self._store, self._files.privacy, self._data_directory.privacy_rules)
+        try:
+            await self._saved_rules.load()
+        except OperationalError as error:
+            raise ServerError(f"cannot read the saved privacy rules: {error}") from error
+        self._stack.callback(asyncio.create_task(self._saved_rules.follow(), name="privacy-rules").cancel)
 
     async def _start_collector(self) -> None:
         if not self._role.collects:
@@ -343,6 +359,8 @@ class Server:
             endpoints += bind(alerting_api.ENDPOINTS, self._alerting)
         endpoints += self._monitors.endpoints()
         endpoints += bind(trace_file.ENDPOINTS, trace_file.TraceFiles())
+        privacy = privacy_api.PrivacyApi(self._store, self._files.privacy, self._saved_rules)
+        endpoints += bind(privacy_api.ENDPOINTS, privacy)
         if self._settings.mcp == "read":
             endpoints += bind(mcp_api.ENDPOINTS, operations)
         if collector is not None:

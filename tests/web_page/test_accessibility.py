@@ -69,6 +69,7 @@ def page(browser: Browser) -> Iterator[Page]:
         "/metric",
         "/start",
         "/receivers",
+        "/privacy",
         "/status",
     ],
 )

@@ -38,6 +38,7 @@ PATHS = [
     "/checks",
     "/network",
     "/metric",
+    "/privacy",
     "/status",
 ]
 

@@ -44,9 +44,12 @@ class PrivacyPolicy(ReloadableFile):
 
     def rewriters(self, tenant: str) -> list[Rewriter]:
         """Return the lists of rules to apply to a tenant's data, one after the other."""
+        return list(filter(None, (self.configured_rewriter(tenant), self._saved.get(tenant))))
+
+    def configured_rewriter(self, tenant: str) -> Rewriter | None:
+        """Return a tenant's rules from the file and the preset."""
         configured = self._configured
-        rewriter = configured.get(tenant, configured[EVERY_OTHER])
-        return list(filter(None, (rewriter, self._saved.get(tenant))))
+        return configured.get(tenant, configured[EVERY_OTHER])
 
     def set_saved_rules(self, rules: Mapping[str, Sequence[Rule]]) -> None:
         """Replace the saved rules of all tenants. They get what the file and the preset leave, so cannot undo them."""

@@ -45,6 +45,7 @@ PAGE_PATHS = (
     "/slos",
     "/slos/{name:path}",
     "/receivers",
+    "/privacy",
     "/status",
     "/access",
     "/sign-in",

@@ -22,6 +22,7 @@ KINDS = {
     "hand over": ["POST /api/v1/primary"],
     "change checks": ["(PUT|DELETE) /api/v1/checks/{name}", "POST /api/v1/checks/{name}/test"],
     "change receivers": ["(PUT|DELETE) /api/v1/receivers/{name}", "POST /api/v1/receivers/{name}/test"],
+    "privacy": [r"\w+ /api/v1/privacy/.*"],
     "post alerts": ["POST /alertmanager/api/v2/alerts"],
     "test trace": ["POST /api/v1/test-trace"],
     "edit": [
@@ -47,7 +48,7 @@ KINDS = {
 }
 SENDER = {"post alerts", "test trace"}
 EDITOR = {"read", "edit", *SENDER}
-ADMIN = {*EDITOR, "change checks", "change receivers", "manage", "manage data"}
+ADMIN = {*EDITOR, "change checks", "change receivers", "privacy", "manage", "manage data"}
 OPEN = {"read", "operate", "test trace"}
 PROXY = {"X-Forwarded-For": "192.0.2.1"}
 # Installation, role of the token, further headers, tenant, and what is allowed besides public operations.
@@ -66,7 +67,13 @@ CLIENTS = {
     "admin of all": ("required", "admin", {}, "bank", {*ADMIN, "operate", "hand over"}),
     "user of a proxy": ("required", None, {"X-Forwarded-User": "Erin"}, "shop", EDITOR),
     "stranger of a proxy": ("required", None, {"X-Forwarded-User": "sam"}, "shop", set()),
-    "local": ("laptop", None, {}, "shop", {*EDITOR, *OPEN, "change checks", "change receivers", "hand over"}),
+    "local": (
+        "laptop",
+        None,
+        {},
+        "shop",
+        {*EDITOR, *OPEN, "change checks", "change receivers", "privacy", "hand over"},
+    ),
     "remote": ("laptop", None, {**PROXY, "Authorization": "Basic b2Y6YS1wcm94eQ=="}, "shop", OPEN),
     "remote editor": ("laptop", "editor@shop", PROXY, "shop", EDITOR | OPEN),
     "remote editor of another tenant": ("laptop", "editor@shop", PROXY, "bank", OPEN),

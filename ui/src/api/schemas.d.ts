@@ -493,6 +493,16 @@ export type Change = {
     after: number;
 };
 
+export type ChangedAttribute = {
+    place: "span" | "log" | "metric" | "resource";
+    name: string;
+    before: string;
+    /** Null if it is removed. */
+    after: string | null;
+    /** Items of the sample in which it changes. */
+    count: number;
+};
+
 export type ChangedEdge = {
     before: Edge;
     after: Edge;
@@ -1735,6 +1745,12 @@ export type Invited = {
     name: string;
 };
 
+export type ItemCounts = {
+    span: number;
+    log: number;
+    metric: number;
+};
+
 export type JaegerDependencies = {
     total: number;
     limit: 0;
@@ -2680,6 +2696,20 @@ export type PatternsAnswer = {
     meta: Meta;
 };
 
+export type PersonalAttribute = {
+    place: "span" | "log" | "metric" | "resource";
+    name: string;
+    reason: string;
+    /** A part of a value. */
+    example: string;
+    /** Items of the sample in which it looks personal. */
+    count: number;
+    /** A line of YAML that protects it. */
+    rule: string;
+    /** Whether the rules in force change or remove all these values in new data. */
+    is_covered: boolean;
+};
+
 export type Point = {
     /** Start of the step, nanoseconds since 1970. */
     t: string;
@@ -2750,6 +2780,30 @@ export type PrimaryAnswer = {
     majority: number;
     /** In failover order. */
     members: MemberAnswer[];
+};
+
+export type PrivacyFindings = {
+    sampled: ItemCounts;
+    findings: PersonalAttribute[];
+    /** Whether there are more than 200. */
+    truncated: boolean;
+};
+
+export type PrivacyPreview = {
+    sampled: ItemCounts;
+    dropped: ItemCounts;
+    /** The most frequent first. */
+    changes: ChangedAttribute[];
+    /** Whether more than 200 attributes change. */
+    truncated: boolean;
+};
+
+export type PrivacyRules = {
+    /** Those of the file, of the preset, and the saved ones. */
+    rules: RuleInForce[];
+    /** The saved rules. */
+    text: string;
+    revision: number;
 };
 
 export type ProblemDetails = {
@@ -3147,6 +3201,14 @@ export type RuleGroupBody = {
     paused: boolean;
 };
 
+export type RuleInForce = {
+    /** `strict`, `privacy_file` or `saved`, and the line. */
+    origin: string;
+    action: string;
+    /** Its patterns or conditions. */
+    target: string;
+};
+
 export type RulePreviewAnswer = {
     /** The values that it compares with its threshold, or its condition. */
     query: string;
@@ -3163,6 +3225,11 @@ export type RulePreviewAnswer = {
 export type RulesAnswer = {
     groups: RuleGroupAnswer[];
     meta: ListMeta;
+};
+
+export type RulesText = {
+    /** A list in YAML, or empty. */
+    text: string;
 };
 
 export type Sampling = {

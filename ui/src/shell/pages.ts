@@ -3,7 +3,7 @@ import { computed } from "@preact/signals";
 import type { ComponentType } from "preact";
 
 import { isAlertingOff } from "../api/alert-summary";
-import { isAllowed } from "../api/me";
+import { type Action, isAllowed } from "../api/me";
 import type { IconName } from "../components/icon";
 import { lazy } from "../components/lazy";
 import { TracesPage } from "../pages/traces/page";
@@ -161,6 +161,13 @@ const PAGES: readonly Page[] = [
     component: lazy(async () => (await import("../pages/receivers/page")).ReceiversPage),
   },
   {
+    name: "privacy",
+    title: "Privacy",
+    icon: "key",
+    shortcut: "y",
+    component: lazy(async () => (await import("../pages/privacy/page")).PrivacyPage),
+  },
+  {
     name: "status",
     title: "System status",
     icon: "status",
@@ -178,8 +185,13 @@ const PAGES: readonly Page[] = [
 
 const ALERTING_PAGES = ["incidents", "rules", "slos", "receivers"];
 
-const showsAccess = computed(() => isAllowed("manage_access") || pathSegments.value[0] === "access");
+const ADMIN_PAGES: Record<string, Action> = { access: "manage_access", privacy: "read_privacy" };
+
+function isShown(name: string): boolean {
+  const action = ADMIN_PAGES[name];
+  return !action || isAllowed(action) || pathSegments.value[0] === name;
+}
 
 export const availablePages = computed(() =>
-  PAGES.filter(({ name }) => (ALERTING_PAGES.includes(name) ? !isAlertingOff.value : name !== "access" || showsAccess.value)),
+  PAGES.filter(({ name }) => (ALERTING_PAGES.includes(name) ? !isAlertingOff.value : isShown(name))),
 );

@@ -8,6 +8,7 @@ const VIEWS = [
   { page: "access", view: "", title: "Users" },
   { page: "access", view: "tokens", title: "Tokens" },
   { page: "access", view: "audit", title: "Audit log" },
+  { page: "privacy", view: "", title: "Privacy" },
   { page: "status", view: "", title: "System status" },
 ];
 
