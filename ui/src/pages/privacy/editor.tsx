@@ -4,6 +4,7 @@ import { type Outcome, sendJson } from "../../api/client";
 import type { PrivacyPreview, PrivacyRules } from "../../api/schemas";
 import { Card } from "../../components/card";
 import { showToast } from "../../components/toast";
+import { plural } from "../../format";
 import { AttributeName, describeCounts } from "./attributes";
 
 const PREVIEW_DELAY_MS = 700;
@@ -113,7 +114,7 @@ function Preview({ sampled, dropped, changes, truncated }: PrivacyPreview) {
                 <span class="quiet">After</span> {after === null ? <em>removed</em> : <code>{after}</code>}
               </small>
             </div>
-            <span class="quiet">in {count}</span>
+            <span class="quiet">{plural(count, "item")}</span>
           </li>
         ))}
       </ul>
