@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from spanhouse_storage import native
 
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
-from spanhouse_collector.signals import LOGS, Arrival, OtlpSignal, ValidationResult
+from spanhouse_collector.signals import Arrival, OtlpSignal, ValidationResult
 from spanhouse_collector.validation.request import ValidRequest
 
 if TYPE_CHECKING:
@@ -33,9 +33,10 @@ class PrivacyStage:
     def has_rules(self) -> bool:
         return self._policy is not None and self._policy.has_rules
 
-    def is_slow(self, signal: OtlpSignal) -> bool:
-        """Return whether Python may have to apply rules to each item of a request."""
-        return self.has_rules and (signal is LOGS or not native.is_available())
+    @property
+    def is_slow(self) -> bool:
+        """Whether Python has to apply rules to each item of a request."""
+        return self.has_rules and not native.is_available()
 
     def apply(self, signal: OtlpSignal, tenant: str, request: ValidRequest, arrival: Arrival) -> ValidRequest:
         """Return a request after the rules. Items that they drop count neither as accepted nor as rejected."""

@@ -131,7 +131,7 @@ def _read_value(text: str, start: int) -> str:
     """Return the value of a pair, without the punctuation of the sentence around it."""
     match = _VALUE.match(text, start)
     raw = match[0] if match else ""
-    return raw.rstrip(",;" if any(bracket in raw for bracket in "[({") else ",;)]}")
+    return raw.rstrip(",;" if any(bracket in raw for bracket in "[({") else ",;)]}") or raw
 
 
 def _parse_value(raw: str) -> Any:

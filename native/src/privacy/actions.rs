@@ -108,7 +108,29 @@ pub fn may_have_secret(text: &[u8]) -> bool {
         weights
     };
     let weight: usize = text.iter().map(|&byte| usize::from(WEIGHTS[usize::from(byte)])).sum();
-    weight >= MIN_CARD_DIGITS && SECRET.is_match(text)
+    weight >= MIN_CARD_DIGITS && has_start_of_secret(text) && SECRET.is_match(text)
+}
+
+/// Sorts out most prose. Each block is read without branches, so that the compiler uses vector instructions.
+fn has_start_of_secret(text: &[u8]) -> bool {
+    const BLOCK: usize = 32;
+    const WINDOW: usize = BLOCK + 8;
+    let has_start = |bytes: &[u8; WINDOW]| {
+        (0..BLOCK).fold(0, |has_start, at| {
+            let is_digit = |offset: usize| bytes[at + offset].wrapping_sub(b'0') < 10;
+            let is_letter = |offset: usize, letter: u8| bytes[at + offset] | 0x20 == letter;
+            let byte = bytes[at];
+            let is_special = (byte == b'@') | (byte == b'J') | (byte == b'\\') | (byte == b'=') | (byte >= 0x80);
+            let is_card = is_digit(0) & is_digit(3) & is_digit(5) & is_digit(6) & is_digit(7) & is_digit(8);
+            let is_scheme = is_letter(0, b'b') & (is_letter(2, b'a') | is_letter(2, b's'));
+            has_start | u8::from(is_special | is_card | is_scheme)
+        }) != 0
+    };
+    (0..text.len()).step_by(BLOCK).any(|start| {
+        let (mut window, length) = ([0; WINDOW], WINDOW.min(text.len() - start));
+        window[..length].copy_from_slice(&text[start..start + length]);
+        has_start(&window)
+    })
 }
 
 fn hash(hmac: &Hmac<Sha256>, data: &[u8], output: &mut Vec<u8>) {

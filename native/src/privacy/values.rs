@@ -180,14 +180,19 @@ impl Search<'_, '_, '_> {
         static COLOR: LazyLock<Regex> = LazyLock::new(|| compile(r"\x1b|\\u001[bB]"));
         static JSON_START: LazyLock<Regex> =
             LazyLock::new(|| compile(r"^(?:\d[\dT:.Z+-]* std(?:out|err) [FP] ){0,2}(?:\xEF\xBB\xBF)?[ \t\r\n]*\{"));
+        // Without branches, this loop is much faster than the searches that it avoids.
+        let is_special = |byte: u8| (byte == 0x1B) | (byte == b'\\') | (byte == b'{') | (byte == b'=') | (byte == b'"');
+        if !text.iter().fold(false, |has_special, &byte| has_special | is_special(byte)) {
+            return Some(());
+        }
         if (text.contains(&0x1B) || text.contains(&b'\\')) && COLOR.is_match(text) {
             return None;
         }
         if !self.rewrite.settings.has_member_rules {
             return Some(());
         }
-        if let Some(start) = text.contains(&b'{').then(|| JSON_START.find(text)).flatten() {
-            let mut parser = Parser::new(&text[start.end() - 1..]);
+        if let Some(end) = if text[0] == b'{' { Some(1) } else { JSON_START.shortest_match(text) } {
+            let mut parser = Parser::new(&text[end - 1..]);
             self.json(&mut parser, b"", depth + LINE_DEPTH)?;
             return parser.peek().is_none().then_some(());
         }
@@ -204,6 +209,10 @@ impl Search<'_, '_, '_> {
         (depth < MAX_DEPTH).then_some(())?;
         match parser.peek()? {
             b'{' => parser.object(|parser, name| {
+                if prefix.is_empty() && !matches!(parser.peek()?, b'{' | b'[') {
+                    self.key(&name)?;
+                    return self.json(parser, b"", depth + 1);
+                }
                 let prefix = self.member(prefix, &name)?;
                 self.json(parser, &prefix, depth + 1)
             }),

@@ -11,15 +11,19 @@ from spanhouse_collector.signals import LOGS, METRICS, TRACES
 from spanhouse_instrumentation.privacy.censor import censor_attributes
 from spanhouse_instrumentation.privacy.rules import Rules
 from spanhouse_instrumentation.privacy.rules_parser import parse_rules
+from spanhouse_storage import engine, native
 
 from tests.collector.privacy import random_requests
 from tests.collector.privacy.otlp_values import (
     KEY,
     create_rewriter,
     decode_attributes,
+    encode,
+    rewrite,
     rewrite_attributes,
     rewrite_span,
 )
+from tests.support.logs import logs_request, logs_segment, record
 from tests.support.native import remove_native, require_native
 from tests.support.spans import request, span
 
@@ -91,3 +95,18 @@ def test_native_module_returns_an_unchanged_request_as_it_is():
     require_native()
     body = request({"shop": [span(attributes={"url.path": "/orders"})]}).SerializeToString()
     assert create_rewriter("[{drop: user.id}, {url: url.*}, {scrub: '*'}]").rewrite(TRACES, body).body is body
+
+
+def test_ingest_finds_no_member_in_a_line_that_a_rule_has_dropped():
+    require_native()
+    generator = random.Random(1)
+    records = [record("") for _ in range(30 * random_requests.SEEDS)]
+    for item in records:
+        item.body.CopyFrom(encode(random_requests.create_body(generator)))
+    sent = logs_request({"shop": records})
+
+    def has_key(request):
+        (blocks,) = native.convert(engine.LOGS, logs_segment([request]))
+        return b"\x07user.id" in dict(blocks)["logs"]  # with its length, as the keys of attributes are stored
+
+    assert (has_key(sent), has_key(rewrite("drop: user.id", LOGS, sent))) == (True, False)
