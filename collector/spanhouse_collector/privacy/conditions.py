@@ -8,6 +8,9 @@ from typing import Any
 from spanhouse_collector.privacy.rules import Rule, Rules
 from spanhouse_collector.privacy.schema import SEVERITIES
 
+_SEVERITY_KEYS = ("level", "severity")  # log shippers such as Promtail send the severity as one of these labels
+_MAX_EXACT_DOUBLE = 2**53
+
 
 class ItemFilter:
     """Finds the rule that drops an item. It must see the resource and the metric first, before rules change them."""
@@ -51,8 +54,14 @@ def _find_texts(rule: Rule, key: str, message: Any) -> Iterator[str]:
     elif type_name == "LogRecord" and key == "body":
         yield from _to_texts(message.body)
     elif type_name == "LogRecord":
-        has_number = 1 <= message.severity_number <= 4 * len(SEVERITIES)
-        yield SEVERITIES[(message.severity_number - 1) // 4] if has_number else message.severity_text.lower()
+        yield _find_severity(message).lower()
+
+
+def _find_severity(record: Any) -> str:
+    if 1 <= record.severity_number <= 4 * len(SEVERITIES):
+        return str(SEVERITIES[(record.severity_number - 1) // 4])
+    levels = (item.value.string_value for key in _SEVERITY_KEYS for item in record.attributes if item.key == key)
+    return record.severity_text or next(filter(None, levels), "")
 
 
 def _to_texts(value: Any) -> Iterator[str]:
@@ -60,3 +69,5 @@ def _to_texts(value: Any) -> Iterator[str]:
         kind = item.WhichOneof("value")
         if kind in ("string_value", "int_value", "bool_value"):
             yield item.string_value if kind == "string_value" else str(getattr(item, kind)).lower()
+        elif kind == "double_value" and item.double_value.is_integer() and abs(item.double_value) <= _MAX_EXACT_DOUBLE:
+            yield str(int(item.double_value))  # parsers of JSON turn every number into a double

@@ -32,7 +32,9 @@ class Rule:
 
     @cached_property
     def expression(self) -> re.Pattern[str]:
-        return re.compile("|".join(map(translate, self.patterns)) or "(?!)")
+        # The preset cannot know how senders spell a header. Its capitals mark the start of a word, as in `*Token`.
+        parts = (f"(?{'i' if self.is_preset and text.islower() else ''}:{translate(text)})" for text in self.patterns)
+        return re.compile("|".join(parts) or "(?!)")
 
     @cached_property
     def condition_expressions(self) -> dict[str, re.Pattern[str]]:

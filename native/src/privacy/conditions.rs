@@ -11,6 +11,9 @@ use crate::short_texts::is_equal;
 use crate::wire::{Reader, Wire};
 
 const SEVERITIES: [&str; 6] = ["trace", "debug", "info", "warn", "error", "fatal"];
+/// Log shippers such as Promtail send the severity as one of these labels.
+const SEVERITY_KEYS: [&[u8]; 2] = [b"level", b"severity"];
+const MAX_EXACT_DOUBLE: f64 = (1_u64 << 53) as f64;
 
 pub struct ItemRule {
     role: Role,
@@ -68,7 +71,7 @@ impl Condition {
                 Some(Wire::Varint(number @ 1..=24)) => {
                     self.pattern.is_match(SEVERITIES[(number as usize - 1) / 4].as_bytes())
                 }
-                _ => self.pattern.is_match(&find_bytes(item, 3)?.to_ascii_lowercase()),
+                _ => self.pattern.is_match(&find_severity_text(item)?.to_ascii_lowercase()),
             }),
             Subject::Attribute(_) => self.matches_attribute(item, |number| item_type.has_attributes_in(number)),
         }
@@ -94,6 +97,9 @@ impl Condition {
         match value {
             Value::String(text) => Ok(self.pattern.is_match(text)),
             Value::Int(_) | Value::Bool(_) => Ok(self.pattern.is_match(&value.text())),
+            Value::Double(number) if number.fract() == 0.0 && number.abs() <= MAX_EXACT_DOUBLE => {
+                self.matches_value(Value::Int(number as i64), false)
+            }
             Value::Array(array) if opens_array => {
                 let (mut reader, mut has_match) = (Reader::new(array), false);
                 while let Some((1, Wire::Bytes(bytes))) = reader.field()? {
@@ -141,6 +147,25 @@ impl Rewrite<'_, '_> {
         }
         Ok(false)
     }
+}
+
+fn find_severity_text(record: &[u8]) -> Result<&[u8]> {
+    let text = find_bytes(record, 3)?;
+    if !text.is_empty() {
+        return Ok(text);
+    }
+    for key in SEVERITY_KEYS {
+        let mut reader = Reader::new(record);
+        while let Some(field) = reader.field()? {
+            let (6, Wire::Bytes(bytes)) = field else { continue };
+            let attribute = Attribute::read(bytes)?;
+            match attribute.value {
+                Value::String(level) if attribute.key == key && !level.is_empty() => return Ok(level),
+                _ => {}
+            }
+        }
+    }
+    Ok(b"")
 }
 
 fn find(message: &[u8], number: u32) -> Result<Option<Wire<'_>>> {

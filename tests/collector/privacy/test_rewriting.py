@@ -150,6 +150,25 @@ def test_records_are_dropped_by_severity_or_body():
     assert [decode(record.body) for record in result.resource_logs[0].scope_logs[0].log_records] == ["c"]
 
 
+@pytest.mark.parametrize(
+    ("attributes", "severity_text", "is_dropped"),
+    [
+        ({"level": "DEBUG"}, "", True),
+        ({"level": "", "severity": "debug"}, "", True),
+        ({"severity": "debug", "level": "error"}, "", False),
+        ({"level": "debug"}, "error", False),
+        ({"code": 200.0}, "", True),
+        ({"code": [1.5, 200.0]}, "", True),
+        ({"code": [200.5, 2e300, float("inf"), float("nan")]}, "", False),
+    ],
+)
+def test_conditions_see_the_label_level_and_whole_doubles(attributes, severity_text, is_dropped):
+    record = {"attributes": encode_attributes(attributes), "severity_text": severity_text}
+    request = LOGS.request_type(resource_logs=[{"scope_logs": [{"log_records": [record]}]}])
+    result = rewrite("[{drop_logs: {severity: debug}}, {drop_logs: {code: 2*}}]", LOGS, request)
+    assert len(result.resource_logs) == (0 if is_dropped else 1)
+
+
 def rewrite_metrics(rules, *metrics):
     request = METRICS.request_type(resource_metrics=[{"scope_metrics": [{"metrics": metrics}]}])
     return rewrite(rules, METRICS, request).resource_metrics[0].scope_metrics[0].metrics
@@ -207,6 +226,15 @@ def test_strict_preset_removes_personal_data_and_keeps_the_rest(tmp_path):
         "url.full": "https://shop.example/reset/{id}",
         "error.message": "no [mail]",
     }
+
+
+def test_only_the_preset_matches_names_in_any_case(tmp_path):
+    personal = ["HTTP_COOKIE", "DB_PASSWORD", "headers.X-API-Key", "headers.X-Auth-Token", "accessToken", "apiKey"]
+    personal += ["AUTHORIZATION", "UserId", "userID", "ClientIP", "RemoteAddr", "X-Real-IP", "X-Forwarded-Email"]
+    harmless = dict.fromkeys(["voicemail", "inputTokens", "NOTE"], "x")
+    rewriter = strict(tmp_path, "drop: note")
+    assert rewrite_attributes(rewriter, dict.fromkeys(personal, "x") | harmless) == harmless
+    assert rewrite_body(rewriter, '{"headers": {"X-API-Key": "x"}, "accessToken": "x"}') == '{"headers":{}}'
 
 
 def test_only_a_rule_with_the_full_name_overrides_the_preset(tmp_path):
