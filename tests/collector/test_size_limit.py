@@ -230,7 +230,6 @@ def test_status_has_size_growth_and_oldest_data(service):
 async def test_points_go_only_with_the_switch_and_after_their_rollup(service):
     def send_point(value, at):
         feed(service, "default", {"web": [gauge("level", number(value, at=at))]}, received_at=time.time_ns())
-        age_arrivals(service, "default")
 
     def total():
         parameters = {"metric": "level", "over_time": "sum", "from": old - MINUTE, "to": old + 2 * MINUTE}
@@ -242,6 +241,7 @@ async def test_points_go_only_with_the_switch_and_after_their_rollup(service):
     job = service.start(1000)
     send_point(5, old)
     send_point(7, recent)
+    age_arrivals(service, "default")
     try:
         job.metric_rollup = rollup
         await job.step()

@@ -95,7 +95,8 @@ def installation(tmp_path_factory):
             store(owner, "pager", "shop", "replaced")
             store(owner, "pager", "shop", "current")
             assert owner.post("/api/v1/notifications/test", json={"receiver": "pager"}).is_success
-            eventually((data / "agent/checks.json").exists)
+            saved_checks = data / "agent/checks.json"  # has no checks between the deletion and the next one
+            eventually(lambda: saved_checks.exists() and f"{MARKER}-current" in saved_checks.read_text())
             succeed("backup", directory / "plain.zip", "--data-dir", data)
         result = Installation(directory, recipient, places_of(MARKER, data, directory / "plain.zip"))
         recipient.requests.clear()

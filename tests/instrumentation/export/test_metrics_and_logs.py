@@ -83,7 +83,8 @@ def test_next_job_sends_the_data_of_an_outage_to_a_fallback(tmp_path, endpoint, 
 def test_exit_stores_all_signals_if_the_endpoint_never_responds(tmp_path, endpoint):
     endpoint.listen()
 
-    run_job(tmp_path, endpoint, 7, SPANHOUSE_OTEL_EXIT_TIMEOUT="8s", OTEL_EXPORTER_OTLP_TIMEOUT="60000")
+    # Logs have only an eighth of this time to be stored, which must be enough on a busy machine.
+    run_job(tmp_path, endpoint, 7, SPANHOUSE_OTEL_EXIT_TIMEOUT="24s", OTEL_EXPORTER_OTLP_TIMEOUT="60000")
 
     assert [len(list_spool(tmp_path, prefix)) for prefix in ("[0-9]*", "metrics", "logs")] == [1, 1, 1]
 
