@@ -19,6 +19,7 @@ _UNITS = {"latency": "s", "error_rate": "ratio", "errors": "/s", "requests": "/s
 _TYPES = {"latency": "high-latency", "error_rate": "errors", "errors": "errors"}
 _FORMATS = {"s": "humanizeDuration", "ratio": "humanizePercentage"}
 _SPAN_KEYS = ("service", "operation", "percentile", "window")
+_GROUP = '{{ range $key, $text := $labels }}{{ if ne $key "__name__" }}, {{ $key }}={{ $text }}{{ end }}{{ end }}'
 
 
 class SimpleRule(Section):
@@ -121,8 +122,10 @@ class SimpleRule(Section):
         return f"{words[self.measure]} of {service} {escape(self.operation)}".rstrip()
 
     def _annotations(self) -> dict[str, str]:
+        # The labels of an analysis are only those of its group.
+        group = _GROUP if self.query.lstrip().startswith("spanhouse_analyze{") else ""
         if self.threshold is None:
-            return {"summary": _literal(self.name)}
+            return {"summary": _literal(self.name) + group}
         unit = self.value_unit
         suffix = "" if unit in _FORMATS or not unit else _literal(unit if unit[0] in "/%" else f" {unit}")
         # `humanize` would write 0.05 as 50m.
@@ -133,7 +136,7 @@ class SimpleRule(Section):
         value += suffix
         limit = f"{{{{ {format_number(self.threshold)} | {small if self.threshold < 1000 else large} }}}}{suffix}"
         if self.measure == "promql":
-            return {"summary": f"{_literal(self.name)}: {value} is {_OPERATORS[self.operator]} {limit}"}
+            return {"summary": f"{_literal(self.name)}: {value} is {_OPERATORS[self.operator]} {limit}{group}"}
         subject = self._describe("{{ $labels.service }}", _literal)
         return {"summary": f"{subject} is {value}, {_OPERATORS[self.operator]} {limit}"}
 

@@ -46,12 +46,15 @@ def test_simple_rules_measure_requests_and_describe_their_alerts(shop):
     put(shop, "a {{ b", {"measure": "promql", "query": "vector(1) or vector(2) # why", "threshold": 0, "unit": "%"})
     put(shop, "large", {"measure": "promql", "query": "vector(12340)", "threshold": 50})
     put(shop, "up", {"measure": "promql", "query": "vector(0.9996)", "operator": "<", "threshold": 1, "unit": "ratio"})
+    analysis = 'spanhouse_analyze{measure="count", group_by="service", q="status = error"}'
+    put(shop, "group", {"measure": "promql", "query": analysis, "threshold": 0})
     put(shop, "later", SLOW | {"for": "1h"})
     put(shop, "paused", SLOW | {"paused": True})
 
     firing = shop.firing_summaries()
 
     assert firing.pop("slow").startswith(f"p95 latency of {SHOP} {ORDER} is 49")
+    assert firing.pop("group").endswith(f" is above 0, service={SHOP}")
     assert firing == {
         "failing": f"Error rate of {SHOP} is 20%, above 10%",
         "errors": f"Rate of failed requests of {SHOP} is 0.06667/s, above 0.05/s",
