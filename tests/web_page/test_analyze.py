@@ -221,6 +221,13 @@ def test_filter_suggests_attributes_of_the_root_span_with_their_values(session: 
     expect(page.get_by_role("region", name="Found traces")).to_contain_text("12 of 12 traces")
 
 
+def test_address_can_repeat_group_by(session: BrowserSession) -> None:
+    page = session.open(f"/logs?tenant={TENANT}&view=analyze&group_by=service&group_by=severity")
+
+    headings = page.get_by_role("table", name="Groups").get_by_role("columnheader")
+    expect(headings).to_contain_text(["service", "severity", "Count"])
+
+
 def test_misspelled_name_of_a_group_gets_a_hint(session: BrowserSession) -> None:
     page = open_page(session, "/logs", view="analyze", group_by="sevrity")
 

@@ -36,7 +36,7 @@ export function analysisInUrl(signal: Signal): TabParameters {
     signal,
     q: parameter("q"),
     traces: signal === "logs" ? parameter("traces") : "",
-    group_by: parameter("group_by"),
+    group_by: parameterValues("group_by").join(","),
     measure,
     sort,
     order: sort && reversed !== undefined ? "asc" : undefined,
