@@ -10,15 +10,20 @@ import json
 import re
 
 _URL_PASSWORD = re.compile(r"(?<=://)[^/\s:]{0,256}:[^/\s]{1,256}@")
-_URL_TOKEN = re.compile(
-    r"([?&][\w.-]{0,32}?(?:token|secret|password|signature|api[_-]?key)=)[^\s&#'\"<>\\]+", re.IGNORECASE | re.ASCII
+# In URLs, forms and connection strings. Before punctuation, a quote ends a string of JSON.
+_SECRET_PAIR = re.compile(
+    r"((?:token|secret|passw(?:or)?d|signature|api[_-]?key)=(?:['\"](?![,:}\]]))?)[^\s&#'\"<>\\]+",
+    re.IGNORECASE | re.ASCII,
 )
 # A word in lower case after "basic" is prose, not base64.
 _BEARER = re.compile(r"\b(bearer|basic(?! (?-i:[a-z]+)\.?(?![\w.~+/=-])))(\s+)[A-Za-z0-9._~+/=-]{8,}", re.IGNORECASE)
 # The lookarounds at the start keep both searches linear in strings without spaces. Characters attached to a token or an
 # address are replaced with it.
 _JWT = re.compile(r"(?<![\w-])(?=[\w-]+\.[\w-])[\w-]*\beyJ[\w-]{8,}\.[\w-]+(?:\.[\w-]*)?", re.ASCII)
-_MAIL = re.compile(r"(?<![\w.+-])[\w.+-]+@[\w-]+(?:\.[\w-]+)+(?:[\w.+@-]*[\w+@-])?")
+_MAIL = re.compile(
+    r"(?<![\w.+-])[\w.+-]+(?:@|%40)(?!\d+\.\d+\.\d+(?![\w.]))"  # not a version, as in express@4.18.2
+    r"[\w-]+(?:\.[\w-]+)+(?:[\w.+@-]*[\w+@-])?"
+)
 # Without separators or in the groups printed on cards. Numbers that begin with 0, 1, 7, 8 or 9 are mostly timestamps
 # and counters.
 _CARD = re.compile(
@@ -40,7 +45,7 @@ _END_OF_PATH = re.compile(r"[?#]")
 def scrub_text(text: str) -> str:
     """Replace mail addresses by [mail], card numbers by [card], passwords in URLs by [password], and tokens by [token].
 
-    Tokens are JSON web tokens, what follows `Bearer` or `Basic`, and parameters of URLs such as `access_token`.
+    Tokens are JSON web tokens, what follows `Bearer` or `Basic`, and the values of pairs such as `password=…`.
     Further calls do not change the text.
     """
     return _scrub(text, 0)
@@ -74,12 +79,12 @@ def _replace_secrets(text: str) -> str:
     text = _replace_cards(text)
     if "://" in text:
         text = _URL_PASSWORD.sub("[password]@", text)
-    if "=" in text:
-        text = _URL_TOKEN.sub(r"\1[token]", text)
     text = _BEARER.sub(r"\1\2[token]", text)
+    if "=" in text:
+        text = _SECRET_PAIR.sub(r"\1[token]", text)
     if "eyJ" in text:
         text = _JWT.sub("[token]", text)
-    return _MAIL.sub("[mail]", text) if "@" in text else text
+    return _MAIL.sub("[mail]", text) if "@" in text or "%40" in text else text
 
 
 def _replace_cards(text: str) -> str:

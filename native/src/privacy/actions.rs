@@ -91,8 +91,8 @@ pub fn may_have_secret(text: &[u8]) -> bool {
             r"(?:\b|\\[a-z]|\\u\w{4})[2-6](?:\d{12,18}|\d{3}[ -]\d{4}[ -]\d{4}[ -]\d{4}|\d{3}[ -]\d{6}[ -]\d{4,5})\b";
         // Python's regular expressions take a long s and two Turkish letters for s and i.
         let scheme = r"(?i:bearer|ba(?:s|\xC5\xBF)(?:i|\xC4[\xB0\xB1])c)[^!-\[\]-~]";
-        let parameter = r"[?&][\w.-]*(?i:token|secret|password|signature|api[_-]?key)=";
-        compile(&format!(r"@|eyJ|\\u0(?:0[0-7]|1[37])|{card}|{scheme}|{parameter}"))
+        let parameter = r"(?i:token|secret|passw(?:or)?d|signature|api[_-]?key)=";
+        compile(&format!(r"@|%40|eyJ|\\u0(?:0[0-7]|1[37])|{card}|{scheme}|{parameter}"))
     });
     // Each match has the digits of a card or one of the other bytes. Adding is much faster than the search.
     static WEIGHTS: [u8; 256] = {
@@ -100,7 +100,7 @@ pub fn may_have_secret(text: &[u8]) -> bool {
         while byte < 256 {
             weights[byte] = match byte as u8 {
                 b'0'..=b'9' => 1,
-                b'@' | b'J' | b'\\' | b'=' | ..=b' ' | 0x7F.. => MIN_CARD_DIGITS as u8,
+                b'@' | b'%' | b'J' | b'\\' | b'=' | ..=b' ' | 0x7F.. => MIN_CARD_DIGITS as u8,
                 _ => 0,
             };
             byte += 1;
@@ -121,9 +121,10 @@ fn has_start_of_secret(text: &[u8]) -> bool {
             let is_letter = |offset: usize, letter: u8| bytes[at + offset] | 0x20 == letter;
             let byte = bytes[at];
             let is_special = (byte == b'@') | (byte == b'J') | (byte == b'\\') | (byte == b'=') | (byte >= 0x80);
+            let is_encoded_at = (byte == b'%') & (bytes[at + 1] == b'4');
             let is_card = is_digit(0) & is_digit(3) & is_digit(5) & is_digit(6) & is_digit(7) & is_digit(8);
             let is_scheme = is_letter(0, b'b') & (is_letter(2, b'a') | is_letter(2, b's'));
-            has_start | u8::from(is_special | is_card | is_scheme)
+            has_start | u8::from(is_special | is_encoded_at | is_card | is_scheme)
         }) != 0
     };
     (0..text.len()).step_by(BLOCK).any(|start| {

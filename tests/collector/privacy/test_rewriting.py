@@ -242,3 +242,9 @@ def test_only_a_rule_with_the_full_name_overrides_the_preset(tmp_path):
     attributes = {"user.id": "al", "client.address": "::1", "url.full": "/a?key=1", "http.url": "/b"}
     result = rewrite_attributes(strict(tmp_path, rules), attributes | {"user": {"name": "al", "plan": "gold"}})
     assert result == {"user.id": "al", "url.full": "/a", "user": {"plan": "***"}}
+
+
+def test_pair_is_removed_with_the_token_after_its_scheme():
+    line = "denied authorization=Bearer c2VjcmV0== plan=basic id=7"
+
+    assert rewrite_body("drop: [authorization, plan]", line) == "denied id=7"

@@ -36,6 +36,9 @@
     jwt: token eyJhbGciOiJIUzI1NiJ9.e30.c2ln
     address: postgres://al:secret@db/shop
     link: GET /callback?state=1&access_token=abc&x=2
+    connections: jdbc:sqlserver://db;user=sa;password=hunter2 host=db passwd='hunter2' https://a/cb#id_token=hunter2
+    encoded: GET /a?mail=al%40shop.example
+    stack: at node_modules/express@4.18.2/lib
     json: '{"text":"line\nal@shop.example"}'
     number: 4111111111111111
   stored:
@@ -45,6 +48,9 @@
     jwt: token [token]
     address: postgres://[password]@db/shop
     link: GET /callback?state=1&access_token=[token]&x=2
+    connections: jdbc:sqlserver://db;user=sa;password=[token] host=db passwd='[token]' https://a/cb#id_token=[token]
+    encoded: GET /a?mail=[mail]
+    stack: at node_modules/express@4.18.2/lib
     json: '{"text":"line\n[mail]"}'
     number: '[card]'
 - rules: [{drop: user.id}, {keep: user.plan}, {mask: user}]
