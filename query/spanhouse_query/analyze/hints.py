@@ -24,6 +24,7 @@ from spanhouse_query.traces.attributes import names_sql
 async def explain_names(analysis: Analysis, result: Result) -> None:
     """Add a hint for each name without a value, unless other rows have the attribute, so that it is no mistake."""
     noun = "log record" if analysis.subject is LOG else "span"
+    numeric_names = {measure.argument for measure in analysis.measures if measure.function != "distinct"}
     keys: dict[str, list[str]] = {}  # by table
     for parameter, name in _names_without_values(analysis, result):
         if not isinstance(name.target, Attribute):
@@ -32,6 +33,11 @@ async def explain_names(analysis: Analysis, result: Result) -> None:
         if subject.table not in keys:
             keys[subject.table] = await _sample_keys(analysis.reader, subject, result.period.time_range)
         if name.target.key in keys[subject.table]:
+            if name in numeric_names:
+                message = f"no selected {noun} has a number in {name.text}"
+                analysis.reader.add_hint(
+                    FilterHint(type="reading", parameter=parameter, message=message, suggestions=[])
+                )
             continue
         similar = find_similar_names(name.target.key, list(dict.fromkeys([*subject.fields, *keys[subject.table]])))
         prefix = f"{name.owner}." if name.owner else ""

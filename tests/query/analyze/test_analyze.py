@@ -361,3 +361,9 @@ def test_invalid_request_says_what_to_write(service, parameters, message):
 
     assert response.status_code in (400, 422)
     assert message in response.json()["detail"]
+
+
+def test_sum_of_text_has_a_hint(service, shop):
+    (hint,) = analyze(service, shop[0], measure="sum(db.collection.name)")["meta"]["hints"]
+
+    assert hint["message"] == "no selected span has a number in db.collection.name"
