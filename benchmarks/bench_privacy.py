@@ -43,7 +43,7 @@ _RULES = """
   to: 200
 - scrub: '*'
 """
-# It changes the fifth of the log lines that are JSON, which the native module leaves to Python.
+# It changes the fifth of the log lines that are JSON.
 _LINE_RULE = "- drop: code.line.number\n"
 _SPAN_CYCLE = 50_000
 _SAMPLE_REQUESTS = 40

@@ -19,6 +19,10 @@ impl<'a> Parser<'a> {
         Self { rest: text, depth: 0, is_read_twice: false }
     }
 
+    pub fn rest(&self) -> &'a [u8] {
+        self.rest
+    }
+
     /// Skips white space, and returns the next byte.
     pub fn peek(&mut self) -> Option<u8> {
         self.take_while(|byte| matches!(byte, b' ' | b'\t' | b'\n' | b'\r'));

@@ -7,7 +7,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
 use super::actions::{Action, Steps};
-use super::values::{split_attribute, split_value};
+use super::values::{only_scrubs, split_attribute, split_value};
 use super::{Kind, MessageType, Rewrite, Role};
 use crate::attributes::Value;
 use crate::error::{Error, Result};
@@ -134,7 +134,10 @@ impl Rewrite<'_, '_> {
 
     fn body(&mut self, number: u32, body: &[u8], sent: &[u8]) -> PyResult<()> {
         let steps = self.steps(b"body", false)?;
+        let may_have_members = self.settings.has_member_rules && only_scrubs(&steps);
+        let may_be_json = |line: &[u8]| may_have_members && line.trim_ascii_end().ends_with(b"}");
         match split_value(body) {
+            Some(Value::String(line)) if may_be_json(line) && self.write_json_body(number, line, sent)? => {}
             Some(value) if self.is_untouched(b"", &steps, value, true)? => self.output.extend_from_slice(sent),
             _ => self.ask_python("rewrite_body", number, body)?,
         }

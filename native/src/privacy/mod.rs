@@ -4,6 +4,7 @@
 
 mod actions;
 mod conditions;
+mod lines;
 mod messages;
 mod values;
 

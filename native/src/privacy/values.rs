@@ -13,9 +13,9 @@ use crate::logs::{Parser, compile};
 use crate::wire::{Reader, Wire, write_varint};
 
 /// Python masks deeper values, and counts a line within a line as four levels.
-const MAX_DEPTH: usize = 24;
-const LINE_DEPTH: usize = 4;
-const MAX_PREFIX: usize = 256;
+pub const MAX_DEPTH: usize = 24;
+pub const LINE_DEPTH: usize = 4;
+pub const MAX_PREFIX: usize = 256;
 
 /// Returns the key and value of a `KeyValue` that has nothing else.
 #[inline(always)]
@@ -58,7 +58,19 @@ fn for_each(list: &[u8], mut visit: impl FnMut(&[u8]) -> Option<()>) -> Option<(
     Some(())
 }
 
-fn only_scrubs(steps: &Steps) -> bool {
+pub fn has_color(line: &[u8]) -> bool {
+    static COLOR: LazyLock<Regex> = LazyLock::new(|| compile(r"\x1b|\\u001[bB]"));
+    line.iter().fold(false, |has_escape, &byte| has_escape | (byte == 0x1B) | (byte == b'\\')) && COLOR.is_match(line)
+}
+
+/// Returns where the JSON object of a line begins.
+pub fn find_json(line: &[u8]) -> Option<usize> {
+    static JSON_START: LazyLock<Regex> =
+        LazyLock::new(|| compile(r"^(?:\d[\dT:.Z+-]* std(?:out|err) [FP] ){0,2}(?:\xEF\xBB\xBF)?[ \t\r\n]*\{"));
+    if line.starts_with(b"{") { Some(0) } else { JSON_START.shortest_match(line).map(|end| end - 1) }
+}
+
+pub fn only_scrubs(steps: &Steps) -> bool {
     steps.iter().all(|step| matches!(step.action, Action::Keep | Action::Scrub))
 }
 
@@ -84,10 +96,10 @@ impl Rewrite<'_, '_> {
         Some(())
     }
 
-    /// Writes a scalar after its rules, as a field of `AnyValue` or else as the string `number`.
-    pub fn write_scalar(&mut self, steps: &Steps, value: Value, number: u32) -> Option<()> {
-        let (mut texts, mut value): ([Vec<u8>; 3], _) = (Default::default(), value);
-        for (step, text) in steps.iter().zip(&mut texts).filter(|(step, _)| step.action != Action::Keep) {
+    /// Returns a scalar after its rules, and counts their hits. New strings are written to the empty `texts`.
+    #[inline(always)]
+    pub fn apply<'v>(&mut self, steps: &Steps, mut value: Value<'v>, texts: &'v mut [Vec<u8>; 3]) -> Option<Value<'v>> {
+        for (step, text) in steps.iter().zip(texts).filter(|(step, _)| step.action != Action::Keep) {
             text.reserve(if step.action == Action::Url { value.size() + 16 } else { 0 });
             let result = step.action.apply(value, &self.settings.hmac, text)?;
             if step.action != Action::Scrub && result != value {
@@ -95,7 +107,12 @@ impl Rewrite<'_, '_> {
             }
             value = result;
         }
-        match value {
+        Some(value)
+    }
+
+    /// Writes a scalar after its rules, as a field of `AnyValue` or else as the string `number`.
+    pub fn write_scalar(&mut self, steps: &Steps, value: Value, number: u32) -> Option<()> {
+        match self.apply(steps, value, &mut Default::default())? {
             Value::String(text) => self.write_bytes(number, text),
             Value::Bytes(bytes) => self.write_bytes(7, bytes),
             Value::Bool(is_true) => self.output.extend([0x10, is_true.into()]),
@@ -143,16 +160,21 @@ impl Rewrite<'_, '_> {
 }
 
 /// Visits what `values.py` does. Methods return `None` if a rule may change something. A prefix ends with its dot.
-struct Search<'r, 'a, 'py> {
-    rewrite: &'r mut Rewrite<'a, 'py>,
-    in_body: bool,
-    error: PyResult<()>,
+pub struct Search<'r, 'a, 'py> {
+    pub rewrite: &'r mut Rewrite<'a, 'py>,
+    pub in_body: bool,
+    pub error: PyResult<()>,
 }
 
 impl Search<'_, '_, '_> {
-    fn key(&mut self, key: &[u8]) -> Option<()> {
+    #[inline(always)]
+    pub fn steps(&mut self, key: &[u8]) -> Option<Steps> {
         let steps = self.rewrite.steps(key, self.in_body).map_err(|error| self.error = Err(error)).ok()?;
-        (only_scrubs(&steps) && key.len() <= MAX_PREFIX).then_some(())
+        (key.len() <= MAX_PREFIX && steps[0].action != Action::AskPython).then_some(steps)
+    }
+
+    fn key(&mut self, key: &[u8]) -> Option<()> {
+        only_scrubs(&self.steps(key)?).then_some(())
     }
 
     /// Checks the key of a member, and returns the prefix of its own members.
@@ -176,23 +198,20 @@ impl Search<'_, '_, '_> {
         }
     }
 
-    fn line(&mut self, text: &[u8], depth: usize) -> Option<()> {
-        static COLOR: LazyLock<Regex> = LazyLock::new(|| compile(r"\x1b|\\u001[bB]"));
-        static JSON_START: LazyLock<Regex> =
-            LazyLock::new(|| compile(r"^(?:\d[\dT:.Z+-]* std(?:out|err) [FP] ){0,2}(?:\xEF\xBB\xBF)?[ \t\r\n]*\{"));
+    pub fn line(&mut self, text: &[u8], depth: usize) -> Option<()> {
         // Without branches, this loop is much faster than the searches that it avoids.
         let is_special = |byte: u8| (byte == 0x1B) | (byte == b'\\') | (byte == b'{') | (byte == b'=') | (byte == b'"');
         if !text.iter().fold(false, |has_special, &byte| has_special | is_special(byte)) {
             return Some(());
         }
-        if (text.contains(&0x1B) || text.contains(&b'\\')) && COLOR.is_match(text) {
+        if has_color(text) {
             return None;
         }
         if !self.rewrite.settings.has_member_rules {
             return Some(());
         }
-        if let Some(end) = if text[0] == b'{' { Some(1) } else { JSON_START.shortest_match(text) } {
-            let mut parser = Parser::new(&text[end - 1..]);
+        if let Some(start) = find_json(text) {
+            let mut parser = Parser::new(&text[start..]);
             self.json(&mut parser, b"", depth + LINE_DEPTH)?;
             return parser.peek().is_none().then_some(());
         }

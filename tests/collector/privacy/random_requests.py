@@ -50,6 +50,12 @@ ADDRESSES = [
     "+1.2.3.4",
 ]
 SCALARS = [True, False, 0, 7, -19, 73_412, 4111111111111111, -(2**63), 0.034, -1e300, b"al@shop.example", b"\xff", ""]
+# Numbers, escapes and invalid values that Python and Rust may read or write differently.
+JSON_VALUES = [
+    *["null", "true", "-0", "-0.0", "1.0", "1.50", "1E3", "0.0001", "0.00001", "1e16", "562949953421312.25", "1e999"],
+    *["18446744073709551616", "NaN", "01", "1.", '"***"', '"/orders/4711?a"', '"al@shop.example"', '"203.0.113.9"'],
+    *[r'"\/\b\f\u001F\u007f\u2028"', r'"\ud83d\ude00"', r'"\ud83d"', '"a,"', '""', r'"{\"id\": 7}"', '"id=7"'],
+]
 
 
 def create_text(generator):
@@ -95,6 +101,30 @@ def create_body(generator):
     wrapped = json.dumps({"log": line, "stream": "stdout"})
     runtime_line = f"2026-01-01T10:00:00.1Z stdout F {line}"
     return generator.choice([line, line[:-3], line.encode(), wrapped, runtime_line, *[create_value(generator)] * 4])
+
+
+def create_json_line(generator):
+    prefix = generator.choice(["", "", "", " ", "\ufeff", "2026-01-01T10:00:00.1Z stdout F "])
+    return prefix + _create_json_object(generator, 2) + generator.choice(["", "", "", "\n", " \r\n", "\n ", "}"])
+
+
+def _create_json_object(generator, depth):
+    keys = generator.choices([*KEYS, "", "email", r"\u0069d", r"a\"b"], k=generator.randrange(5))
+    space = generator.choice(["", " ", "\n\t"])
+    return "{" + ",".join(f'{space}"{key}":{space}{_create_json_value(generator, depth)}' for key in keys) + "}"
+
+
+def _create_json_value(generator, depth):
+    kind = generator.randrange(8 if depth else 6)
+    if kind == 7:
+        return _create_json_object(generator, depth - 1)
+    if kind == 6:
+        return "[" + ", ".join(_create_json_value(generator, depth - 1) for _ in range(generator.randrange(3))) + "]"
+    if kind == 5:
+        return repr(round(generator.lognormvariate(10, 12), generator.choice([None, 2, 20])))
+    if kind > 2:
+        return generator.choice(JSON_VALUES)
+    return json.dumps(create_value(generator, 0), default=repr, ensure_ascii=generator.random() < 0.5)
 
 
 def create_request(generator, signal):

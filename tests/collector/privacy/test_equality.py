@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 from spanhouse_collector.privacy.messages import MessageCensor
+from spanhouse_collector.privacy.policy import PrivacyPolicy
 from spanhouse_collector.signals import LOGS, METRICS, TRACES
 from spanhouse_instrumentation.privacy.censor import censor_attributes
 from spanhouse_instrumentation.privacy.rules import Rules
@@ -21,6 +22,7 @@ from tests.collector.privacy.otlp_values import (
     encode,
     rewrite,
     rewrite_attributes,
+    rewrite_body,
     rewrite_span,
 )
 from tests.support.logs import logs_request, logs_segment, record
@@ -79,6 +81,34 @@ def test_native_module_equals_python_for_random_requests(signal, monkeypatch):
     remove_native(monkeypatch)
     for seed, (native_result, python_result) in enumerate(zip(native_results, rewrite_all(), strict=True)):
         assert native_result == python_result, seed
+
+
+def test_native_module_equals_python_for_random_json_lines(monkeypatch, tmp_path):
+    require_native()
+    path, cases = tmp_path / "privacy.yaml", []
+    for seed in range(random_requests.SEEDS):
+        generator = random.Random(seed)
+        path.write_text(json.dumps(random_requests.create_rules(generator)))
+        (rewriter,) = PrivacyPolicy(path, is_strict=seed % 3 == 0, key=KEY).rewriters("default")
+        records = [record(random_requests.create_json_line(generator)) for _ in range(20)]
+        cases.append((rewriter, logs_request({"shop": records}).SerializeToString()))
+    with monkeypatch.context() as patch:
+        patch.delattr(MessageCensor, "request")
+        native_results = [rewriter.rewrite(LOGS, body) for rewriter, body in cases]
+    remove_native(monkeypatch)
+    for seed, (rewriter, body) in enumerate(cases):
+        assert native_results[seed] == rewriter.rewrite(LOGS, body), seed
+
+
+def test_native_module_changes_members_of_a_json_line_without_python(monkeypatch):
+    require_native()
+    monkeypatch.delattr(MessageCensor, "request")
+    monkeypatch.delattr(MessageCensor, "body")
+    rules = "[{drop: user.email}, {mask: pins}, {hash: id}, {scrub: '*'}]"
+    line = '{"user": {"email": "al@shop.example", "age": 7}, "pins": [1, null], "id": 7, "ms": 1.50, "msg": "a\\n"}\n'
+    digest = send_with_spanhouse_run(rules, {"id": 7})["id"]
+    stored = '{"user":{"age":7},"pins":["***",null],"id":"HASH","ms":1.5,"msg":"a\\n"}\n'
+    assert rewrite_body(rules, line) == stored.replace("HASH", digest)
 
 
 @pytest.mark.parametrize("action", ["scrub", "url", "ip_prefix", "bucket", "hash"])

@@ -1,0 +1,161 @@
+//! The rewriting of log lines that are valid JSON, to the same bytes as in `values.py`.
+
+use std::io::Write;
+
+use pyo3::PyResult;
+
+use super::Rewrite;
+use super::actions::{Action, Steps, is_clean};
+use super::values::{LINE_DEPTH, MAX_DEPTH, MAX_PREFIX, Search, find_json, has_color, only_scrubs};
+use crate::attributes::Value;
+use crate::logs::Parser;
+
+impl Rewrite<'_, '_> {
+    /// Writes a body that is a line of JSON after the rules for its members, and returns whether it could.
+    pub fn write_json_body(&mut self, number: u32, line: &[u8], sent: &[u8]) -> PyResult<bool> {
+        let (start, hits) = (self.output.len(), self.hits.len());
+        let (body, text) = (self.open(number, line.len() + 3), self.open(1, line.len()));
+        let mut search = Search { rewrite: self, in_body: true, error: Ok(()) };
+        let is_written = search.write_line(line).is_some();
+        search.error?;
+        let is_changed = self.hits.len() > hits;
+        let result = if is_changed { &self.output[text.end..] } else { line };
+        if !is_written || self.settings.scrubs && !is_clean(Value::String(result)) {
+            self.output.truncate(start);
+            self.hits.truncate(hits);
+            return Ok(false);
+        }
+        if is_changed {
+            self.close(text);
+            self.close(body);
+        } else {
+            self.output.truncate(start);
+            self.output.extend_from_slice(sent);
+        }
+        Ok(true)
+    }
+}
+
+/// Methods return `None` to leave the line to Python.
+impl Search<'_, '_, '_> {
+    fn write_line(&mut self, line: &[u8]) -> Option<()> {
+        let (prefix, json) = line.split_at(find_json(line).filter(|_| !has_color(line))?);
+        let mut parser = Parser::new(json);
+        self.rewrite.output.extend_from_slice(prefix);
+        self.write_json(&mut parser, &mut Vec::with_capacity(MAX_PREFIX), &Steps::default(), LINE_DEPTH)?;
+        let line_breaks = json.iter().rev().take_while(|byte| matches!(byte, b'\r' | b'\n')).count();
+        self.rewrite.output.extend_from_slice(&json[json.len() - line_breaks..]);
+        parser.peek().is_none().then_some(())
+    }
+
+    fn write_json(&mut self, parser: &mut Parser, prefix: &mut Vec<u8>, steps: &Steps, depth: usize) -> Option<()> {
+        (depth < MAX_DEPTH).then_some(())?;
+        let [first, last] = match parser.peek()? {
+            b'{' if only_scrubs(steps) => *b"{}",
+            b'{' => return None,
+            b'[' => *b"[]",
+            _ => return self.write_json_scalar(parser, steps, depth),
+        };
+        self.rewrite.output.push(first);
+        if first == b'{' {
+            parser.object(|parser, name| self.write_member(parser, prefix, &name, depth + 1))?;
+        } else {
+            parser.list([first, last], |parser| {
+                self.write_json(parser, prefix, steps, depth + 1).map(|()| self.rewrite.output.push(b','))
+            })?;
+        }
+        if self.rewrite.output.ends_with(b",") {
+            self.rewrite.output.pop();
+        }
+        self.rewrite.output.push(last);
+        Some(())
+    }
+
+    fn write_member(&mut self, parser: &mut Parser, prefix: &mut Vec<u8>, name: &[u8], depth: usize) -> Option<()> {
+        let prefix_length = prefix.len();
+        prefix.extend_from_slice(name);
+        let steps = self.steps(prefix)?;
+        if steps[0].action == Action::Drop {
+            self.rewrite.hits.push(steps[0].counter);
+            if parser.peek()? == b'"' { parser.string().map(drop) } else { read_short_value(parser).map(drop) }?;
+        } else {
+            prefix.push(b'.');
+            write_string(name, &mut self.rewrite.output);
+            self.rewrite.output.push(b':');
+            self.write_json(parser, prefix, &steps, depth)?;
+            self.rewrite.output.push(b',');
+        }
+        prefix.truncate(prefix_length);
+        Some(())
+    }
+
+    fn write_json_scalar(&mut self, parser: &mut Parser, steps: &Steps, depth: usize) -> Option<()> {
+        let (text, mut texts);
+        let mut value = if parser.peek()? == b'"' {
+            text = parser.string()?;
+            Value::String(&text)
+        } else {
+            parse_word(read_short_value(parser)?)?
+        };
+        let is_readable = !steps.iter().any(|step| matches!(step.action, Action::Mask | Action::Hash));
+        if let (Value::String(text), true) = (value, is_readable) {
+            self.line(text, depth)?;
+        }
+        if !only_scrubs(steps) {
+            // A member may inherit `scrub` from its object.
+            (!is_readable || !self.rewrite.settings.scrubs || is_clean(value)).then_some(())?;
+            texts = Default::default();
+            value = self.rewrite.apply(steps, value, &mut texts)?;
+        }
+        let output = &mut self.rewrite.output;
+        match value {
+            Value::String(text) => write_string(text, output),
+            Value::Int(number) => output.extend_from_slice(itoa::Buffer::new().format(number).as_bytes()),
+            Value::Double(number) => write_float(number, output)?,
+            Value::Empty => output.extend_from_slice(b"null"),
+            _ => output.extend_from_slice(&value.text()),
+        }
+        Some(())
+    }
+}
+
+/// Returns a value as it was sent, unless it is so long that Python may refuse its digits or levels.
+fn read_short_value<'a>(parser: &mut Parser<'a>) -> Option<&'a [u8]> {
+    let rest = parser.rest();
+    parser.value()?;
+    Some(&rest[..rest.len() - parser.rest().len()]).filter(|value| value.len() <= MAX_PREFIX)
+}
+
+fn parse_word(word: &[u8]) -> Option<Value<'static>> {
+    match std::str::from_utf8(word).ok()? {
+        "null" => Some(Value::Empty),
+        word @ ("true" | "false") => Some(Value::Bool(word == "true")),
+        word if word.bytes().any(|byte| b".eE".contains(&byte)) => word.parse().ok().map(Value::Double),
+        word => word.parse().ok().map(Value::Int),
+    }
+}
+
+/// Python writes exponents differently, and also rounds a number that is halfway between two texts differently.
+fn write_float(number: f64, output: &mut Vec<u8>) -> Option<()> {
+    (number == 0.0 || (1e-4..1e16).contains(&number.abs())).then_some(())?;
+    write!(output, "{number:?}").ok()?;
+    let decimals = output.iter().rev().position(|&byte| byte == b'.')?;
+    (number.abs() * (2_u64 << decimals) as f64 % 2.0 != 1.0).then_some(())
+}
+
+fn write_string(text: &[u8], output: &mut Vec<u8>) {
+    let needs_escape = |byte: u8| (byte < b' ') | (byte == b'"') | (byte == b'\\');
+    output.push(b'"');
+    if text.iter().fold(false, |has_escape, &byte| has_escape | needs_escape(byte)) {
+        for &byte in text {
+            match b"\"\\\x08\x0C\n\r\t".iter().position(|&known| known == byte) {
+                Some(index) => output.extend([b'\\', b"\"\\bfnrt"[index]]),
+                None if byte < b' ' => output.extend(format!("\\u{byte:04x}").bytes()),
+                None => output.push(byte),
+            }
+        }
+    } else {
+        output.extend_from_slice(text);
+    }
+    output.push(b'"');
+}
