@@ -1,11 +1,11 @@
 - drop: [user.id, user.name, user.full_name, user.hash, enduser.id, enduser.username, enduser.name, enduser.pseudo.id]
-- drop: [user_id, '*.user_id', userid, '*.userid', username, user_name, remote_user]
-- drop: [email, '*[._-]email', '*Email']
+- drop: [user_id, "*.user_id", userid, "*.userid", username, user_name, remote_user]
+- drop: [email, "*[._-]email", "*Email"]
 - drop: [client.address, client.socket.address, client.ip, http.client_ip, source.address, source.ip, clientip]
 - drop: [network.peer.address, net.sock.peer.addr, net.peer.ip, client_ip, remote_addr, remote_ip, remoteaddress]
-- drop: [remoteaddr, '*.remoteaddress', '*forwarded[-_]for', '*.forwarded', '*real[-_]ip', '*connecting[-_]ip']
-- drop: ['*client-ip', peer.ipv4, peer.ipv6, token]
-- drop: ['*cookie', '*cookies', '*authorization', '*api[-_]key', '*apikey', '*password', '*[-_]token', '*Token']
+- drop: [remoteaddr, "*.remoteaddress", "*forwarded[-_]for", "*.forwarded", "*real[-_]ip", "*connecting[-_]ip"]
+- drop: ["*client-ip", peer.ipv4, peer.ipv6, token]
+- drop: ["*cookie", "*cookies", "*authorization", "*api[-_]key", "*apikey", "*password", "*[-_]token", "*Token"]
 - url: [url.full, url.original, url.path, url.query, url.fragment, http.url, http.target, http.path]
-- url: ['*referer', '*referrer', http.response.header.location]
-- scrub: '*'
+- url: ["*referer", "*referrer", http.response.header.location]
+- scrub: "*"
