@@ -31,6 +31,7 @@ def create_system():
     """Return a system whose store is down, so that only labels connect alerts."""
     store = SimpleNamespace(queries=UnavailableQueries(), write_count=lambda *_: None, deletions=0, size_cutoff=0)
     store.layout, store.inserter, store.history_since = SimpleNamespace(is_cluster=False), "", 0
+    store.points_deleted_before = lambda _: 0
     return System(None, TenantQueries(store, "default"))
 
 
