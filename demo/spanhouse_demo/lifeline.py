@@ -40,10 +40,10 @@ def _watch() -> None:
 
 
 def _clean_up() -> None:
-    # A later export would create the directory again, to store the spans that it cannot send.
     if isinstance(provider := trace.get_tracer_provider(), TracerProvider):
         provider.shutdown()
     _remove_run()
+    os._exit(0)  # a later export would create the directory again, to store the metrics and logs that it cannot send
 
 
 def _remove_run() -> None:

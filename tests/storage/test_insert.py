@@ -45,7 +45,7 @@ def test_span_is_stored_with_all_fields(store, tmp_path):
 
 
 @pytest.mark.slow
-def test_attributes_are_indexed_after_a_merge(store, tmp_path, spans_table):
+def test_attribute_values_are_indexed_at_the_insert_and_after_a_merge(store, tmp_path, spans_table):
     parts = f"""SELECT count() AS parts, (
             SELECT data_compressed_bytes > 0 FROM system.data_skipping_indices
             WHERE database = currentDatabase() AND table = '{spans_table}' AND name = 'attribute_values') AS indexed
@@ -53,7 +53,7 @@ def test_attributes_are_indexed_after_a_merge(store, tmp_path, spans_table):
     store.command(f"SYSTEM STOP MERGES {spans_table}")
     for token in ("first", "second"):
         insert(store, tmp_path, segment([request({"web": [span(attributes={"k": token})]}).SerializeToString()]), token)
-    assert select_row(store, parts) == {"parts": 2, "indexed": 0}
+    assert select_row(store, parts) == {"parts": 2, "indexed": 1}
     store.command(f"SYSTEM START MERGES {spans_table}")
     store.command(f"OPTIMIZE TABLE {spans_table} FINAL")
     assert select_row(store, parts) == {"parts": 1, "indexed": 1}
