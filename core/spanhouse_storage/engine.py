@@ -58,7 +58,7 @@ LOAD_SETTINGS: Settings = {
     "optimize_and_compare_chain": 0,
     # Blocks have few rows with equal keys, which are left to merges.
     "optimize_on_insert": 0,
-    # Merges create these indexes within minutes; until then, searches read the few new parts completely.
+    # Merges create these indexes. Until then, searches read the new parts completely.
     "exclude_materialize_skip_indexes_on_insert": "attribute_keys,attribute_values,trace_ids,words",
     "max_insert_block_size": 1_048_576,
     "min_insert_block_size_rows": 1_048_576,

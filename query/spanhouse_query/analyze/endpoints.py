@@ -40,8 +40,10 @@ async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> Ana
         previous = await analysis.read(period.previous(), [int(current.cells[place, ALL]["hash"]) for place in places])
     results = [current, previous] if previous else [current]
     has_other = bool(analysis.groups) and any((parameters.limit, ALL) in result.cells for result in results)
-    shown = [*(places if analysis.groups else ()), *[parameters.limit] * has_other, ALL]
-    rows = await to_thread.run_sync(lambda: {place: _describe(analysis, place, current, previous) for place in shown})
+    row_places = [*(places if analysis.groups else ()), *[parameters.limit] * has_other, ALL]
+    rows = await to_thread.run_sync(
+        lambda: {place: _describe(analysis, place, current, previous) for place in row_places}
+    )
     search = analysis.search or Search("", analysis.subject)
     await explain_result(
         context.reader, search, period.time_range, service=parameters.service, is_empty=not current.cells

@@ -20,6 +20,7 @@ OWN_TIME = "own_time"
 COUNTS = ("count", "rate", "distinct")
 
 _DURATION = Field("duration")
+_EMPTY_TEXT = '""'
 _LIST_ITEM = re.compile(rf"(?:{STRING}|[^,])+")
 _CALL = re.compile(r"(?P<function>[A-Za-z_]+|[pP][0-9]{1,3}(?:\.[0-9]{1,12})?)\s*(?:\((?P<argument>.*)\))?", re.DOTALL)
 _SYNONYMS = {
@@ -52,7 +53,7 @@ class Name:
         if isinstance(self.target, Field) and self.owner and not literal:
             return f'not {prefix}service =~ ".*"'  # each span has all fields, so the span itself is missing
         if isinstance(self.target, Field):
-            return f"{prefix}{self.target.name} = {literal or chr(34) * 2}"
+            return f"{prefix}{self.target.name} = {literal or _EMPTY_TEXT}"
         scope, key = self.target.scope, self.target.key
         if self.owner:
             names = [format_name(self.owner, key)]

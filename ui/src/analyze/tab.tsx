@@ -60,18 +60,18 @@ export function AnalyzeTab({ parameters, query }: { parameters: TabParameters; q
   return (
     <>
       <div class="analysis-form">
-        <ChosenList
+        <SelectionList
           label="Group by"
           placeholder="Add a field or attribute"
-          chosen={splitNames(parameters.group_by)}
+          selected={splitNames(parameters.group_by)}
           choices={names}
           max={MAX_NAMES}
           set={(next) => setParameters({ group_by: next.join(",") })}
         />
-        <ChosenList
+        <SelectionList
           label="Measures"
           placeholder={signal === "logs" ? "Add one, such as distinct users" : "Add one, such as p99"}
-          chosen={measure}
+          selected={measure}
           choices={measures}
           max={MAX_MEASURES}
           set={setMeasures}
@@ -116,24 +116,24 @@ function toPanel({ signal, q = "", traces = "", group_by, measure, sort = "", or
 interface ListProps {
   label: string;
   placeholder: string;
-  chosen: readonly string[];
+  selected: readonly string[];
   choices: readonly Choice[] | undefined;
   max: number;
   set: (values: readonly string[]) => void;
   title?: (value: string) => string;
 }
 
-/** Buttons that remove the chosen values, and an input that adds another. */
-function ChosenList({ label, placeholder, chosen, choices, max, set, title = String }: ListProps) {
+/** Buttons that remove the selected values, and an input that adds another. */
+function SelectionList({ label, placeholder, selected, choices, max, set, title = String }: ListProps) {
   return (
     <div class="tools" role="group" aria-label={label}>
       <span class="quiet">{label}</span>
-      {chosen.map((value) => (
-        <button key={value} type="button" aria-label={`Remove ${title(value)}`} onClick={() => set(chosen.filter((other) => other !== value))}>
+      {selected.map((value) => (
+        <button key={value} type="button" aria-label={`Remove ${title(value)}`} onClick={() => set(selected.filter((other) => other !== value))}>
           <Name value={title(value)} /> <Icon name="close" />
         </button>
       ))}
-      {chosen.length < max && <Picker key="" {...{ label, placeholder, choices, chosen }} add={(value) => set([...chosen, value])} />}
+      {selected.length < max && <Picker key="" {...{ label, placeholder, choices, selected }} add={(value) => set([...selected, value])} />}
     </div>
   );
 }

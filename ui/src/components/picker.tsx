@@ -6,7 +6,7 @@ import "./picker.css";
 /** An option that stands for another value than its text. */
 export type Choice = Option & { value?: string };
 
-const MAX_SHOWN = 50;
+const MAX_MATCHES = 50;
 
 interface Props {
   label: string;
@@ -14,17 +14,17 @@ interface Props {
   /** Undefined while they load. */
   choices: readonly Choice[] | undefined;
   /** The values that are not offered again. */
-  chosen: readonly string[];
+  selected: readonly string[];
   add: (value: string) => void;
   onFocus?: () => void;
 }
 
 /** An input that adds a choice which contains all typed words, or else the text itself. It stays ready for another. */
-export function Picker({ label, placeholder, choices, chosen, add, onFocus }: Props) {
+export function Picker({ label, placeholder, choices, selected, add, onFocus }: Props) {
   const id = useId();
   const [text, setText] = useState("");
   const [isOpen, setOpen] = useState(false);
-  const options = isOpen && choices ? matchingChoices(text.trim(), choices, chosen) : [];
+  const options = isOpen && choices ? matchingChoices(text.trim(), choices, selected) : [];
   const list = useOptionList(options.length, 0);
   const edit = (next: string, opens: boolean) => {
     setText(next);
@@ -69,7 +69,7 @@ export function Picker({ label, placeholder, choices, chosen, add, onFocus }: Pr
 }
 
 /** Return the choices for a text, an equal one first. The text is offered too, because choices come from a sample. */
-function matchingChoices(text: string, choices: readonly Choice[], chosen: readonly string[]): Choice[] {
+function matchingChoices(text: string, choices: readonly Choice[], selected: readonly string[]): Choice[] {
   const words = text.toLowerCase().split(/\s+/);
   const equal = choices.find((choice) => choice.text === text || choice.value === text);
   const similar = choices.filter((choice) => {
@@ -77,6 +77,6 @@ function matchingChoices(text: string, choices: readonly Choice[], chosen: reado
     return choice !== equal && words.every((word) => searched.includes(word));
   });
   const typed: Choice[] = text && !equal ? [{ text, description: "as typed" }] : [];
-  const matches = [...(equal ? [equal] : []), ...similar.slice(0, MAX_SHOWN), ...typed];
-  return matches.filter((choice) => !chosen.includes(choice.value ?? choice.text));
+  const matches = [...(equal ? [equal] : []), ...similar.slice(0, MAX_MATCHES), ...typed];
+  return matches.filter((choice) => !selected.includes(choice.value ?? choice.text));
 }

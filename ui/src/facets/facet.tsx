@@ -52,19 +52,19 @@ export function Facet({ signal, name, title = visibleText(name), selection, know
     if (name === "severity") present.sort((a, b) => severityRank(a.text) - severityRank(b.text));
     const absent = literals.filter((literal) => !present.some((value) => value.literal === literal));
     const values = [...present, ...absent.map((literal) => ({ literal, text: literal.replace(/^"|"$/g, ""), total: 0 }))];
-    const shown = values.filter(({ literal }, index) => index < limit || literals.includes(literal));
+    const visibleValues = values.filter(({ literal }, index) => index < limit || literals.includes(literal));
     return (
       <>
-        {shown.map(({ literal, text, total }) => (
+        {visibleValues.map(({ literal, text, total }) => (
           <Value key={literal} isChecked={literals.includes(literal)} toggle={() => toggle(literal)}>
             <bdi title={text}>{(name === "severity" && SEVERITIES[text as Severity]?.title) || displayName(visibleText(text))}</bdi>{" "}
             <small class="quiet">{total || !meta.truncated ? `${meta.sampling ? "≈ " : ""}${formatCount(Math.round(total))}` : ""}</small>
           </Value>
         ))}
         {values.length === 0 && <p class="quiet">No values</p>}
-        {values.length > shown.length ? (
+        {values.length > visibleValues.length ? (
           <button type="button" class="plain quiet" onClick={() => setLimit(Infinity)}>
-            Show {values.length - shown.length} more
+            Show {values.length - visibleValues.length} more
           </button>
         ) : (
           meta.truncated && <p class="quiet">Rarer values are left out.</p>

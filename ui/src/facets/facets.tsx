@@ -33,7 +33,7 @@ export function Facets({ signal, selection, children }: { signal: Signal; select
         label="Add a facet"
         placeholder="Add an attribute"
         choices={signal === "logs" ? choices?.filter(({ text }) => !/^(root|trace)\./.test(text)) : choices}
-        chosen={added}
+        selected={added}
         add={(name) => setAdded([...added, name])}
         onFocus={() => setAdding(true)}
       />
