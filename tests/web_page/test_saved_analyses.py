@@ -51,7 +51,6 @@ def test_analysis_becomes_a_rule_and_a_panel(server: RunningServer, session: Bro
 
     page.get_by_role("button", name="Add to dashboard").click()
     dialog = page.get_by_role("dialog", name="Add to dashboard")
-    expect(dialog.locator("[aria-busy=true]")).to_have_count(0)
     dialog.get_by_role("button", name="Add", exact=True).click()
     panel = page.get_by_role("region", name="Total duration, Count by root.tenant.id").first
     expect(panel.locator("tbody td")).to_have_text(["acme", "700 ms", "2", QUOTED_NAME, "20 ms", "1"])

@@ -14,12 +14,14 @@ interface Props {
   close: () => void;
   /** Whether to show it at the right edge, as high as the window. */
   isDrawer?: boolean;
+  /** Whether the form still waits for data that `submit` needs. */
+  isLoading?: boolean;
   /** Secondary buttons, at the left of the footer. */
   secondary?: ComponentChildren;
   children: ComponentChildren;
 }
 
-export function FormDialog({ title, class: name = "", action, submit, close, isDrawer, secondary, children }: Props) {
+export function FormDialog({ title, class: name = "", action, submit, close, isDrawer, isLoading, secondary, children }: Props) {
   const [state, setState] = useState<{ error?: string; isRunning?: boolean }>({});
   const handleSubmit = async (event: Event) => {
     event.preventDefault();
@@ -45,7 +47,7 @@ export function FormDialog({ title, class: name = "", action, submit, close, isD
             {action ? "Cancel" : "Close"}
           </button>
           {action && (
-            <button type="submit" class="main">
+            <button type="submit" class="main" disabled={isLoading}>
               {action}
             </button>
           )}

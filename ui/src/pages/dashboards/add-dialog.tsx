@@ -19,8 +19,9 @@ export function AddDialog({ panel, close }: { panel: PanelDraft; close: () => vo
   const [name, setName] = useState("");
   const [title, setTitle] = useState(panel.title ?? "");
   const [opens, setOpens] = useState(true);
+  const isLoading = !data && !listError;
   const submit = async () => {
-    if (!data && selectedId !== "") return listError?.detail ?? "The dashboards are still loading.";
+    if (listError && !data && selectedId !== "") return listError.detail;
     const titled = { ...panel, title };
     const { result, error } = await (id
       ? appendPanel(id, titled)
@@ -30,8 +31,8 @@ export function AddDialog({ panel, close }: { panel: PanelDraft; close: () => vo
     return error;
   };
   return (
-    <FormDialog title="Add to dashboard" action="Add" submit={submit} close={close}>
-      <div class="whole-row" aria-busy={!data && !listError}>
+    <FormDialog title="Add to dashboard" action="Add" {...{ submit, close, isLoading }}>
+      <div class="whole-row" aria-busy={isLoading}>
         <Select
           label="Dashboard"
           value={id}
