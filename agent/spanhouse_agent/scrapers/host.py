@@ -9,6 +9,8 @@ from functools import partial
 from pathlib import Path
 from typing import TypeAlias
 
+from spanhouse_agent.scrapers.containers import ContainerScraper
+from spanhouse_agent.scrapers.counts import scrape_connections, scrape_process_count
 from spanhouse_agent.scrapers.devices import DiskScraper, NetworkScraper
 from spanhouse_agent.scrapers.filesystems import FilesystemScraper
 from spanhouse_agent.scrapers.isolation import IsolatedCalls
@@ -20,7 +22,18 @@ logger = logging.getLogger(__name__)
 
 Scraper: TypeAlias = Callable[[int], Iterable[Point]]
 
-SCRAPERS = ("cpu", "load", "memory", "filesystem", "disk", "network", "system")
+SCRAPERS = (
+    "cpu",
+    "load",
+    "memory",
+    "filesystem",
+    "disk",
+    "network",
+    "system",
+    "connections",
+    "process_count",
+    "containers",
+)
 """The names of the built-in scrapers."""
 MAX_SERIES = 10
 MAX_POINTS = 95
@@ -58,11 +71,18 @@ class HostScrapers:
             "network": NetworkScraper(root),
             "system": scrape_system,
         }
+        # These get what programs and plug-ins leave of a report.
+        last: dict[str, Scraper] = {
+            "connections": partial(scrape_connections, root),
+            "process_count": partial(scrape_process_count, root),
+            "containers": ContainerScraper(root),
+        }
         # In the order in which they get a share of the report.
         self._scrapers = {name: scraper for name, scraper in built_in.items() if name in names}
         if processes:
             self._scrapers["processes"] = ProcessScraper(processes, root)
-        self._scrapers |= {name: _find_plugin(name) for name in names if name not in built_in}
+        self._scrapers |= {name: _find_plugin(name) for name in names if name not in SCRAPERS}
+        self._scrapers |= {name: scraper for name, scraper in last.items() if name in names}
         self._calls = IsolatedCalls[list[Point]]("the scraper", timeout)
         self._limited_metrics: set[str] = set()
 

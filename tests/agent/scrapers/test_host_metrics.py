@@ -160,7 +160,7 @@ def test_file_system_that_became_read_only_is_reported_across_restarts(host, opt
 def test_large_host_fits_into_a_report_with_its_fullest_file_systems(host, caplog):
     host.set_mounts(*(f"/dev/sd{number} /{number} ext4 rw" for number in range(20)))
     host.used_space = {f"/{number}": number / 20 for number in range(20)}
-    scrapers = create(host, *SCRAPERS)
+    scrapers = create(host, *SCRAPERS[: SCRAPERS.index("connections")])  # the others come after programs
     for now in (1, 2):
         host.spend(idle=1)
         host.set_disks(**{f"sd{number}": now for number in range(20)})
