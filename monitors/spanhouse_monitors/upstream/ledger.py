@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import secrets
+import struct
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -17,6 +18,7 @@ from spanhouse_monitors.upstream.places import Place
 
 SNAPSHOTS = "fleet"
 """The source that has a row for each minute in which this store was sending."""
+_POSITIONS = "positions"  # the source whose bodies are not requests, but the positions of cumulative series
 
 _TYPES: ColumnTypes = {"batch": "UInt64", "minute": "DateTime('UTC')", "revision": "UInt32", "inputs": "UInt64"}
 _OWN = "FROM rollups_sent WHERE tenant = {tenant:String}"
@@ -36,7 +38,14 @@ ORDER BY revision
 """
 _WRITER = f"SELECT any(writer) AS winner {_OWN} AND batch = {{batch:UInt64}}"
 _WAITING = f"SELECT DISTINCT batch {_OWN} AND batch > {_ACCEPTED} ORDER BY batch LIMIT {{limit:UInt32}}"
-_BODY = f"SELECT base64Encode(body) AS encoded {_OWN} AND batch = {{batch:UInt64}} ORDER BY source, minute"
+_BODY = f"""
+SELECT base64Encode(body) AS encoded {_OWN} AND batch = {{batch:UInt64}} AND source != '{_POSITIONS}'
+ORDER BY source, minute
+"""
+_RECENT_POSITIONS = f"{_OWN} AND source = '{_POSITIONS}' AND {_SINCE}"
+_LAST_POSITIONS = f"""
+SELECT base64Encode(body) AS encoded {_RECENT_POSITIONS} AND batch = (SELECT max(batch) {_RECENT_POSITIONS})
+"""
 _ACCEPT = "INSERT INTO rollups_accepted (tenant, batch) SELECT {tenant:String}, {batch:UInt64}"
 
 
@@ -66,6 +75,12 @@ class Revision:
     body: bytes
 
 
+def encode_positions(minute: int, times: Mapping[int, int]) -> Revision:
+    """Return the row that stores a time for each series. The ids come first, because they repeat and compress well."""
+    body = struct.pack(f"<{2 * len(times)}Q", *times, *times.values())
+    return Revision(_POSITIONS, minute, 0, 0, {}, body)
+
+
 class Ledger:
     """The revisions of a tenant. It is also the spool, because processes that answer queries have no disk."""
 
@@ -91,6 +106,14 @@ class Ledger:
                 body = base64.b64decode(row["encoded"])
                 revisions[row["end"]].append(Revision(source, row["end"], row["revision"], row["inputs"], places, body))
         return revisions
+
+    async def read_positions(self, since: int) -> dict[int, int]:
+        """Return the last argument of `encode_positions`, without the series whose time is not after `since`."""
+        rows = await self._rows(_LAST_POSITIONS, since=since)
+        body = base64.b64decode(rows[0]["encoded"]) if rows else b""
+        size = len(body) // 16
+        numbers = struct.unpack(f"<{2 * size}Q", body)
+        return {series: at for series, at in zip(numbers[:size], numbers[size:], strict=True) if at > since}
 
     async def append(self, head: Head, revisions: Sequence[Revision]) -> None:
         """Store revisions as the batch after the head, all or none, and advance the head. Raises Overtaken."""

@@ -25,11 +25,11 @@ SENT_ATTRIBUTES = (
     "process.executable.name",
 )
 
-# A late point of a cumulative counter would change increases that were sent, and deltas cannot be taken back.
+# The points of these series are values of their own. samples.py reads the other kinds.
 IS_SUPPORTED = "(type = 'gauge' OR type = 'sum' AND (temporality = 'delta' OR NOT monotonic))"
 NODE = "cityHash64(coalesce(nullIf(attributes['host.name'], ''), attributes['service.instance.id']))"
 _METRICS = f"""
-SELECT metric, max({IS_SUPPORTED}) AS is_supported, min({IS_SUPPORTED}) AS is_complete
+SELECT metric, max({IS_SUPPORTED}) AS is_supported, max(type = 'summary') AS is_summary
 FROM metric_series
 WHERE tenant = {{tenant:String}} AND match(metric, {{pattern:String}}) AND NOT startsWith(metric, '{PREFIX}')
     AND last_seen >= fromUnixTimestamp64Milli({{since:Int64}} - 3600000, 'UTC')
@@ -117,10 +117,10 @@ class PointSource:
         rows = await reader.rows(_METRICS, pattern=self._pattern, since=since)
         rows = [row for row in rows if row["metric"] not in self._excluded_metrics]
         self._metrics = [row["metric"] for row in rows if row["is_supported"]]
-        if unsupported := {row["metric"] for row in rows if not row["is_complete"]} - self._reported:
+        if unsupported := {row["metric"] for row in rows if row["is_summary"]} - self._reported:
             self._reported |= unsupported
             logger.warning(
-                "upstream_metrics selects cumulative counters, histograms or summaries, which are not sent: %s",
+                "upstream_metrics selects summaries, whose quantiles cannot be added up and are not sent: %s",
                 ", ".join(map(repr, sorted(unsupported))),
             )
         if not self._metrics:

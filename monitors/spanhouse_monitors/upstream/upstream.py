@@ -15,18 +15,21 @@ from spanhouse_storage import QueryLimits, Store
 
 from spanhouse_monitors.nodes.registry import Queries
 from spanhouse_monitors.upstream.coverage import Coverage
+from spanhouse_monitors.upstream.cumulative import CumulativeSource, Positions
 from spanhouse_monitors.upstream.delivery import Delivery
-from spanhouse_monitors.upstream.ledger import SNAPSHOTS, Head, Ledger, Overtaken, Revision
+from spanhouse_monitors.upstream.ledger import SNAPSHOTS, Head, Ledger, Overtaken, Revision, encode_positions
 from spanhouse_monitors.upstream.options import UpstreamOptions
 from spanhouse_monitors.upstream.points import PointSource
 from spanhouse_monitors.upstream.received import ReceivedSource
 from spanhouse_monitors.upstream.revisions import revise
 from spanhouse_monitors.upstream.rollups import Origin, Rollups, encode_rollups, end_of_minute
+from spanhouse_monitors.upstream.samples import DeltaHistogramSource
 from spanhouse_monitors.upstream.services import ServiceSource
 from spanhouse_monitors.upstream.source import Reading, Source
 
 _DELAY = 10_000
 _MAX_LATENESS = 14 * 24 * 60 * MINUTE_MS  # as long as agents keep data
+_MAX_POSITION_AGE = 24 * 60 * MINUTE_MS  # each batch repeats the positions, also those of series that have ended
 # Changes of the last minutes are looked for every minute, those of older ones at this interval.
 _RECENT = 5 * MINUTE_MS
 # Inserts may still be running, with arrival times up to this much earlier.
@@ -61,7 +64,13 @@ class Upstream:
         self._received = ReceivedSource()
         min_contributors = options.min_nodes if options.withholds else 1
         self._points, self._coverage = PointSource(options.metrics, options.noise, min_contributors), Coverage()
-        self._sources: list[Source] = [self._received, ServiceSource(options.metrics, min_contributors), self._points]
+        self._sources: list[Source] = [
+            self._received,
+            ServiceSource(options.metrics, min_contributors),
+            self._points,
+            DeltaHistogramSource(options.metrics, options.noise),
+        ]
+        self._cumulative = CumulativeSource(options.metrics, options.noise)
         self._noisy_totals = None
         if options.noise:
             from spanhouse_monitors.upstream.noise import NoisyTotals  # OpenDP is optional
@@ -129,10 +138,37 @@ class Upstream:
             for minutes in islice(batches, _MAX_BATCHES):
                 sent = [minute for minute in minutes if (source.name, minute) in covered]
                 readings = await source.read(reader, minutes)
-                await self._store_batch(head, source, readings, await self._ledger.read_revisions(source.name, sent))
+                await self._store_batch(
+                    head, source.name, readings, await self._ledger.read_revisions(source.name, sent)
+                )
             is_complete = is_complete and next(batches, None) is None
+        is_complete &= await self._add_increases(reader, head, max(first, until - _MAX_POSITION_AGE), until)
         if is_thorough and is_complete:
             self._checked = now - _INSERT_MARGIN
+
+    async def _add_increases(self, reader: Reader, head: Head, first: int, until: int) -> bool:
+        """Store what cumulative series have added from the minute `first` on. Return whether no minute has to wait."""
+        source, start = self._cumulative, first - MINUTE_MS
+        if not (counts := await source.count(reader, start, until, head.checked)):
+            return True
+        covered = await self._ledger.read_inputs(min(counts))
+        changed = {
+            minute: count
+            for minute, count in counts.items()
+            if minute >= first and count > covered.get((source.name, minute), 0)
+        }
+        batches = _split(changed, source.max_inputs, newest_first=False)
+        for minutes in islice(batches, _MAX_BATCHES):
+            times = await self._ledger.read_positions(start)
+            # After the clock was set back, a series continues from its next point.
+            positions = Positions({series: at if at <= until else start for series, at in times.items()}, start)
+            earlier = await self._ledger.read_revisions(source.name, minutes)
+            readings = await source.advance(reader, minutes, positions)
+            for minute, reading in readings.items():
+                if earlier[minute]:
+                    reading.is_addition, reading.inputs = True, reading.inputs - earlier[minute][-1].inputs
+            await self._store_batch(head, source.name, readings, earlier, encode_positions(until, positions.times))
+        return next(batches, None) is None
 
     async def _add_late_nodes(self, reader: Reader, head: Head, changed: dict[int, int]) -> bool:
         """Store the points of resources that minutes lack altogether, and return whether no minute has to wait.
@@ -149,7 +185,7 @@ class Upstream:
             readings: dict[int, Reading] = {}
             for missing, group in self._coverage.find_missing(resources, (own[-1] for own in earlier.values())).items():
                 readings |= await self._points.read(reader, group, missing)
-            for revision in await self._store_batch(head, self._points, readings, earlier):
+            for revision in await self._store_batch(head, self._points.name, readings, earlier):
                 if revision.inputs >= changed[revision.minute]:
                     del changed[revision.minute]
             for minute in changed.keys() & batch:
@@ -160,25 +196,30 @@ class Upstream:
         return not waiting
 
     async def _store_batch(
-        self, head: Head, source: Source, readings: Mapping[int, Reading], earlier: Mapping[int, Sequence[Revision]]
+        self,
+        head: Head,
+        source: str,
+        readings: Mapping[int, Reading],
+        earlier: Mapping[int, Sequence[Revision]],
+        *other_rows: Revision,
     ) -> list[Revision]:
         revisions = [
-            await to_thread.run_sync(revise, source.name, minute, reading, earlier[minute], head.sender, self._options)
+            await to_thread.run_sync(revise, source, minute, reading, earlier[minute], head.sender, self._options)
             for minute, reading in readings.items()
         ]
         if revisions:
-            await self._ledger.append(head, revisions)
+            await self._ledger.append(head, [*revisions, *other_rows])
         # Whether a group may be sent depends on all its points, not only on those of late nodes.
-        if source is self._points and not self._options.withholds:
+        if source == self._points.name and not self._options.withholds:
             for revision in revisions:
                 self._coverage.record(revision, readings[revision.minute])
         return revisions
 
 
-def _split(counts: Mapping[int, int], max_inputs: int) -> Iterator[list[int]]:
-    """Divide minutes into batches, newest first. counts: number of inputs by minute."""
+def _split(counts: Mapping[int, int], max_inputs: int, *, newest_first: bool = True) -> Iterator[list[int]]:
+    """Divide minutes into batches. counts: number of inputs by minute."""
     minutes: list[int] = []
-    for minute in sorted(counts, reverse=True):
+    for minute in sorted(counts, reverse=newest_first):
         if minutes and (
             len(minutes) == _MAX_MINUTES_OF_BATCH or sum(counts[m] for m in (*minutes, minute)) > max_inputs
         ):

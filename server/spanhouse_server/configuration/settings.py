@@ -475,7 +475,7 @@ class Settings:
     upstream_metrics: tuple[str, ...] = MONITORS.option(
         types.METRIC_PATTERNS,
         ("system.*", "check.*", "spanhouse.agent.*", "service.*"),
-        "Gauges and sums to send upstream. `service.duration` and `service.errors` are computed from spans.",
+        "Metrics to send upstream. `service.duration` and `service.errors` are computed from spans.",
     )
     upstream_min_nodes: int = MONITORS.option(
         types.count(1), 5, "Zones and regions with fewer hosts are sent upstream as part of the next larger group."

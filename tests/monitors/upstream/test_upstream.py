@@ -3,13 +3,14 @@ from functools import partial
 
 import anyio
 import pytest
+from opentelemetry.proto.metrics.v1.metrics_pb2 import SummaryDataPoint
 from spanhouse_monitors.upstream.ledger import Ledger, Overtaken, Revision
 from spanhouse_monitors.upstream.points import PointSource
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_runtime.units import unix_milliseconds
 
 from tests.monitors.upstream.tiers import CPU, HOUR, MINUTE, START, Tier, cpu, point, report, storing_in
-from tests.support.metrics import DELTA, counter, number
+from tests.support.metrics import DELTA, counter, number, summary
 from tests.support.spans import SERVER, segment, span
 from tests.support.spans import request as trace_request
 
@@ -27,7 +28,7 @@ async def test_sends_values_without_what_identifies_nodes(region, top, to_top, c
     odd = [point(CPU, value, START - n) for n, value in enumerate([None, float("inf"), -4.0, 0.0, 1.0])]
     deltas = counter("system.io", number(7, at=at), number(7, at=at), temporality=DELTA)
     level = counter("system.level", number(3, at=at), monotonic=False)
-    others = counter("system.cpu.time", number(9, at=at)), point("shop.orders", 1.0, START)
+    others = summary("system.pauses", SummaryDataPoint(time_unix_nano=at, count=1)), point("shop.orders", 1.0, START)
     region.insert(report("secret-host", "eu", "a", *disks, *odd, deltas, level, *others))
 
     await region.start(to_top.url).step(after(0))
@@ -35,9 +36,9 @@ async def test_sends_values_without_what_identifies_nodes(region, top, to_top, c
     assert top.totals("system.disk.use") == {"a eu used": (2, 4)}
     assert top.totals() == {"a eu": (3, -3)}
     assert (top.totals("system.io"), top.totals("system.level")) == ({"a eu": (1, 7)}, {"a eu": (1, 3)})
-    for text in (b"secret", b"shop.orders", b"system.cpu.time"):
+    for text in (b"secret", b"shop.orders", b"system.pauses"):
         assert text not in b"".join(to_top.bodies)
-    assert "not sent: 'system.cpu.time'" in caplog.text
+    assert "not sent: 'system.pauses'" in caplog.text
 
 
 @pytest.mark.slow
