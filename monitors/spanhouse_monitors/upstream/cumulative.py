@@ -44,7 +44,7 @@ class CumulativeSource(SampleReader):
         wanted: defaultdict[int, set[int]] = defaultdict(set)  # series by the minute of their position
         for _, point in samples:
             series = int(point["series"])
-            if point["at"] > (position := positions.times.get(series, point["at"])):
+            if (position := positions.times.get(series)) and position < point["at"]:
                 wanted[end_of_minute(position)].add(series)
         earlier: list[Sample] = []
         if missing := wanted.keys() - set(minutes):

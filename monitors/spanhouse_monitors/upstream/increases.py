@@ -71,8 +71,9 @@ def _read_buckets(point: Row, scale: int) -> Counter[Bucket]:
     else:
         for bucket, count in zip(pairwise([None, *point["edges"], None]), point["counts"], strict=False):
             buckets[bucket] += count
-    # A histogram may have only a count and a sum.
-    return +buckets or +Counter({(None, None): point["count"]})
+    if not buckets.total():  # it may have only a count and a sum
+        buckets[None, None] = point["count"]
+    return +buckets
 
 
 def _bound(index: int, scale: int) -> float:
