@@ -14,6 +14,7 @@ from spanhouse_agent.assignment.poller import Poller
 from spanhouse_agent.checks.scheduler import Scheduler
 from spanhouse_agent.command import reports
 from spanhouse_agent.command.data_directory import lock_directory, read_id, record_orderly_stop
+from spanhouse_agent.command.gossip import create_node
 from spanhouse_agent.command.options import Options
 from spanhouse_agent.command.status import STATUS_FILE, Status
 from spanhouse_agent.delivery.access import CollectorAccess, visible_url
@@ -69,6 +70,7 @@ class Agent:
             directory / "checks.json", location=options.location, collectors=collectors, is_used=options.save_checks
         )
         self._poller = Poller(options.collectors, identity, access, file, self._clock)
+        self._gossip = create_node(options, self._id, lambda: self._delivery.last_delivery()[1])
         self._assignment = Assignment()
         self._started_at = self._clock.steady()
         self._series = reports.OpenSeries()
@@ -87,6 +89,8 @@ class Agent:
             tasks.create_task(self._poll(has_polled))
             tasks.create_task(self._follow_address(has_address))
             tasks.create_task(self._write_status())
+            if self._gossip:
+                tasks.create_task(self._gossip.run())
             with suppress(TimeoutError):
                 async with asyncio.timeout(_START_SECONDS):
                     await has_polled.wait()
@@ -98,6 +102,8 @@ class Agent:
     def close(self, *, is_failure: bool) -> None:
         """Deliver or store the remaining data. An agent that fails leaves its series open, like one that is killed."""
         if not is_failure:
+            if self._gossip:
+                self._gossip.leave()
             self._delivery.emit(self._series.replace([], self._clock()), ())
             record_orderly_stop(self._options.data_dir)
         self._delivery.close(_SHUTDOWN_SECONDS)
@@ -130,6 +136,8 @@ class Agent:
             next_report = time.monotonic() + self._options.interval
             now = self._clock()
             points = await asyncio.to_thread(self._scrapers.scrape, now)
+            if self._gossip:
+                self._gossip.observe(points)
             self._delivery.emit(self._series.replace([*points, *self._own_points(now)], now), ())
             self._delivery.send_now()
             await asyncio.sleep(next_report - time.monotonic())

@@ -12,12 +12,13 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from spanhouse_agent import __version__
+from spanhouse_agent.command.gossip import describe_peers
 from spanhouse_agent.command.options import OPTIONS, PREFIX, CannotStart, Options, flag, read_options
 from spanhouse_agent.command.status import describe_status
 
 _INVALID_USE = 2
 _SINGULAR_FLAGS = {"collectors": "--collector", "copies": "--copy"}
-_REPEATABLE = ("collectors", "copies", "scrapers", "processes", "targets")
+_REPEATABLE = ("collectors", "copies", "scrapers", "processes", "targets", "gossip_peers")
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -33,6 +34,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         options = read_options(flags, os.environ, Path(file) if file else None)
         if command == "status":
             return _print_status(options)
+        if command == "peers":
+            return _print_peers(options, as_json=as_json)
         if command == "try":
             return _try_check(options, as_json=as_json)
         from spanhouse_agent.command.process import run_agent  # slow to import, and `status` runs often
@@ -46,7 +49,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _create_parser() -> ArgumentParser:
     parser = ArgumentParser(
         "spanhouse-agent",
-        usage="%(prog)s [run | status | try] [options]",
+        usage="%(prog)s [run | status | peers | try] [options]",
         description="Report the metrics of this host, and run the checks that a collector assigns.",
         epilog=f"Each option can also be set in the file, or as a variable such as {PREFIX}KEY_FILE.",
         allow_abbrev=False,
@@ -54,8 +57,8 @@ def _create_parser() -> ArgumentParser:
     parser.add_argument(
         "command",
         nargs="?",
-        choices=("run", "status", "try"),
-        help="run the agent (default), print its status, or run the check in JSON on the standard input once",
+        choices=("run", "status", "peers", "try"),
+        help="run the agent (default), print its status or peers, or run the check in JSON on the standard input once",
     )
     parser.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
     parser.add_argument("--config", metavar="FILE", help="YAML file with options")
@@ -68,7 +71,7 @@ def _create_parser() -> ArgumentParser:
             help=option["description"],
         )
     parser.add_argument("--stop-with-stdin", action="store_true", help="stop when the standard input is closed")
-    parser.add_argument("--json", action="store_true", help="with `try`: print the result as JSON")
+    parser.add_argument("--json", action="store_true", help="with `try` or `peers`: print the result as JSON")
     return parser
 
 
@@ -77,6 +80,12 @@ def _print_status(options: Options) -> int:
         exit_code, lines = describe_status(options.data_dir, time.time())
     except OSError as error:
         raise CannotStart(f"cannot read {error.filename}: {error.strerror}") from None
+    sys.stdout.writelines(f"{_printable(line)}\n" for line in lines)
+    return exit_code
+
+
+def _print_peers(options: Options, *, as_json: bool) -> int:
+    exit_code, lines = describe_peers(options, as_json=as_json)
     sys.stdout.writelines(f"{_printable(line)}\n" for line in lines)
     return exit_code
 

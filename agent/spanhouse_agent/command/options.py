@@ -15,6 +15,7 @@ from typing import Any
 from spanhouse_agent.command import values
 
 PREFIX = "SPANHOUSE_AGENT_"
+GOSSIP_KEY = f"{PREFIX}GOSSIP_KEY"  # not an option, because all users of a host can read the arguments of a process
 
 logger = logging.getLogger(__name__)
 
@@ -51,6 +52,10 @@ class Options:
     data_dir: Path = _option(Path(), values.path, "DIR", "directory for the id, the checks and the spool")
     save_checks: bool = _option(True, values.switch, "yes|no", "keep the checks, with their secrets, for a restart")
     spool_size: float = _option(64 << 20, values.size, "SIZE", "limit for undelivered data; default: 64MiB")
+    gossip_listen: tuple[str, int] | None = _option(None, values.endpoint, "HOST:PORT", "UDP port; turns gossip on")
+    gossip_peers: tuple[tuple[str, int], ...] = _option((), values.endpoints, "HOST:PORT", "agents to contact first")
+    gossip_key_file: Path | None = _option(None, values.path, "FILE", "file with the key that all peers share")
+    gossip_webhook: str = _option("", values.webhook, "URL", "gets alerts while no server is reachable")
 
 
 OPTIONS = {option.name: option.metadata for option in fields(Options)}
@@ -67,7 +72,7 @@ def read_options(flags: Mapping[str, object], environment: Mapping[str, str], fi
     for variable, value in environment.items():
         if variable in variables and value:
             settings[variables[variable]] = _parse(variables[variable], value, variable)
-        elif variable.startswith(PREFIX) and variable not in (*variables, f"{PREFIX}CONFIG"):
+        elif variable.startswith(PREFIX) and variable not in (*variables, f"{PREFIX}CONFIG", GOSSIP_KEY):
             # Not an error: Kubernetes sets such variables for a service that is named like the agent.
             logger.warning("%s is ignored: there is no such option%s", variable, _suggest(variable, variables))
     settings |= {name: _parse(name, value, flag(name)) for name, value in flags.items() if value not in (None, "")}

@@ -1,4 +1,4 @@
-"""The status of an agent, which it writes to a file because it opens no port."""
+"""The status of an agent, which it writes to a file because it needs no port."""
 
 from __future__ import annotations
 

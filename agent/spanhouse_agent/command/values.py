@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -10,6 +11,7 @@ from spanhouse_instrumentation.durations import parse_duration_s
 
 _BYTES = {"": 1, "b": 1, "kb": 10**3, "mb": 10**6, "gb": 10**9, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
 _MAX_TEXT_LENGTH = 253
+_MAX_PORT = 65535
 
 
 def text(value: object) -> str:
@@ -59,6 +61,27 @@ def url_lists(value: object) -> tuple[tuple[str, ...], ...]:
     if not isinstance(items, list):
         raise ValueError("expected lists of URLs, such as [[https://c.example:4318]]")
     return tuple(filter(None, map(urls, items)))
+
+
+def endpoint(value: object) -> tuple[str, int]:
+    match = re.fullmatch(r"(?:([\w.-]+)|\[([0-9a-f:.]+)\]):(\d{1,5})", text(value), re.ASCII | re.IGNORECASE)
+    if not match or int(match[3]) > _MAX_PORT:
+        raise ValueError(f"expected a host and a port, such as 10.0.0.5:7946 or [fd00::5]:7946, not {value!r}")
+    return match[1] or match[2], int(match[3])
+
+
+def endpoints(value: object) -> tuple[tuple[str, int], ...]:
+    return tuple(map(endpoint, names(value)))
+
+
+def webhook(value: object) -> str:
+    """Parse a URL that errors must not quote."""
+    with suppress(ValueError):
+        if isinstance(value, str) and re.fullmatch(r"https?://[!-~]+", value):
+            parts = urlsplit(value)
+            if parts.hostname and parts.port != 0:
+                return value
+    raise ValueError("expected a URL in ASCII, such as https://chat.example/hooks/1234")
 
 
 def interval(value: object) -> float:
