@@ -29,8 +29,8 @@ class Members:
         self.changes: set[str] = set()
 
     def state(self, peer: str) -> str:
-        states = {"alive": self.alive, "suspect": self.suspects, "down": self.down, "left": self.left}
-        return next((state for state, peers in states.items() if peer in peers), "forgotten")
+        states = {"suspect": self.suspects, "down": self.down, "left": self.left}
+        return next((state for state, peers in states.items() if peer in peers), "alive")
 
     def merge(self, record: Record, now: float) -> bool:
         """Add what a record says; return whether that is news."""

@@ -195,7 +195,7 @@ class Protocol:
         """Ping bootstrap peers and those that are down, so rarely that each gets about one ping from the group."""
         size = len(self.members.alive) + 1
         if self._random.random() * size < len(self.members.down):
-            self._ping(*self._choose(self.members.down, 1))
+            self._ping(self._choose(self.members.down, 1)[0])
         if self._random.random() * size < len(self.bootstrap):
             greeting = self._codec.encode(Message(Kind.PING, self.record, ""))
             self._transmit(greeting, self._random.choice(self.bootstrap))
