@@ -213,6 +213,13 @@ class Collector:
         """Store an OTLP request with telemetry about this process itself. Raises RequestError."""
         await self._receiver.accept(Request(signal, OWN_TENANT, "self", body))
 
+    async def accept_metrics(self, tenant: str, body: bytes) -> None:
+        """Store an OTLP request that was created from the HTTP request of a sender. Raises RequestError."""
+        try:
+            await self._receiver.accept(Request(METRICS, tenant, "http", body))
+        except Exception as error:
+            raise self._receiver.handle_error(METRICS, "http", error) from None
+
     def track_query(self, signals: Collection[str] = tuple(SIGNALS)) -> AbstractAsyncContextManager[None]:
         """Return a context manager to enter for each query. It stores what `unread_age` delays of these signals."""
         return self._query_activity.track_query(signals)

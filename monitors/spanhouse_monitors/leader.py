@@ -94,7 +94,7 @@ class Leader:
             self._working_since = self._clock()
 
     async def report_checks(self) -> None:
-        tenants = self._monitors.catalogue.tenants()
+        tenants = self._monitors.agreement.tenants()
         if self.is_leading and tenants and self._catch_up:
             await self._catch_up()
         await self._for_each_tenant("checks", tenants, self._report_checks_of)
@@ -125,13 +125,20 @@ class Leader:
         conditions = await self._monitors.agreement.step(tenant, now)
         if self._is_recovering():  # a check that is down seems partial until a second location has delivered
             conditions = [c for c in conditions if c.labels["alertname"] != PARTIAL_ALERT or not is_undecided(c.labels)]
+            conditions = [condition for condition in conditions if not self._may_await_report(condition)]
         await self._report(tenant, "checks", conditions, is_undecided)
+
+    def _may_await_report(self, condition: Condition) -> bool:
+        """Return whether a heartbeat went down during an outage, after which its report may still arrive."""
+        return condition.labels["check_type"] == "heartbeat" and condition.since <= self._working_since
 
     def _is_check_undecided(self, tenant: str, now: int, labels: Labels) -> bool:
         """Return whether the alert with some labels may lack its condition only because data is missing."""
         state = self._monitors.agreement.last_state(tenant, labels["check_name"], now)
         if state is None:
             return not self._monitors.catalogue.is_complete
+        if labels["check_type"] == "heartbeat":
+            return state.state == "down" and self._is_recovering()
         if labels["alertname"] == UNKNOWN_ALERT:
             return state.state == "unknown"
         votes = state.locations.values()

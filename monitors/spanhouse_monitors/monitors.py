@@ -22,6 +22,7 @@ from spanhouse_monitors.nodes import http_api as nodes_api
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
 from spanhouse_monitors.service_health import http_api as health_api
+from spanhouse_monitors.status_page import http_api as status_api
 
 _REFRESH_SECONDS = 2.0
 
@@ -64,6 +65,7 @@ class Monitors:
             *bind(nodes_api.ENDPOINTS, self.nodes),
             *bind(fleet_api.ENDPOINTS, self.nodes, self.agreement),
             *bind(health_api.ENDPOINTS, health_api.HealthApi(self.agreement)),
+            *bind(status_api.ENDPOINTS, status_api.StatusPage(self.agreement)),
         ]
 
     async def follow_checks(self) -> None:

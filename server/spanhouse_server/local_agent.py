@@ -71,7 +71,7 @@ class LocalAgent:
             logger.error("cannot start the local agent: %s", error)
 
     def _has_checks(self) -> bool:
-        checks = self._catalogue.of(DEFAULT_TENANT).values()
+        checks = (check for check in self._catalogue.of(DEFAULT_TENANT).values() if not check.schedule)
         return any(not check.paused and (not check.locations or LOCAL_LOCATION in check.locations) for check in checks)
 
     async def _keep_running(self, url: str, key: str) -> None:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
+from spanhouse_monitors.agreement.maintenance import Maintenance
 from spanhouse_monitors.backlog import BacklogAnnouncer
 from spanhouse_monitors.leader import Leader
 from spanhouse_monitors.monitors import Monitors
@@ -26,6 +27,7 @@ from starlette.types import ASGIApp
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ConfigurationError
 from spanhouse_server.http.agent_routes import RequiredKeyMiddleware, RoutesMiddleware, checks_handler
+from spanhouse_server.http.heartbeats import HeartbeatMiddleware
 from spanhouse_server.http.server import HttpServers
 from spanhouse_server.local_agent import LocalAgent
 from spanhouse_server.shutdown import Shutdown
@@ -69,11 +71,11 @@ class MonitorService:
         return [*self._monitors.endpoints(primary), *bind(primary_api.ENDPOINTS, primary_api.PrimaryApi(self._group))]
 
     def add_routes(self, collector: Collector) -> ASGIApp:
-        """Return the web application of a collector, with the routes for agents and other members."""
+        """Return the web application of a collector, with the routes for agents, jobs and other members."""
         routes = {("GET", "/checks"): checks_handler(collector, self._monitors.assignments)}
         if self._group is not None:
             routes["POST", VOTE_PATH] = self._group.respond
-        return RoutesMiddleware(collector.http_app, routes)
+        return RoutesMiddleware(HeartbeatMiddleware(collector.http_app, collector, self._monitors.catalogue), routes)
 
     def announce_backlog(self, collector: Collector) -> None:
         """Tell the leader, which may be another process, when the reports of agents wait in this collector."""
@@ -81,6 +83,7 @@ class MonitorService:
             self._run_in_background(BacklogAnnouncer(self._monitors.store, collector.metrics_backlog).run(), "backlog")
 
     def start_leader(self, collector: Collector | None, alerting: Alerting | None) -> None:
+        self._monitors.agreement.maintenance = Maintenance(alerting)
         if collector is None:
             leader = Leader(self._monitors, alerting)
         else:

@@ -49,7 +49,7 @@ from spanhouse_server.damage_monitor import DamageMonitor
 from spanhouse_server.errors import ConfigurationError, ServerError
 from spanhouse_server.exposure import exposure_warnings
 from spanhouse_server.garbage_collection import FullCollections
-from spanhouse_server.http import test_trace, trace_file
+from spanhouse_server.http import heartbeats, test_trace, trace_file
 from spanhouse_server.http.foreign_pages import DATA_PATHS, ForeignPageMiddleware, reject_export, reject_query
 from spanhouse_server.http.host_names import HostNames
 from spanhouse_server.http.middleware import ClientCertificateMiddleware, OperatorsMiddleware, ReadinessMiddleware
@@ -297,7 +297,9 @@ class Server:
             if option in self._listeners:
                 is_tcp = isinstance(getattr(settings, option), Address)
                 context = tls.http_context(require_certificate=True) if tls and is_tcp else None
-                app = ForeignPageMiddleware(self._monitors.add_routes(collector), self._host_names, reject_export)
+                app = ForeignPageMiddleware(
+                    self._monitors.add_routes(collector), self._host_names, reject_export, (heartbeats.PATH,)
+                )
                 await self._http_servers.start(app, self._listeners[option], context)
 
     async def _start_alerting(self) -> None:

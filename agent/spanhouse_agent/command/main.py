@@ -9,6 +9,7 @@ import sys
 import time
 from argparse import ArgumentParser
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 
 from spanhouse_agent import __version__
@@ -23,15 +24,25 @@ _REPEATABLE = ("collectors", "copies", "scrapers", "processes", "targets", "goss
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run the command, and return its exit code."""
-    flags = vars(_create_parser().parse_args(arguments))
+    parser, words = _create_parser(), list(sys.argv[1:] if arguments is None else arguments)
+    separator = words.index("--") if "--" in words else len(words)
+    flags, job_command = vars(parser.parse_intermixed_args(words[:separator])), words[separator + 1 :]
+    job_name = flags.pop("job_name")
+    if not (flags["command"] == "job") == bool(job_name) == bool(job_command):
+        parser.error("only `job` has arguments, and it needs both: spanhouse-agent job NAME [options] -- COMMAND")
     command, stop_with_stdin, as_json = flags.pop("command"), flags.pop("stop_with_stdin"), flags.pop("json")
     file = flags.pop("config") or os.environ.get(f"{PREFIX}CONFIG")
     handler = logging.StreamHandler()
     handler.setFormatter(_LineFormatter("%(asctime)s %(levelname)s %(message)s", "%Y-%m-%dT%H:%M:%S%z"))
     logging.basicConfig(level=logging.WARNING, handlers=[handler])
     logging.getLogger("spanhouse_agent").setLevel(logging.INFO)
+    load_options = partial(read_options, flags, os.environ, Path(file) if file else None)
+    if command == "job":
+        from spanhouse_agent.command.job import run_job
+
+        return run_job(job_name, job_command, load_options)
     try:
-        options = read_options(flags, os.environ, Path(file) if file else None)
+        options = load_options()
         if command == "status":
             return _print_status(options)
         if command == "peers":
@@ -49,7 +60,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def _create_parser() -> ArgumentParser:
     parser = ArgumentParser(
         "spanhouse-agent",
-        usage="%(prog)s [run | status | peers | try] [options]",
+        usage="%(prog)s [run | status | peers | try] [options]\n       %(prog)s job NAME [options] -- COMMAND",
         description="Report the metrics of this host, and run the checks that a collector assigns.",
         epilog=f"Each option can also be set in the file, or as a variable such as {PREFIX}KEY_FILE.",
         allow_abbrev=False,
@@ -57,9 +68,10 @@ def _create_parser() -> ArgumentParser:
     parser.add_argument(
         "command",
         nargs="?",
-        choices=("run", "status", "peers", "try"),
+        choices=("run", "status", "peers", "try", "job"),
         help="run the agent (default), print its status or peers, or run the check in JSON on the standard input once",
     )
+    parser.add_argument("job_name", nargs="?", metavar="NAME", help="with `job`: the heartbeat that COMMAND reports to")
     parser.add_argument("--version", action="version", version=f"%(prog)s {__version__}")
     parser.add_argument("--config", metavar="FILE", help="YAML file with options")
     for name, option in OPTIONS.items():

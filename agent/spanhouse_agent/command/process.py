@@ -15,8 +15,7 @@ from typing import NoReturn
 
 from spanhouse_agent.command.agent import Agent
 from spanhouse_agent.command.options import CannotStart, Options
-
-_LOOPBACK = "localhost,127.0.0.0/8,::1/128"
+from spanhouse_agent.delivery.access import bypass_proxy_for_loopback
 
 logger = logging.getLogger(__name__)
 
@@ -26,9 +25,7 @@ def run_agent(options: Options, *, stop_with_stdin: bool) -> NoReturn:
     if not options.collectors:
         raise CannotStart("no collector is set; use --collector https://spanhouse.example:4318, or --config FILE")
     _verify_certificates(options)
-    # A proxy would reach its own host, not this one.
-    if (excluded := os.environ.get("no_proxy") or os.environ.get("NO_PROXY", "")) != "*":
-        os.environ["no_proxy"] = f"{excluded},{_LOOPBACK}".lstrip(",")
+    bypass_proxy_for_loopback()
     try:
         agent = Agent(options)
     except ValueError as error:

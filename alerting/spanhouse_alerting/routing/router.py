@@ -101,6 +101,9 @@ class Router:
         """Return whether the routes of the file send an alert to the receiver that its label `receiver` names."""
         return any(node.receiver == receiver for node in self._root.match({"receiver": receiver}))
 
+    def is_in_maintenance(self, labels: Labels, now: int) -> bool:
+        return any(matches(matchers, labels) and interval.contains(now) for matchers, interval in self._windows)
+
     def groups(self, state: TenantState) -> list[AlertGroup]:
         """Return the firing alerts, including suppressed ones, by their current routes and `group_by`."""
         placements: dict[str, Placement] = {}

@@ -12,7 +12,13 @@ from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 from spanhouse_storage import StoreError
 
-from spanhouse_monitors.agreement.conditions import Failures, UnknownChecks, certificate_conditions
+from spanhouse_monitors.agreement.conditions import (
+    Failures,
+    UnknownChecks,
+    certificate_conditions,
+    heartbeat_conditions,
+)
+from spanhouse_monitors.agreement.maintenance import Maintenance
 from spanhouse_monitors.agreement.minutes import read_checkpoint, record_minutes
 from spanhouse_monitors.agreement.results import ResultReader, read_certificates
 from spanhouse_monitors.agreement.rules import assigned_until
@@ -21,6 +27,8 @@ from spanhouse_monitors.agreement.tally import Tally
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.condition import Condition
+from spanhouse_monitors.heartbeats.jobs import Jobs
+from spanhouse_monitors.heartbeats.rules import excuse_silence
 from spanhouse_monitors.nodes.registry import Queries, Registry
 
 logger = logging.getLogger("spanhouse")
@@ -41,6 +49,7 @@ class _Tenant:
     checks: Mapping[str, Check] = field(default_factory=dict)
     tally: Tally = field(default_factory=lambda: Tally({}))
     results: ResultReader = field(default_factory=ResultReader)
+    jobs: Jobs = field(default_factory=Jobs)
     checkpoint: Checkpoint | None = None
     certificates: Mapping[str, int] = field(default_factory=dict)
     certificates_read_at: int = 0
@@ -60,7 +69,12 @@ class Agreement:
         self.catalogue = catalogue
         self.registry = registry
         self.queries = queries
+        self.maintenance = Maintenance()
         self._tenants: dict[str, _Tenant] = {}
+
+    def tenants(self) -> set[str]:
+        """Return the tenants that have checks, or whose last heartbeat is not forgotten yet."""
+        return {*self.catalogue.tenants(), *(name for name, own in self._tenants.items() if own.jobs.has_saved_jobs)}
 
     async def states(self, tenant: str, now: int) -> Mapping[str, CheckState]:
         """Return the state of each check. Raises StoreError."""
@@ -88,18 +102,22 @@ class Agreement:
             tally = own.tally
             if not tally.checks:
                 own.failures, own.unknown = Failures(), UnknownChecks()
+                await self._save_jobs(own, reader)
                 return []
             states = {
                 name: tally.describe(name, now, own.checkpoint)
                 for name in tally.checks
                 if tally.state(name, now, None)[0] != "up"
             }
+            heartbeats = {name: states.pop(name) for name in tally.heartbeats if name in states}
             unknown = {name: state for name, state in states.items() if state.state == "unknown"}
             failing = {name: state for name, state in states.items() if name not in unknown}
             conditions = await own.failures.conditions(reader, tally.checks, failing, now)
             conditions += await own.unknown.conditions(reader, tally.checks, unknown, now)
             conditions += certificate_conditions(tally.checks, await _read_certificates(own, reader, now), now)
+            conditions += heartbeat_conditions(tally.checks, heartbeats, now)
             try:
+                await self._save_jobs(own, reader)
                 await self._record(own, reader, now)
             except StoreError as error:
                 logger.warning("cannot record the states of the checks of %s: %s; trying again", tenant, error)
@@ -114,7 +132,7 @@ class Agreement:
     async def _evaluate(self, tenant: str, now: int) -> AsyncIterator[tuple[_Tenant, Reader]]:
         """Bring a tenant up to date, and keep it from changing."""
         own = self._tenants.setdefault(tenant, _Tenant())
-        if not self.catalogue.of(tenant):  # requests may name any tenant
+        if not self.catalogue.of(tenant) and not own.jobs.has_saved_jobs:  # requests may name any tenant
             del self._tenants[tenant]
         async with own.lock:
             with self.queries(tenant).context(now) as context:
@@ -132,17 +150,25 @@ class Agreement:
         if has_gone_back:
             own.checkpoint = None
         if not own.tally.checks:
+            if own.checks or own.jobs.has_saved_jobs:
+                await own.jobs.read(reader, {}, now, now)
             return
         if own.checkpoint is None or own.checkpoint.at < due:
             after = own.checkpoint.at if own.checkpoint else due - DAY_MS
             own.checkpoint = await read_checkpoint(reader, after, now) or own.checkpoint
         start = max(own.tally.start, due - MINUTE_MS)
         await self._count(own.tally, own.results, reader, start, now, now)
+        unrecorded = max(own.checkpoint.at, due - _MAX_BACKLOG) if own.checkpoint else start
+        own.tally.set_heartbeats(await own.jobs.read(reader, own.tally.checks, min(start, unrecorded), now))
 
     async def _count(self, tally: Tally, results: ResultReader, reader: Reader, start: int, end: int, now: int) -> None:
         assigned = assigned_until(await self.registry.agents(reader.tenant), now)
-        tally.add(await results.read(reader, tally.checks.values(), start, end))
+        tally.add(await results.read(reader, tally.probes.values(), start, end))
         tally.evaluate(start, end, assigned)
+
+    async def _save_jobs(self, own: _Tenant, reader: Reader) -> None:
+        if self.catalogue.is_complete:
+            await own.jobs.save(reader, own.tally.heartbeats)
 
     async def _record(self, own: _Tenant, reader: Reader, now: int) -> None:
         own.leading_since = min(own.leading_since or now, now)
@@ -157,7 +183,9 @@ class Agreement:
             tally = Tally(own.checks)
             until = min(until, after + max(2, _CHECK_MINUTES_PER_STEP // len(tally.checks)) * MINUTE_MS)
             await self._count(tally, ResultReader(), reader, after, until, now)
-        own.checkpoint = await record_minutes(reader, tally, after, until, own.checkpoint)
+            tally.set_heartbeats({name: excuse_silence(votes) for name, votes in own.tally.heartbeats.items()})
+        planned = self.maintenance.find_minutes(reader.tenant, tally, after, until, own.checkpoint)
+        own.checkpoint = await record_minutes(reader, tally, after, until, own.checkpoint, planned)
 
 
 def _last_due_minute(now: int) -> int:
@@ -167,6 +195,6 @@ def _last_due_minute(now: int) -> int:
 
 async def _read_certificates(own: _Tenant, reader: Reader, now: int) -> Mapping[str, int]:
     if abs(now - own.certificates_read_at) >= _CERTIFICATES_MAX_AGE:
-        checks = own.tally.checks.values()
+        checks = own.tally.probes.values()
         own.certificates, own.certificates_read_at = await read_certificates(reader, checks, now) if checks else {}, now
     return own.certificates

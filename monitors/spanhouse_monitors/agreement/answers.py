@@ -49,6 +49,9 @@ class CheckSummary(Answer):
     source: Literal["file", "api"]
     paused: bool
     interval_ns: int
+    public: bool = Field(description="Whether the status page shows the check.")
+    grace_ns: int | None = Field(description="How late the job of a heartbeat may report.")
+    time_zone: str | None = Field(description="Time zone of a heartbeat's cron expression.")
     labels: dict[str, str]
     state: State
     since: Time | None = Field(description="Start of the state; null if the check is paused or has never run.")

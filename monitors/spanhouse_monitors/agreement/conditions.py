@@ -9,11 +9,13 @@ from urllib.parse import urlencode
 from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_monitors.agreement.details import Details, read_details
-from spanhouse_monitors.agreement.state import CheckState, Run
+from spanhouse_monitors.agreement.details import read_details
+from spanhouse_monitors.agreement.state import CheckState, Details, Run
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.condition import Condition
+from spanhouse_monitors.heartbeats.rules import FAILED
 
+DOWN_ALERT = "CheckDown"
 PARTIAL_ALERT = "CheckPartial"
 UNKNOWN_ALERT = "CheckUnknown"
 
@@ -112,7 +114,7 @@ def _failure(check: Check, state: CheckState, runs: list[Run], details: Mapping[
     }
     if trace_id := next((cause.trace_id for cause in causes if cause.trace_id), None):
         annotations["trace_id"] = trace_id
-    name, severity = ("CheckDown", "critical") if is_down else (PARTIAL_ALERT, "warning")
+    name, severity = (DOWN_ALERT, "critical") if is_down else (PARTIAL_ALERT, "warning")
     return _condition(check, name, severity, annotations, state.since or now)
 
 
@@ -123,6 +125,21 @@ def _join(errors: list[str]) -> str:
 
 def _describe(cause: Details) -> str:
     return (cause.message or cause.error or "failed") + (f" ({cause.phase})" if cause.phase else "")
+
+
+def heartbeat_conditions(checks: Mapping[str, Check], states: Mapping[str, CheckState], now: int) -> list[Condition]:
+    conditions = []
+    for name, state in states.items():
+        (vote,) = state.locations.values()
+        cause, since = vote.details or Details(), state.since or now
+        # A report that has arrived just in time may not be stored yet.
+        if state.state == "down" and (cause.error == FAILED or now >= since + _RESULT_DELAY):
+            annotations = {
+                "summary": f"Heartbeat {name} is down",
+                "description": f"Job {name} ({checks[name].target}): {_describe(cause)}",
+            }
+            conditions.append(_condition(checks[name], DOWN_ALERT, "critical", annotations, since))
+    return conditions
 
 
 def certificate_conditions(checks: Mapping[str, Check], expiries: Mapping[str, int], now: int) -> list[Condition]:
@@ -140,9 +157,12 @@ def certificate_conditions(checks: Mapping[str, Check], expiries: Mapping[str, i
     return conditions
 
 
-def _condition(check: Check, name: str, severity: str, annotations: Mapping[str, str], since: int) -> Condition:
+def alert_labels(check: Check, name: str, severity: str) -> dict[str, str]:
     identity = {"alertname": name, "check_name": check.name, "check_type": check.type}
     service = {"service": check.service} if check.service else {}
-    labels = {"severity": severity, **service, **check.labels, **identity}
+    return {"severity": severity, **service, **check.labels, **identity}
+
+
+def _condition(check: Check, name: str, severity: str, annotations: Mapping[str, str], since: int) -> Condition:
     path = "/checks?" + urlencode({"check": check.name})
-    return Condition(labels=labels, annotations=annotations, since=since, path=path)
+    return Condition(labels=alert_labels(check, name, severity), annotations=annotations, since=since, path=path)

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from base64 import b64decode
 from collections.abc import Collection
-from typing import Any, NamedTuple
+from typing import Any
 
 import orjson
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue
 from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_monitors.agreement.results import SERIES
-from spanhouse_monitors.agreement.state import Run
+from spanhouse_monitors.agreement.state import Details, Run
+from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.heartbeats.reports import EXIT_CODE
 
+_DURATION = "probe.duration"
 _RUNS = """
 SELECT
     name, location, agent, toUnixTimestamp64Milli(ts), value, lower(hex(exemplars[1].trace_id)),
@@ -37,32 +40,24 @@ _FAILURES = _RUNS.format(
 )
 
 
-class Details(NamedTuple):
-    """What is known about a run. duration: in seconds. error, message, phase: why and where it was not up."""
-
-    duration: float | None = None
-    trace_id: str | None = None
-    error: str | None = None
-    message: str | None = None
-    phase: str | None = None
-
-
 async def read_details(reader: Reader, runs: Collection[Run]) -> dict[Run, Details]:
     """Return the details of some runs, and possibly of others."""
     if not runs:
         return {}
     times, names = sorted({run.at for run in runs}), sorted({run.check for run in runs})
-    return await _read(reader, _AT_TIMES, names=names, start=times[0], end=times[-1], times=times)
+    return await _read(reader, _AT_TIMES, _DURATION, names=names, start=times[0], end=times[-1], times=times)
 
 
-async def read_failures(reader: Reader, name: str, start: int, end: int, limit: int) -> dict[Run, Details]:
+async def read_failures(reader: Reader, check: Check, start: int, end: int, limit: int) -> dict[Run, Details]:
     """Return the latest failed runs of a check in a time range."""
-    return await _read(reader, _FAILURES, names=[name], start=start, end=end, limit=limit)
+    metric = EXIT_CODE if check.schedule else _DURATION
+    failures = await _read(reader, _FAILURES, metric, names=[check.name], start=start, end=end, limit=limit)
+    return {run: cause._replace(duration=None) for run, cause in failures.items()} if check.schedule else failures
 
 
-async def _read(reader: Reader, sql: str, **parameters: Any) -> dict[Run, Details]:
+async def _read(reader: Reader, sql: str, metric: str, **parameters: Any) -> dict[Run, Details]:
     details = {}
-    lines = await reader.json_lines(sql, metric="probe.duration", **parameters)
+    lines = await reader.json_lines(sql, metric=metric, **parameters)
     for name, location, agent, at, duration, trace_id, attributes in map(orjson.loads, lines):
         texts = {key: AnyValue.FromString(b64decode(value)).string_value or None for key, value in attributes}
         cause = map(texts.get, ("error.type", "error.message", "check.phase"))

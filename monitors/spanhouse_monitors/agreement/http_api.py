@@ -94,16 +94,15 @@ class ChecksApi:
             raise not_found(f"there is no check {name!r}", allowed=closest_names(name, states))
         current = await self._describe(context, [check], states, now, 1)
         stored_step = finest_tier(parameters.from_, context.settings.retention, reader.now).unit
-        window, step_ns = align_to_step(
-            parameters.range, None, min_step=max(stored_step, check.interval * MILLISECOND_NS)
-        )
+        run_step = 0 if check.schedule else check.interval * MILLISECOND_NS
+        window, step_ns = align_to_step(parameters.range, None, min_step=max(stored_step, run_step))
         after, until, step = window.start // MILLISECOND_NS, window.end // MILLISECOND_NS, step_ns // MILLISECOND_NS
         times = list(range(after, until, step))
         recorded = await history.read_minutes(reader, after, until, step, name=name)
         minutes = recorded.get(name, np.zeros((len(RECORDED_STATES), len(times))))
         shares = {state: _divide(row, minutes.sum(axis=0)) for state, row in zip(RECORDED_STATES, minutes, strict=True)}
         start, end = parameters.range.start // MILLISECOND_NS, (parameters.range.end - 1) // MILLISECOND_NS
-        failures = await read_failures(reader, name, start, end, parameters.limit)
+        failures = await read_failures(reader, check, start, end, parameters.limit)
         newest_first = sorted(failures, key=lambda run: (-run.at, run))
         return CheckDetails(
             check=current.checks[0],

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import get_args
 
 import orjson
@@ -48,10 +48,12 @@ async def read_checkpoint(reader: Reader, after: int, until: int) -> Checkpoint 
     return Checkpoint(rows[0][0], states) if rows else None
 
 
-async def record_minutes(reader: Reader, tally: Tally, after: int, until: int, last: Checkpoint | None) -> Checkpoint:
+async def record_minutes(
+    reader: Reader, tally: Tally, after: int, until: int, last: Checkpoint | None, planned: Container[tuple[str, int]]
+) -> Checkpoint:
     """Store the minutes between two full minutes in one insert, and return the new checkpoint. Raises StoreError.
 
-    The tally must not change meanwhile.
+    The tally must not change meanwhile. planned: the checks and the ends of the minutes whose downtime does not count.
     """
 
     def insert() -> Checkpoint:
@@ -68,7 +70,7 @@ async def record_minutes(reader: Reader, tally: Tally, after: int, until: int, l
             state_attribute = template.attributes[-1].value
             for end in range(after + MINUTE_MS, until + 1, MINUTE_MS):
                 template.time_unix_nano = end * 1_000_000
-                for metric, state, value in _summarize(tally, name, end, last):
+                for metric, state, value in _summarize(tally, name, end, last, is_planned=(name, end) in planned):
                     state_attribute.string_value, template.as_double = state, value
                     gauges[metric].gauge.data_points.append(template)
         reader.store.insert_metrics(reader.tenant, request.SerializeToString())
@@ -77,9 +79,14 @@ async def record_minutes(reader: Reader, tally: Tally, after: int, until: int, l
     return await to_thread.run_sync(insert)
 
 
-def _summarize(tally: Tally, name: str, end: int, last: Checkpoint | None) -> Iterator[tuple[str, str, float]]:
+def _summarize(
+    tally: Tally, name: str, end: int, last: Checkpoint | None, *, is_planned: bool
+) -> Iterator[tuple[str, str, float]]:
     """Yield the metric, state and value of each point of a check's minute."""
-    for label, share in _shares([tally.timelines[name]], RECORDED_STATES, end):
+    states = tally.timelines[name]
+    if is_planned:
+        states = [(since, "unknown" if state == "down" else state) for since, state in states]
+    for label, share in _shares([states], RECORDED_STATES, end):
         yield "check.state", label, share
     votes = [tally.votes(name, location) for location in tally.locations(name, end)]
     for label, share in _shares(votes, get_args(Outcome), end):

@@ -20,15 +20,27 @@ class Run(NamedTuple):
     at: int
 
 
+class Details(NamedTuple):
+    """What is known about a run. duration: in seconds. error, message, phase: why and where it was not up."""
+
+    duration: float | None = None
+    trace_id: str | None = None
+    error: str | None = None
+    message: str | None = None
+    phase: str | None = None
+
+
 class Vote(NamedTuple):
     """What a location says about a check.
 
     run: the one that decides, if any is fresh. is_faulty: whether it is ignored because the location itself fails.
+    details: of the run, if they need not be read.
     """
 
     state: Outcome
     run: Run | None = None
     is_faulty: bool = False
+    details: Details | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,8 +9,8 @@ from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.agreement.answers import CheckSummary, Durations, LocationAnswer
-from spanhouse_monitors.agreement.details import Details, read_details
-from spanhouse_monitors.agreement.state import CheckState, Run, State, Vote
+from spanhouse_monitors.agreement.details import read_details
+from spanhouse_monitors.agreement.state import CheckState, Details, Run, State, Vote
 from spanhouse_monitors.checks.check import Check
 
 _WORST_FIRST = get_args(State)
@@ -26,8 +26,8 @@ async def summarize(
     reader: Reader, checks: list[Check], states: Mapping[str, CheckState], notes: Mapping[str, str] | None = None
 ) -> list[CheckSummary]:
     """Describe checks. notes: messages for locations without a result."""
-    runs = [vote.run for check in checks for vote in states[check.name].locations.values() if vote.run]
-    details = await read_details(reader, runs)
+    votes = [vote for check in checks for vote in states[check.name].locations.values()]
+    details = await read_details(reader, [vote.run for vote in votes if vote.run and not vote.details])
     return [_summary(check, states[check.name], details, notes or {}) for check in checks]
 
 
@@ -45,6 +45,9 @@ def _summary(check: Check, state: CheckState, details: Mapping[Run, Details], no
         source=check.source,
         paused=check.paused,
         interval_ns=check.interval * MILLISECOND_NS,
+        public=check.effective.public,
+        grace_ns=check.schedule.grace * MILLISECOND_NS if check.schedule else None,
+        time_zone=str(check.schedule.zone) if check.schedule and check.schedule.cron else None,
         labels=dict(check.labels),
         state=state.state,
         since=state.since,
@@ -56,7 +59,7 @@ def _summary(check: Check, state: CheckState, details: Mapping[Run, Details], no
 
 
 def describe_vote(location: str, vote: Vote, details: Mapping[Run, Details], note: str | None = None) -> LocationAnswer:
-    run = details.get(vote.run, Details()) if vote.run else Details()
+    run = details.get(vote.run, vote.details or Details()) if vote.run else Details()
     return LocationAnswer(
         location=location,
         state=vote.state,

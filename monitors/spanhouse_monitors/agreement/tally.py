@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
+from itertools import groupby
 
 from spanhouse_monitors.agreement import rules
 from spanhouse_monitors.agreement.state import Checkpoint, CheckState, Outcome, Run, State, Vote
 from spanhouse_monitors.agreement.timeline import FOREVER, Timeline, change_at
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.heartbeats.reports import LOCATION
 
 # Decides between points of one run that contradict each other, so that their order does not matter.
 _PRECEDENCE: dict[Outcome, int] = {"unknown": 0, "down": 1, "up": 2}
@@ -18,11 +20,13 @@ _NO_VOTE: Timeline[Outcome] = [(0, "unknown")]
 class Tally:
     """Applies the rules of agreement, and repeats only the work that new results affect.
 
-    Timelines are right from `start` to the time of the last evaluation.
+    Timelines are right from `start` to the time of the last evaluation. probes: the checks that agents run.
     """
 
     def __init__(self, checks: Mapping[str, Check]) -> None:
         self.checks = {name: check for name, check in checks.items() if not check.paused}
+        self.probes = {name: check for name, check in self.checks.items() if not check.schedule}
+        self.heartbeats: Mapping[str, Timeline[Vote]] = {}
         self.start = 0
         self.timelines: dict[str, Timeline[State]] = {}
         self._results: dict[str, dict[str, rules.Results]] = {name: {} for name in self.checks}
@@ -35,13 +39,22 @@ class Tally:
     def add(self, results: Iterable[tuple[Run, Outcome]]) -> None:
         """Add results. They may be late or repeated."""
         for (name, location, agent, at), outcome in results:
-            check = self.checks.get(name)
+            check = self.probes.get(name)
             if check is None or (check.locations and location not in check.locations):
                 continue
             outcomes = self._results[name].setdefault(location, {}).setdefault(agent, {})
             if at not in outcomes or _PRECEDENCE[outcome] > _PRECEDENCE[outcomes[at]]:
                 outcomes[at] = outcome
                 self._changed.add((name, location))
+
+    def set_heartbeats(self, heartbeats: Mapping[str, Timeline[Vote]]) -> None:
+        """Set the votes on all heartbeats, which need no agreement."""
+        for name, votes in heartbeats.items():
+            if votes is not self.heartbeats.get(name):
+                groups = groupby(votes, lambda change: change[1].state)
+                outcomes = [(next(changes)[0], outcome) for outcome, changes in groups]
+                self.timelines[name] = self._votes[name][LOCATION] = outcomes
+        self.heartbeats = heartbeats
 
     def evaluate(self, start: int, now: int, assigned: Mapping[str, int]) -> None:
         """Update the timelines. start: never earlier than before. assigned: see `rules.assigned_until`."""
@@ -55,7 +68,7 @@ class Tally:
         }
         is_same = (faults, assigned) == (self._faults, self._assigned)
         self._faults, self._assigned = faults, assigned
-        for name in {name for name, _ in self._changed} if is_same else self.checks:
+        for name in {name for name, _ in self._changed} if is_same else self.probes:
             votes = [self.votes(name, location) for location in self._votes[name]]
             self.timelines[name] = rules.agree(self.checks[name], votes, self._assigned_ends(name).values())
         self._changed.clear()
@@ -63,6 +76,8 @@ class Tally:
     def votes(self, name: str, location: str) -> Timeline[Outcome]:
         """Return the votes of a location that count."""
         votes = self._votes[name].get(location, _NO_VOTE)
+        if name in self.heartbeats:
+            return votes
         return rules.without_faults(votes, self._faults.get(location, rules.NEVER_FAULTY))
 
     def locations(self, name: str, time: int) -> list[str]:
@@ -82,6 +97,8 @@ class Tally:
         return CheckState(*self.state(name, time, checkpoint), votes)
 
     def _assigned_ends(self, name: str) -> Mapping[str, int]:
+        if name in self.heartbeats:
+            return {LOCATION: FOREVER}
         return dict.fromkeys(self.checks[name].locations, FOREVER) or self._assigned or {}
 
     def _update_vote(self, name: str, location: str) -> None:
@@ -97,6 +114,8 @@ class Tally:
         self._votes[name][location] = rules.vote(results, fresh_for)
 
     def _vote(self, name: str, location: str, time: int) -> Vote:
+        if name in self.heartbeats:
+            return change_at(self.heartbeats[name], time)[1]
         oldest = time - rules.freshness(self.checks[name])
         latest = [
             (_PRECEDENCE[outcomes[at]], at, agent, outcomes[at])

@@ -11,6 +11,7 @@ from spanhouse_alerting.alert import Labels
 from spanhouse_monitors.checks.definition import CheckType, Defaults, Definition
 from spanhouse_monitors.checks.json_condition import parse_json_condition
 from spanhouse_monitors.checks.masking import mask_url
+from spanhouse_monitors.checks.schedule import Schedule
 from spanhouse_monitors.checks.values import DownWhen, status_range
 
 Source: TypeAlias = Literal["file", "api"]
@@ -32,6 +33,7 @@ class Check:
     target: without secrets, so it can be shown. offset: a run is due when the unix time modulo `interval` equals it.
     locations: empty for all. down_when: `majority` is the default rule. certificate: the time before the expiry at
     which to warn; 0 for never. labels: for its alerts. definition: as it was written. effective: with the defaults.
+    schedule: only of a heartbeat, which no agent runs.
     """
 
     name: str
@@ -50,17 +52,21 @@ class Check:
     source: Source
     definition: Definition = field(repr=False)
     effective: Definition = field(repr=False)
+    schedule: Schedule | None = None
 
     @classmethod
     def define(
         cls, name: str, definition: Definition, source: Source = "file", defaults: Defaults = _NO_DEFAULTS
     ) -> Check:
         effective = definition.inherit(defaults)
+        schedule = None
+        if effective.heartbeat:
+            schedule = Schedule.define(effective.heartbeat, effective.time_zone, effective.grace)
         return cls(
             name=name,
             type=effective.type,
             target=mask_url(effective.target),
-            interval=effective.interval,
+            interval=schedule.period if schedule else effective.interval,
             timeout=effective.timeout,
             offset=offset_of(name, effective.interval),
             locations=tuple(dict.fromkeys(effective.locations)),
@@ -73,6 +79,7 @@ class Check:
             source=source,
             definition=definition,
             effective=effective,
+            schedule=schedule,
         )
 
     def for_agent(self) -> dict[str, Any]:

@@ -9,16 +9,22 @@ from pydantic import AfterValidator, ConfigDict, Field, model_validator
 from spanhouse_runtime.config_file import Keys, Problem, reject
 
 from spanhouse_monitors.checks import values
+from spanhouse_monitors.checks.schedule import check_time_zone, is_cron, parse_schedule
 from spanhouse_monitors.checks.targets import parse_address, parse_host, parse_topic, parse_url
 
-CheckType: TypeAlias = Literal["http", "tcp", "tls", "ping", "kafka_producer", "kafka_consumer"]
+CheckType: TypeAlias = Literal["http", "tcp", "tls", "ping", "kafka_producer", "kafka_consumer", "heartbeat"]
 TYPES: tuple[CheckType, ...] = get_args(CheckType)
 
+_RUN_BY_AGENTS = tuple(name for name in TYPES if name != "heartbeat")
 _KAFKA = ("kafka_producer", "kafka_consumer")
 _WITH_TLS = ("http", "tcp", "tls", *_KAFKA)
 _BODY_CONDITIONS = ("body", "body_excludes", "body_matches", "body_json")
 # The keys that only some types have.
 _TYPES_BY_KEY: dict[tuple[str, ...], tuple[str, ...]] = {
+    **{(key,): _RUN_BY_AGENTS for key in ("interval", "timeout", "locations", "down_when", "reference")},
+    ("expect", "within"): _RUN_BY_AGENTS,
+    ("time_zone",): ("heartbeat",),
+    ("grace",): ("heartbeat",),
     ("method",): ("http",),
     ("headers",): ("http",),
     ("body",): ("http",),
@@ -87,7 +93,7 @@ class Defaults(_Keys):
 
 
 class Definition(Defaults):
-    """A check. Exactly one of http, tcp, tls, ping, kafka_producer and kafka_consumer names its target."""
+    """A check. Exactly one key, which is named after its type, has its target or the schedule of a heartbeat."""
 
     http: Annotated[values.Text, AfterValidator(parse_url)] = ""
     tcp: Annotated[str, AfterValidator(parse_address)] = ""
@@ -95,6 +101,10 @@ class Definition(Defaults):
     ping: Annotated[str, AfterValidator(parse_host)] = ""
     kafka_producer: Annotated[str, AfterValidator(parse_topic)] = ""
     kafka_consumer: Annotated[str, AfterValidator(parse_topic)] = ""
+    heartbeat: Annotated[values.ShortText, AfterValidator(parse_schedule)] = ""
+    time_zone: Annotated[values.ShortText, AfterValidator(check_time_zone)] = ""
+    grace: values.Grace | None = None
+    public: bool = False
     reference: bool = False
     method: values.Method = ""
     body: values.Text = ""
@@ -152,6 +162,8 @@ class Definition(Defaults):
         for key in ("http", "body", "writes"):
             if "${file:" in getattr(self, key):
                 yield (key,), "only headers can refer to files"
+        if self.heartbeat and self.time_zone and not is_cron(self.heartbeat):
+            yield ("time_zone",), "this key has no effect with a period; it is for cron expressions"
         if self.type == "kafka_consumer" and not self.group:
             yield ("group",), "name the consumer group whose lag is checked"
         for key in _BODY_CONDITIONS:

@@ -47,7 +47,7 @@ class CheckShares:
     """
 
     def __init__(self, checks: Mapping[str, Check], known: Sequence[Member], live: Sequence[Member]) -> None:
-        active = [check for _, check in sorted(checks.items()) if not check.paused]
+        active = [check for _, check in sorted(checks.items()) if not check.paused and not check.schedule]
         self.documents = [orjson.dumps(check.for_agent(), option=orjson.OPT_SORT_KEYS) for check in active]
         locations = orjson.dumps([check.locations for check in active])
         self.digest = xxhash.xxh3_64_hexdigest(b"".join([*self.documents, locations]))

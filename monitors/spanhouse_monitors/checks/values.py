@@ -137,6 +137,7 @@ JsonConditions = Annotated[
 ]
 Interval = Annotated[Duration, _between("1s", "1d")]
 Timeout = Annotated[Duration, _between("1ms", "10m")]
+Grace = Annotated[Duration, _between("1s", "366d")]
 Notice = Annotated[Duration, _between("0s", "10y")]
 Locations = Annotated[
     tuple[Annotated[str, AfterValidator(_check_location)], ...],

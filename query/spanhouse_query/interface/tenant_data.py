@@ -1,6 +1,7 @@
 """Access to the stored data of one tenant, within the limits of time and computation."""
 
 from spanhouse_query.config import QueryConfig
+from spanhouse_query.documents import Documents
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.store_access.compute_budget import (

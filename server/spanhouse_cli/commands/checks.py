@@ -77,6 +77,8 @@ def try_(tenant: str, file: Path, name: str) -> None:
     if name not in defined:
         similar = ", ".join(get_close_matches(name, defined, 10, cutoff=0)) or "none"
         raise InvalidConfiguration(f"{file} has no check {name!r} for the tenant {tenant}; it has: {similar}")
+    if defined[name].schedule:
+        raise InvalidConfiguration(f"{name!r} is a valid heartbeat, which cannot be tried: its job reports to it")
     # The standard input keeps secrets out of the list of processes.
     document = json.dumps(defined[name].for_agent()).encode()
     sys.exit(subprocess.run([*_agent_command(), "try"], input=document, check=False).returncode)  # noqa: S603
@@ -107,7 +109,9 @@ def nodes(api: Api, as_json: bool) -> None:
     _echo_list(header, rows, answer["meta"], "no nodes; start `spanhouse agent` on them")
 
 
-@click.command(add_help_option=False, context_settings={"ignore_unknown_options": True})
+@click.command(
+    add_help_option=False, context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False}
+)
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 def agent(arguments: Sequence[str]) -> None:
     """Run the agent, like `spanhouse-agent`."""

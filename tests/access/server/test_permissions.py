@@ -13,6 +13,7 @@ pytestmark = pytest.mark.slow
 KINDS = {
     "public": [
         "GET /(healthz|readyz|openapi.json|alertmanager/-/healthy|alertmanager/-/ready)",
+        "GET /public/(status|badges/{name})",
         "GET /(api/v1/me|sign-in/provider|sign-in/callback)",
         "POST /api/v1/(sign-in|sign-out|invitation|password)",
     ],

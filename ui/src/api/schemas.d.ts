@@ -519,6 +519,12 @@ export type CheckAnswer = {
     source: "file" | "api";
     paused: boolean;
     interval_ns: number;
+    /** Whether the status page shows the check. */
+    public: boolean;
+    /** How late the job of a heartbeat may report. */
+    grace_ns: number | null;
+    /** Time zone of a heartbeat's cron expression. */
+    time_zone: string | null;
     labels: {
         [key: string]: string;
     };
@@ -567,6 +573,12 @@ export type CheckSummary = {
     source: "file" | "api";
     paused: boolean;
     interval_ns: number;
+    /** Whether the status page shows the check. */
+    public: boolean;
+    /** How late the job of a heartbeat may report. */
+    grace_ns: number | null;
+    /** Time zone of a heartbeat's cron expression. */
+    time_zone: string | null;
     labels: {
         [key: string]: string;
     };
@@ -3757,6 +3769,10 @@ export type StoredDefinition = {
     ping: string;
     kafka_producer: string;
     kafka_consumer: string;
+    heartbeat: string;
+    time_zone: string;
+    grace: string | null;
+    public: boolean;
     reference: boolean;
     method: string;
     body: string;

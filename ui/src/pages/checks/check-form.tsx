@@ -13,13 +13,14 @@ import { TYPE_NAMES } from "./text";
 import { TrialResult } from "./trial";
 import type { Definition } from "./types";
 
-const BASIC_KEYS = ["interval", "locations", "group"];
+const BASIC_KEYS = ["interval", "locations", "group", "grace", "time_zone"];
 const MULTILINE_KEYS = ["expect.body_json", "headers", "body"];
 const TARGET_EXAMPLES: Readonly<Record<string, string>> = {
   http: "https://shop.example/health",
   tcp: "db.example:5432",
   tls: "mail.example:465",
   ping: "gateway.example",
+  heartbeat: "1h, or 30 2 * * *",
 };
 
 interface Props {
@@ -38,7 +39,8 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
   const [outcome, setOutcome] = useState<Outcome<CheckTrial> & { isTesting?: boolean }>({});
   const type = draftType(draft);
   const fields = fieldsOf(type);
-  const suggestedName = suggestName(draft["target"] ?? "", usedNames);
+  const isHeartbeat = type === "heartbeat";
+  const suggestedName = suggestName(isHeartbeat ? "job" : (draft["target"] ?? ""), usedNames);
   const name = stored?.name ?? (draft["name"]?.trim() || suggestedName);
   // The server names the target by its type, and a part of a value as in `locations[1]` or `headers.accept`.
   const path = outcome.parameter?.replace(/\[.*|(?<=^headers)\..*/, "");
@@ -99,12 +101,18 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
       close={close}
       isDrawer
       secondary={
-        <button type="button" onClick={() => void test()}>
-          {outcome.isTesting ? "Testing…" : "Test now"}
-        </button>
+        !isHeartbeat && (
+          <button type="button" onClick={() => void test()}>
+            {outcome.isTesting ? "Testing…" : "Test now"}
+          </button>
+        )
       }
     >
-      {field({ key: "target", label: "URL or address", placeholder: TARGET_EXAMPLES[type] ?? "kafka.example:9092/topic" })}
+      {field({
+        key: "target",
+        label: isHeartbeat ? "Period or cron expression" : "URL or address",
+        placeholder: TARGET_EXAMPLES[type] ?? "kafka.example:9092/topic",
+      })}
       {!stored && field({ key: "name", label: "Name", placeholder: suggestedName || "the host" })}
       <Select
         label="Type"
@@ -116,6 +124,14 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
         ]}
       />
       {fields.filter(({ key }) => BASIC_KEYS.includes(key)).map(field)}
+      <label class="checkbox whole-row">
+        <input
+          type="checkbox"
+          checked={Boolean(draft["public"])}
+          onChange={({ currentTarget: { checked } }) => setDraft((last) => ({ ...last, public: checked ? "true" : "" }))}
+        />
+        Show on the public status page
+      </label>
       <details class="whole-row">
         <summary>Expectations and more</summary>
         <div class="fields">{fields.filter(({ key }) => !BASIC_KEYS.includes(key)).map(field)}</div>

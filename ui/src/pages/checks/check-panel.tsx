@@ -11,7 +11,9 @@ import { labelMatchers } from "../alerts/matchers";
 import { AgentHint } from "./agent-hint";
 import { CheckActions } from "./check-actions";
 import { CheckHistory } from "./check-history";
+import { ReportCommands } from "./report-commands";
 import { checkPath } from "./requests";
+import { PublicLinks } from "./public-links";
 import { CheckState, Expiry, TYPE_NAMES, describeProblem, formatUptime } from "./text";
 import type { Check, CheckDetails, ChecksMeta, Result } from "./types";
 
@@ -31,6 +33,7 @@ export function CheckPanel({ name, check, meta }: Props) {
         There is no check <Name value={name} />.
       </p>
     );
+  const isHeartbeat = check.type === "heartbeat";
   const silent = check.locations.find(({ at }) => at === null);
   return (
     <>
@@ -47,7 +50,9 @@ export function CheckPanel({ name, check, meta }: Props) {
       </p>
       <CheckActions check={check} meta={meta} />
       <Facts check={check} />
-      {!check.paused && check.target && (
+      {isHeartbeat && !check.paused && <Results results={check.locations.filter(({ at }) => at)} label="Last run" />}
+      {isHeartbeat && <ReportCommands name={name} />}
+      {!isHeartbeat && !check.paused && check.target && (
         <>
           <h3>
             Locations: {check.locations_up} of {check.locations_total} up
@@ -71,14 +76,17 @@ export function CheckPanel({ name, check, meta }: Props) {
 }
 
 function Facts({ check }: { check: Check }) {
-  const { type, target, interval_ns, uptime, certificate_expires, service, labels } = check;
+  const { type, target, interval_ns, uptime, certificate_expires, service, labels, grace_ns, time_zone } = check;
   const facts = {
     [TYPE_NAMES[type] ?? type]: target && <Name value={target} />,
-    Interval: interval_ns > 0 && formatDuration(interval_ns),
+    Interval: !grace_ns && interval_ns > 0 && formatDuration(interval_ns),
+    "Time zone": time_zone,
+    "Grace time": grace_ns !== null && formatDuration(grace_ns),
     Uptime: uptime["30d"] !== null && `${formatUptime(uptime["1d"])} in a day, ${formatUptime(uptime["30d"])} in 30 days`,
     Certificate: certificate_expires && [<Expiry at={certificate_expires} />, `, until ${formatTime(certificate_expires)}`],
     Service: service && <ServiceLink name={service} />,
     Labels: Object.keys(labels).length > 0 && <code>{labelMatchers(labels)}</code>,
+    Public: check.public && <PublicLinks name={check.name} />,
   };
   return <dl>{Object.entries(facts).map(([term, value]) => value && [<dt>{term}</dt>, <dd>{value}</dd>])}</dl>;
 }
@@ -92,7 +100,7 @@ function Results({ results, label }: { results: readonly Result[]; label: string
           <StateLabel state={result.state} />
           <div>
             <Name value={result.location} />{" "}
-            <span class="quiet">{result.at && `${formatTime(result.at)}, ${formatDuration(result.duration_ns)}`}</span>
+            <span class="quiet">{result.at && formatTime(result.at)}{result.duration_ns !== null && `, ${formatDuration(result.duration_ns)}`}</span>
             <p>{describeProblem(result)}</p>
           </div>
           {result.trace_id && <a href={link(`/traces/${result.trace_id}`)}>Trace</a>}

@@ -37,3 +37,10 @@ test("each condition for JSON has a line", () => {
   const definition = { http: "https://a", expect: { body_json: ["a == [1, 2]", "b < 3"] } };
   expect(toDefinition(toDraft(definition))).toEqual(definition);
 });
+
+test("a schedule is a heartbeat, without the keys of other types", () => {
+  for (const target of ["15m", "1h30m", "@daily", "*/5 * * * *", "30 2 * * MON"]) expect(draftType({ target })).toBe("heartbeat");
+  const definition = toDefinition({ target: "1h", interval: "5s", grace: "5m", public: "true" });
+  expect(definition).toEqual({ heartbeat: "1h", grace: "5m", public: true, expect: {} });
+  expect(toDefinition({ ...toDraft(definition), public: "" }, definition)["public"]).toBeUndefined();
+});

@@ -12,13 +12,17 @@ export interface Field {
   types?: readonly string[];
 }
 
-export const TYPES = ["http", "tcp", "tls", "ping", "kafka_producer", "kafka_consumer"];
+export const TYPES = ["http", "tcp", "tls", "ping", "kafka_producer", "kafka_consumer", "heartbeat"];
+const HEARTBEAT = ["heartbeat"];
+const RUN_BY_AGENTS = TYPES.filter((type) => type !== "heartbeat");
 const HTTP = ["http"];
-const WITH_TLS = TYPES.filter((type) => type !== "ping");
+const WITH_TLS = RUN_BY_AGENTS.filter((type) => type !== "ping");
 
 export const FIELDS: readonly Field[] = [
-  { key: "interval", label: "Interval", placeholder: "30s" },
-  { key: "locations", label: "Locations", placeholder: "all" },
+  { key: "interval", label: "Interval", placeholder: "30s", types: RUN_BY_AGENTS },
+  { key: "locations", label: "Locations", placeholder: "all", types: RUN_BY_AGENTS },
+  { key: "grace", label: "Grace time", placeholder: "1h, at most the period", types: HEARTBEAT },
+  { key: "time_zone", label: "Time zone of the cron expression", placeholder: "UTC", types: HEARTBEAT },
   { key: "group", label: "Consumer group", placeholder: "", types: ["kafka_consumer"] },
   { key: "expect.status", label: "Expected status", placeholder: "such as 200, 3xx", types: HTTP },
   { key: "expect.body", label: "Response contains", placeholder: "any text", types: HTTP },
@@ -27,11 +31,11 @@ export const FIELDS: readonly Field[] = [
   { key: "expect.body_json", label: "Values in JSON", placeholder: "such as status == ok", types: HTTP },
   { key: "expect.reads", label: "Response begins with", placeholder: "any text", types: ["tcp"] },
   { key: "expect.lag", label: "Highest lag", placeholder: "any", types: ["kafka_consumer"] },
-  { key: "expect.within", label: "Responds within", placeholder: "such as 800ms" },
-  { key: "timeout", label: "Timeout", placeholder: "10s" },
+  { key: "expect.within", label: "Responds within", placeholder: "such as 800ms", types: RUN_BY_AGENTS },
+  { key: "timeout", label: "Timeout", placeholder: "10s", types: RUN_BY_AGENTS },
   { key: "expect.certificate", label: "Warn before certificate expires", placeholder: "14d", types: WITH_TLS },
   { key: "service", label: "Service", placeholder: "none" },
-  { key: "down_when", label: "Locations that must fail", placeholder: "majority, any, all or a number" },
+  { key: "down_when", label: "Locations that must fail", placeholder: "majority, any, all or a number", types: RUN_BY_AGENTS },
   { key: "method", label: "Method", placeholder: "GET", types: HTTP },
   { key: "headers", label: "Headers", placeholder: "Name: value", types: HTTP },
   { key: "body", label: "Request body", placeholder: "none", types: HTTP },
@@ -41,9 +45,10 @@ const VERBATIM = ["expect.body", "expect.body_excludes", "expect.body_matches", 
 
 export const fieldsOf = (type: string): Field[] => FIELDS.filter(({ types }) => types?.includes(type) ?? true);
 
-/** Return the selected type. Without one, `HOST:PORT` is a TCP check, an IP address a ping, and the rest a URL. */
+/** Return the selected type. Without one, `HOST:PORT` is a TCP check, an IP address a ping, a schedule a heartbeat, and the rest a URL. */
 export function draftType({ type, target = "" }: Draft): string {
   if (type) return type;
+  if (/^((\d+[smhdw])+|@[a-z]+|[\d*][\d*,/-]*(\s+\S+){4,})$/.test(target.trim())) return "heartbeat";
   if (/^(\[.*\]|[^/:]+):\d+$/.test(target.trim())) return "tcp";
   return /^([\d.]+|[\da-f]*(:[\da-f]*){2,})$/i.test(target.trim()) ? "ping" : "http";
 }
@@ -62,14 +67,14 @@ export function toDraft(definition: Definition): Draft {
     const [section, name] = locate(definition, key);
     return [key, toText(section[name], key === "expect.body_json" ? "\n" : ", ")];
   });
-  return { type, target: toText(definition[type]), ...Object.fromEntries(texts) };
+  return { type, target: toText(definition[type]), public: definition["public"] ? "true" : "", ...Object.fromEntries(texts) };
 }
 
 /** Return the definition of a draft. Keys of `stored` that the form lacks are kept, if the type stays the same. */
 export function toDefinition(draft: Draft, stored: Definition = {}): Definition {
   const type = draftType(draft);
   const { labels, paused, reference } = stored;
-  const base: Definition = definitionType(stored) === type ? stored : { labels, paused, reference };
+  const base: Definition = definitionType(stored) === type ? stored : { labels, paused, reference: type === "heartbeat" ? undefined : reference };
   const definition = { ...base, expect: { ...base.expect }, [type]: completeTarget(type, draft["target"]?.trim() ?? "") };
   const storedTexts = toDraft(base);
   for (const { key } of fieldsOf(type)) {
@@ -77,7 +82,7 @@ export function toDefinition(draft: Draft, stored: Definition = {}): Definition 
     const text = draft[key] ?? "";
     if (text !== storedTexts[key]) section[name] = toValue(key, VERBATIM.includes(key) ? text : text.trim());
   }
-  return definition;
+  return { ...definition, public: draft["public"] ? true : undefined };
 }
 
 function definitionType(definition: Definition): string {

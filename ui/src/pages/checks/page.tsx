@@ -40,6 +40,7 @@ function CheckList({ checks: listed, meta }: Checks) {
   const matches = checks.filter(createMatcher(searchText()));
   const count = (state: string) => matches.filter((check) => check.state === state).length;
   const rows = matches.filter((check) => !state || check.state === state);
+  const probes = checks.filter(({ type }) => type !== "heartbeat");
   const createButton = (
     <button
       type="button"
@@ -66,7 +67,7 @@ function CheckList({ checks: listed, meta }: Checks) {
         </div>
       ) : (
         <EmptyState icon="checks" title="No checks yet" action={createButton}>
-          A check requests a URL, opens a port or pings a host at a fixed interval, and alerts you if that fails. To keep
+          A check requests a URL, opens a port, pings a host or waits for a cron job, and alerts you if that fails. To keep
           checks in version control, set the option <code>checks_file</code>.
         </EmptyState>
       )}
@@ -77,7 +78,7 @@ function CheckList({ checks: listed, meta }: Checks) {
           {isAllowed("change_checks") && "Instances with members take checks only from the checks file."}
         </p>
       )}
-      {!name && checks.some(isWaiting) && checks.every((check) => check.paused || isWaiting(check)) && <AgentHint />}
+      {!name && probes.some(isWaiting) && probes.every((check) => check.paused || isWaiting(check)) && <AgentHint />}
       <TruncationNotice meta={meta} hint="These are the worst." />
       <div class="monitors">
         <div>
@@ -107,7 +108,7 @@ function pendingCheck(name: string, type: string): Check {
   return {
     ...{ name, type, target: "", service: null, source: "api", paused: false, interval_ns: 0, labels: {} },
     ...{ state: "unknown", since: null, locations_total: 0, locations_up: 0, duration_ns: null, locations: [] },
-    ...{ uptime: { "1d": null, "30d": null }, certificate_expires: null, timeline: [] },
+    ...{ uptime: { "1d": null, "30d": null }, certificate_expires: null, timeline: [], public: false, grace_ns: null, time_zone: null },
   };
 }
 

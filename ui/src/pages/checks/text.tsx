@@ -14,6 +14,7 @@ export const TYPE_NAMES: Readonly<Record<string, string>> = {
   ping: "Ping",
   kafka_producer: "Kafka producer",
   kafka_consumer: "Kafka consumer",
+  heartbeat: "Heartbeat",
 };
 
 /** Format an uptime. It is rounded down, so that only a check without downtime has 100%. */

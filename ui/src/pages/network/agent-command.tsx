@@ -22,6 +22,6 @@ export function AgentCommand({ location = "" }: { location?: string }) {
 }
 
 /** Quote a word for a shell. */
-function quote(word: string): string {
+export function quote(word: string): string {
   return /^[\w.:/@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -1,0 +1,1 @@
+"""Heartbeats: checks that jobs report to, instead of agents running them."""

@@ -1,0 +1,100 @@
+"""The reports of jobs to the address for OTLP over HTTP: `/heartbeat/NAME`, and `/start`, `/fail` or an exit code."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from http import HTTPStatus
+
+import anyio
+from spanhouse_collector import Collector
+from spanhouse_collector.errors import ERROR_STATUS, MalformedRequest, RequestError, RetryableError, RetryCause
+from spanhouse_collector.transports.otlp_http import error_headers, peer_of
+from spanhouse_monitors.checks.catalogue import Catalogue
+from spanhouse_monitors.heartbeats.reports import STARTED, Report, encode_report
+from spanhouse_runtime.config_file import suggest
+from spanhouse_runtime.units import unix_milliseconds
+from starlette.requests import ClientDisconnect, Request
+from starlette.responses import PlainTextResponse, Response
+from starlette.types import ASGIApp, Receive, Scope, Send
+
+PATH = "/heartbeat/"
+
+_METHODS = ("GET", "HEAD", "POST", "PUT")
+_CODES = {"": 0, "start": STARTED, "fail": 1}
+_OUTPUT_BYTES = 1000
+_READ_SECONDS = 10
+_RETRY_SECONDS = 2.0
+
+
+class HeartbeatMiddleware:
+    """Middleware that stores reports. Jobs authenticate like all senders, and get a response once it is on disk."""
+
+    def __init__(self, app: ASGIApp, collector: Collector, catalogue: Catalogue) -> None:
+        self._app = app
+        self._collector = collector
+        self._catalogue = catalogue
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        app = self._app
+        if scope["path"].startswith(PATH):
+            try:
+                app = await self._respond(Request(scope, receive))
+            except RequestError as error:
+                app = _text(str(error), ERROR_STATUS[type(error)].http)
+                app.headers.update(error_headers(error))
+        await app(scope, receive, send)
+
+    async def _respond(self, request: Request) -> Response:
+        if request.method not in _METHODS:
+            response = _text("report with GET, HEAD, POST or PUT", HTTPStatus.METHOD_NOT_ALLOWED)
+            response.headers["Allow"] = ", ".join(_METHODS)
+            return response
+        tenant = await self._collector.authenticator.admit(request.headers, peer_of(request.scope))
+        name, _, event = request.scope["path"].removeprefix(PATH).partition("/")
+        code = _parse_event(event.removesuffix("/"))
+        if request.query_params:  # `?status=down` must not count as a success
+            raise MalformedRequest(f"a report has no parameters; for a failure, request {PATH}NAME/fail")
+        if problem := await self._find_problem(tenant, name):
+            return _text(problem, HTTPStatus.NOT_FOUND)
+        output = await _read_output(request)
+        await self._collector.accept_metrics(tenant, encode_report(name, Report(unix_milliseconds(), code), output))
+        return _text("OK", HTTPStatus.OK)
+
+    async def _find_problem(self, tenant: str, name: str) -> str:
+        if name not in self._catalogue.of(tenant):
+            await self._catalogue.refresh()  # another process may just have created it
+        checks = self._catalogue.of(tenant)
+        if name in checks:
+            return (
+                "" if checks[name].schedule else f"the check {name!r} has the type {checks[name].type}, not heartbeat"
+            )
+        if not self._catalogue.is_complete:
+            raise RetryableError(
+                "cannot read the checks: the store is unavailable", _RETRY_SECONDS, RetryCause.STARTING
+            )
+        hint = suggest(name[:200], [check.name for check in checks.values() if check.schedule])
+        return f"the tenant {tenant} has no heartbeat {name!r:.210}{hint or '; create it on the page Checks'}"
+
+
+def _parse_event(event: str) -> int:
+    if event in _CODES:
+        return _CODES[event]
+    if not re.fullmatch("[0-9]{1,3}", event) or int(event) > 255:
+        raise MalformedRequest(f"after the name, expected /start, /fail or an exit code up to 255, not {event!r:.40}")
+    return int(event)
+
+
+async def _read_output(request: Request) -> str:
+    """Return the end of the body. A body that is slow or incomplete does not invalidate the report."""
+    tail = b""
+    with anyio.move_on_after(_READ_SECONDS), suppress(ClientDisconnect):
+        async for chunk in request.stream():
+            tail = (tail + chunk)[-_OUTPUT_BYTES - 1 :]
+    if len(tail) > _OUTPUT_BYTES:  # privacy rules would not recognize the rest of a secret
+        tail = tail.partition(b"\n")[2]
+    return tail.decode(errors="replace").strip()
+
+
+def _text(text: str, status: int) -> Response:
+    return PlainTextResponse(f"{text}\n", status, {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff"})
