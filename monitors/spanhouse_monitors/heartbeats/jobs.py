@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 import orjson
 from spanhouse_query.interface.endpoints import Problem
 from spanhouse_query.interface.tenant_data import Documents, Reader
 from spanhouse_runtime.units import HOUR_MS
+from spanhouse_storage import StoreError
 
 from spanhouse_monitors.agreement.state import Vote
 from spanhouse_monitors.agreement.timeline import Timeline
@@ -45,7 +47,7 @@ class Jobs:
         self._saved: dict[str, int] = {}
         self._complete_until = self._saved_until = 0
         self._loaded_at: int | None = None
-        self._revision: int | None = None
+        self._revision = 0
 
     @property
     def has_saved_jobs(self) -> bool:
@@ -56,11 +58,13 @@ class Jobs:
     ) -> dict[str, Timeline[Vote]]:
         """Return the votes on the heartbeats among the checks that are not paused. They are right from `start`."""
         schedules = {name: check.schedule for name, check in checks.items() if check.schedule}
-        if self._loaded_at is None or (schedules and abs(now - self._loaded_at) >= _RELOAD_INTERVAL):
-            await self._load(reader)
-            self._loaded_at = now
         if not schedules:
+            if self._loaded_at is None:
+                with suppress(StoreError):  # it only tells what to forget, and other checks must not depend on it
+                    await self._load(reader, now)
             return {}
+        if self._loaded_at is None or abs(now - self._loaded_at) >= _RELOAD_INTERVAL:
+            await self._load(reader, now)
         oldest = min(self._complete_until or start, start) - _MAX_DELAY
         reports = await read_reports(reader, oldest, start, now)
         self._complete_until = start
@@ -83,15 +87,18 @@ class Jobs:
         jobs = {name: [job.watched_since, list(map(tuple, job.reports))] for name, job in self._jobs.items()}
         content = orjson.dumps({"until": self._complete_until, "jobs": jobs}).decode()
         try:
-            document = await _documents(reader).replace(reader.tenant, _ID, self._revision or 0, content)
+            document = await _documents(reader).replace(reader.tenant, _ID, self._revision, content)
         except Problem:  # the previous leader has saved them meanwhile
             self._loaded_at = None
         else:
             self._revision, self._saved, self._saved_until = document.revision, watched, self._complete_until
 
-    async def _load(self, reader: Reader) -> None:
+    async def _load(self, reader: Reader, now: int) -> None:
         document = await _documents(reader).latest(reader.tenant, _ID)
-        if document.content and document.revision != self._revision:
+        self._loaded_at = now
+        if not document.content:
+            self._revision, self._saved = 0, {}
+        elif document.revision != self._revision:
             content = orjson.loads(document.content)
             self._jobs = {
                 name: _Job(since, set(map(Report._make, reports))) for name, (since, reports) in content["jobs"].items()

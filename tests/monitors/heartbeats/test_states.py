@@ -88,6 +88,14 @@ async def test_report_that_waited_in_another_collector_counts(site):
     assert await describe(site, 401) == ("down", 92, "missed")
 
 
+async def test_processes_of_a_store_agree_on_the_deadline(site):
+    leader, follower = await site.start(BACKUP), await site.restart()
+    await follower.states(site.tenant, at(0))
+    await leader.step(site.tenant, at(5))
+    assert await describe(site, 95) == ("down", 95, "missed")
+    assert [condition.since for condition in await follower.step(site.tenant, at(105))] == [at(95)]
+
+
 async def test_deadline_outlasts_the_points(site):
     await site.start("{backup: {heartbeat: 40d, grace: 1h}}")
     await site.step(0)
