@@ -45,11 +45,12 @@ class Point:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Span:
-    """A root span of the kind CLIENT. error: its status message, if it failed. events: their times and names."""
+    """A span of the kind CLIENT. error: its status message, if it failed. events: their times and names."""
 
     name: str
     trace_id: bytes
     span_id: bytes
+    parent_id: bytes = b""
     start: int
     end: int
     attributes: Attributes

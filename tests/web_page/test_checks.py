@@ -11,6 +11,7 @@ from playwright.sync_api import expect
 
 from tests.alerting.delivery.recipients import http_recipient
 from tests.support.command import running_server
+from tests.support.dns_server import dns_server
 from tests.support.polling import eventually
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.page_checks import fits, violations
@@ -101,6 +102,50 @@ def test_check_is_created_changed_paused_and_deleted(session, server, target):
     dialog.get_by_role("button", name="Delete").click()
     expect(panel).to_have_count(0)
     expect(check_row(page, "shop")).to_have_count(0)
+
+
+def test_dns_check_is_tested_in_the_form(session):
+    page = session.open("/checks")
+    dialog = page.get_by_role("dialog")
+    page.get_by_role("button", name="New check").click()
+    dialog.get_by_label("URL or address").fill("shop.example")
+    dialog.get_by_label("Type", exact=True).select_option(label="DNS")
+    dialog.get_by_label("Record type").select_option("MX")
+    dialog.get_by_label("Expected records").fill("10 a.example\n20 b.example")
+    with dns_server({("shop.example", "MX"): ["10 a.example"]}) as name_server:
+        dialog.get_by_label("DNS server").fill(name_server.address)
+        dialog.get_by_role("button", name="Test now").click()
+        expect(dialog.get_by_role("status")).to_contain_text("down the MX records of shop.example are '10 a.example.'")
+
+
+def test_steps_are_added_and_removed_and_keep_their_secrets(session, server, target):
+    page = session.open("/checks")
+    dialog, panel = page.get_by_role("dialog"), page.get_by_role("complementary")
+    first, second = (dialog.get_by_role("group", name=f"Step {number}") for number in (1, 2))
+    page.get_by_role("button", name="New check").click()
+    dialog.get_by_label("URL or address").fill(target.url)
+    dialog.get_by_label("Name", exact=True).fill("journey")
+    dialog.get_by_role("button", name="Add step").click()
+    dialog.get_by_role("button", name="Add step").click()
+    second.get_by_label("Path or URL").fill("/${word}")
+    second.get_by_label("Request body").fill("secret")
+    dialog.get_by_role("button", name="Create").click()
+    expect(second.get_by_label("Path or URL")).to_have_accessible_description("no earlier step extracts word")
+    assert violations(page) == []
+
+    first.get_by_label("Values for later steps").fill("word: regex o.")
+    dialog.get_by_role("button", name="Create").click()
+    panel.get_by_role("button", name="Edit").click()
+    expect(second.get_by_label("Request body")).to_have_value("***")
+    second.get_by_label("Path or URL").fill("/broken")
+    first.get_by_role("button", name="Remove step").click()
+    dialog.get_by_role("button", name="Test now").click()
+    expect(dialog.get_by_role("status")).to_contain_text("down step 'step 2': the status is 500")
+
+    page.keyboard.press("Escape")
+    panel.get_by_role("button", name="Delete").click()
+    dialog.get_by_role("button", name="Delete").click()
+    expect(panel).to_have_count(0)
 
 
 def test_alert_and_service_lead_to_check_and_trace(session, server):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
 
@@ -18,6 +19,7 @@ class Attempt:
     """phases: their durations in seconds, summed over redirects. phase: the current one, at the end the last one.
 
     peer: the host or address that the attempt has reached last. certificate_expiry: unix seconds.
+    steps: those that have begun, each with the seconds since the start of the attempt.
     """
 
     check: Check
@@ -30,6 +32,7 @@ class Attempt:
     certificate_expiry: float | None = None
     lag: int | None = None
     failure: Failure | None = None
+    steps: list[tuple[float, Attempt]] = field(default_factory=list)
     _phase_start: float = 0
 
     @property
@@ -46,3 +49,16 @@ class Attempt:
         if self.phase:
             self.phases[self.phase] = self.phases.get(self.phase, 0) + now - self._phase_start
         self.phase, self._phase_start = phase, now
+
+    def note_expiries(self, expiries: Iterable[float | None]) -> None:
+        times = [at for at in (*expiries, self.certificate_expiry) if at is not None]
+        self.certificate_expiry = min(times, default=None)
+
+    def include(self, step: Attempt) -> None:
+        """Add the measurements of a step that has ended."""
+        step.begin(step.phase)
+        for phase, seconds in step.phases.items():
+            self.phases[phase] = self.phases.get(phase, 0) + seconds
+        self.peer, self.status = step.peer, step.status
+        self.note_expiries([step.certificate_expiry])
+        self.begin(step.phase)

@@ -8,8 +8,8 @@ from typing import Any, Self
 from urllib.parse import urlsplit
 
 _SUCCESS = ((200, 399),)
-# Collectors give this type to checks with conditions that older agents would ignore.
-_HTTP_WITH_CONDITIONS = "http with body conditions"
+# Agents ignore unknown keys, so collectors name those that matter in the type: `http with proxy, steps`.
+_FEATURES = frozenset({"body conditions", "header conditions", "steps", "proxy", "client certificate", "starttls"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -21,6 +21,9 @@ class Expectations:
     body_excludes: str = ""
     body_matches: str = ""
     body_json: Sequence[Mapping[str, Any]] = ()
+    headers: Sequence[Mapping[str, str]] = ()
+    records: Sequence[str] = ()
+    records_include: Sequence[str] = ()
     reads: str = ""
     within_ms: float | None = None
     lag: int | None = None
@@ -32,7 +35,10 @@ class Expectations:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Check:
-    """offset_ms: of the runs within the interval. peer: the id of the agent that this check watches."""
+    """offset_ms: of the runs within the interval. peer: the id of the agent that this check watches.
+
+    steps: requests whose targets are relative to that of the check. extract: the values that a step passes on.
+    """
 
     name: str
     type: str = ""
@@ -52,6 +58,14 @@ class Check:
     ca_file: str = ""
     writes: str = ""
     group: str = ""
+    record: str = "A"
+    name_server: str = ""
+    starttls: str = ""
+    proxy: str = ""
+    client_certificate: str = ""
+    client_key: str = field(default="", repr=False)
+    steps: Sequence[Check] = ()
+    extract: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     expect: Expectations = Expectations()
 
     @classmethod
@@ -59,12 +73,14 @@ class Check:
         """Read a check, without the fields that only newer agents know. Raise ValueError if it cannot be scheduled."""
         try:
             expect = Expectations(**_known_fields(Expectations, document.get("expect") or {}))
-            check = cls(**_known_fields(cls, document) | {"expect": expect})
+            steps = tuple(map(cls.parse, document.get("steps") or ()))
+            check = cls(**_known_fields(cls, document) | {"expect": expect, "steps": steps})
+            base_type, _, features = check.type.partition(" with ")
             if not min(check.interval_ms, check.timeout_ms, check.offset_ms + 1) > 0:
                 raise ValueError("its interval and timeout must be above 0")
         except (TypeError, AttributeError) as error:
             raise ValueError(str(error)) from None
-        return replace(check, type="http") if check.type == _HTTP_WITH_CONDITIONS else check
+        return replace(check, type=base_type) if _FEATURES.issuperset(features.split(", ")) else check
 
     @property
     def public_target(self) -> str:

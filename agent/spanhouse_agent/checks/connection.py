@@ -10,21 +10,20 @@ import asyncio
 import errno
 import socket
 import ssl
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager, closing
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Any, TypeAlias, TypeVar
 from urllib.parse import urlsplit
 
 from spanhouse_agent.checks.attempt import Attempt
 from spanhouse_agent.checks.failure import Failure
-from spanhouse_agent.checks.files import tls_context
 from spanhouse_agent.checks.targets import Address, ascii_name, parse_address
 
 T = TypeVar("T")
 Opener: TypeAlias = Callable[[Address], Awaitable[socket.socket]]
 
 MAX_RESPONSE_BYTES = 1024 * 1024
+_MAX_DIALOGUE_BYTES = 16 * 1024
 _NEXT_ADDRESS_SECONDS = 0.25  # RFC 8305
 _NO_IPV6 = frozenset({errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL, errno.ENETUNREACH})
 
@@ -32,6 +31,7 @@ _NO_IPV6 = frozenset({errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL, errno.ENETUNREACH
 class Connection:
     def __init__(self, sock: socket.socket) -> None:
         self._socket = sock
+        self._dialogue_bytes = 0
 
     async def send(self, data: bytes) -> None:
         rest = memoryview(data)
@@ -42,14 +42,31 @@ class Connection:
         """Return the next bytes, or none at the end of the stream."""
         return await self._complete(partial(self._socket.recv, limit))
 
+    async def read_exactly(self, size: int) -> bytes:
+        data = b""
+        while len(data) < size:
+            if not (part := await self.receive(size - len(data))):
+                raise ConnectionResetError
+            data += part
+        return data
+
+    async def read_line(self) -> str:
+        """Return a line of a short dialogue. What follows stays unread, because it may belong to another protocol."""
+        line = bytearray()
+        while not line.endswith(b"\n"):
+            line += await self.read_exactly(1)
+            self._dialogue_bytes += 1
+            if self._dialogue_bytes > _MAX_DIALOGUE_BYTES:
+                raise Failure("protocol", "the greeting and the replies of the server are larger than 16 KiB")
+        return line.decode(errors="replace").rstrip("\r\n")
+
     async def start_tls(self, context: ssl.SSLContext, name: str, attempt: Attempt) -> None:
         """Run the handshake, and record when the certificates expire, even if they are rejected."""
         sock = self._socket = context.wrap_socket(self._socket, server_hostname=name, do_handshake_on_connect=False)
         try:
             await self._complete(sock.do_handshake)
         finally:
-            expiries = [*_expiries(sock), attempt.certificate_expiry]
-            attempt.certificate_expiry = min((at for at in expiries if at is not None), default=None)
+            attempt.note_expiries(_expiries(sock))
 
     def close(self) -> None:
         self._socket.close()
@@ -59,25 +76,9 @@ class Connection:
             try:
                 return operation()
             except BlockingIOError:
-                await _wait_until_ready(self._socket, is_write)
+                await wait_until_ready(self._socket, is_write)
             except (ssl.SSLWantReadError, ssl.SSLWantWriteError) as error:
-                await _wait_until_ready(self._socket, isinstance(error, ssl.SSLWantWriteError))
-
-
-@asynccontextmanager
-async def connect(attempt: Attempt, host: str, port: int, *, tls: bool, name: str = "") -> AsyncIterator[Connection]:
-    """Go through the phases resolve, connect and tls. name: for the certificate, if it is not the host."""
-    attempt.begin(None)
-    context = await tls_context(attempt.check.verify, attempt.check.ca_file) if tls else None
-    attempt.peer = format_endpoint(host, port)
-    attempt.begin("resolve")
-    addresses = await attempt.resolver.resolve(host)
-    attempt.begin("connect")
-    with closing(Connection(await open_first(addresses, partial(_open_stream, port=port)))) as connection:
-        if context:
-            attempt.begin("tls")
-            await connection.start_tls(context, (name or host).removesuffix("."), attempt)
-        yield connection
+                await wait_until_ready(self._socket, isinstance(error, ssl.SSLWantWriteError))
 
 
 async def open_first(addresses: Sequence[Address], open_socket: Opener) -> socket.socket:
@@ -136,14 +137,14 @@ async def _open(address: Address, open_socket: Opener) -> socket.socket:
         raise
 
 
-async def _open_stream(address: Address, port: int) -> socket.socket:
+async def open_stream(address: Address, port: int) -> socket.socket:
     sock = socket.socket(socket.AF_INET if address.version == 4 else socket.AF_INET6)
     try:
         sock.setblocking(False)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         code = sock.connect_ex(socket_address(address, port))
         if code == errno.EINPROGRESS:
-            await _wait_until_ready(sock, is_write=True)
+            await wait_until_ready(sock, is_write=True)
             code = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
         if code:
             raise OSError(code, "cannot connect")
@@ -153,7 +154,7 @@ async def _open_stream(address: Address, port: int) -> socket.socket:
     return sock
 
 
-async def _wait_until_ready(sock: socket.socket, is_write: bool) -> None:
+async def wait_until_ready(sock: socket.socket, is_write: bool) -> None:
     loop, is_ready = asyncio.get_running_loop(), asyncio.Event()
     add, remove = (loop.add_writer, loop.remove_writer) if is_write else (loop.add_reader, loop.remove_reader)
     add(sock.fileno(), is_ready.set)

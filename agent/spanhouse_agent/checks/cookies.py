@@ -1,4 +1,4 @@
-"""The cookies that redirects set during one attempt (RFC 6265)."""
+"""The cookies that responses set during one attempt (RFC 6265)."""
 
 from __future__ import annotations
 

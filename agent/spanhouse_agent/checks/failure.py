@@ -9,7 +9,7 @@ from typing import Literal, TypeAlias, get_args
 
 _TargetError: TypeAlias = Literal[
     "dns", "refused", "unreachable", "timeout", "closed", "tls", "certificate", "protocol", "status", "content", "slow",
-    "kafka", "lag",
+    "kafka", "lag", "proxy",
 ]  # fmt: skip
 _AgentError: TypeAlias = Literal[
     "not_allowed", "file", "permission", "resources", "unsupported", "invalid", "late", "isolated", "internal"
@@ -45,7 +45,7 @@ def describe_error(error: OSError, peer: str) -> Failure:
     if isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError | ConnectionResetError | BrokenPipeError):
         return Failure("closed", f"{peer} closed the connection")
     if isinstance(error, ssl.SSLError):
-        return Failure("tls", f"TLS with {peer} failed: {(error.reason or 'no reason').lower().replace('_', ' ')}")
+        return Failure("tls", f"TLS with {peer} failed: {(error.reason or str(error)).lower().replace('_', ' ')}")
     if isinstance(error, ConnectionRefusedError):
         return Failure("refused", f"{peer} refused the connection")
     if isinstance(error, TimeoutError):

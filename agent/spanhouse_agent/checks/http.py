@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import re
-from base64 import b64encode
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from http.client import responses
-from urllib.parse import quote, unquote_to_bytes, urljoin, urlsplit
+from urllib.parse import quote, urljoin, urlsplit
 
 from spanhouse_agent.checks.attempt import Attempt
-from spanhouse_agent.checks.connection import connect, format_endpoint, parse_endpoint
+from spanhouse_agent.checks.connection import format_endpoint, parse_endpoint
 from spanhouse_agent.checks.cookies import CookieJar
 from spanhouse_agent.checks.failure import Failure
-from spanhouse_agent.checks.files import SECRET, insert_secrets
+from spanhouse_agent.checks.files import REFERENCE, insert_secrets
 from spanhouse_agent.checks.http_body import verify_body
+from spanhouse_agent.checks.http_headers import verify_headers
 from spanhouse_agent.checks.http_response import Response
+from spanhouse_agent.checks.route import basic_authorization, connect, parse_proxy
 
 _PORTS = {"http": 80, "https": 443}
 _REDIRECTS = frozenset({301, 302, 303, 307, 308})
@@ -29,34 +30,50 @@ _CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 
 @dataclass(frozen=True, slots=True)
 class _Request:
-    """headers: those of the check, with lower-case names and with references to secrets."""
+    """headers: those of the check, with lower-case names and with references to secrets and `values`."""
 
     method: str
     url: str
     headers: dict[str, str]
     body: bytes
+    values: Mapping[str, str]
 
 
 async def check_http(attempt: Attempt) -> None:
+    await fetch(attempt, CookieJar(), {})
+
+
+async def fetch(attempt: Attempt, cookies: CookieJar, values: Mapping[str, str]) -> Response:
+    """Send the request of a check, follow redirects, and return the response if it meets the expectations."""
     check = attempt.check
-    headers = {name.lower(): value for name, value in check.headers.items()}
-    request = _Request(check.method.upper(), check.target, _credentials(check.target) | headers, check.body.encode())
-    cookies = CookieJar()
+    headers = _credentials(check.target) | {name.lower(): value for name, value in check.headers.items()}
+    request = _Request(check.method.upper(), check.target, headers, check.body.encode(errors="surrogateescape"), values)
     for _ in range(_MAX_REDIRECTS + 1):
-        allowed = _allowed_headers(request, check.target)
+        allowed = request.headers if is_same_origin(request.url, check.target) else foreign_headers(request.headers)
         response, location = await _exchange(attempt, replace(request, headers=allowed), cookies)
         if not location:
-            return await _verify(attempt, response, withheld=request.headers.keys() - allowed.keys())
+            await _verify(attempt, response, withheld=request.headers.keys() - allowed.keys())
+            return response
         request = _redirect(request, response.status, location)
     raise Failure("protocol", f"more than {_MAX_REDIRECTS} redirects")
 
 
-def _allowed_headers(request: _Request, target: str) -> dict[str, str]:
-    """Return all headers for the origin of the target and after its upgrade to HTTPS, and otherwise the public ones."""
-    first, current = _origin(target), _origin(request.url)
-    if current == first or (first[0] == "http" and current[:2] == ("https", first[1])):
-        return request.headers
-    return {name: text for name, text in request.headers.items() if name in _PUBLIC_HEADERS and not SECRET.search(text)}
+def is_same_origin(url: str, target: str) -> bool:
+    """Return whether a URL has the origin of the target, or is its upgrade to HTTPS."""
+    first, current = _origin(target), _origin(url)
+    return current == first or (first[0] == "http" and current[:2] == ("https", first[1]))
+
+
+def foreign_headers(headers: Mapping[str, str]) -> dict[str, str]:
+    """Return the headers that other origins may get."""
+    return {
+        name: text for name, text in headers.items() if name.lower() in _PUBLIC_HEADERS and not REFERENCE.search(text)
+    }
+
+
+def require_valid_header(name: str, value: str) -> None:
+    if not _TOKEN.fullmatch(name) or _CONTROL_CHARACTER.search(value):
+        raise Failure("invalid", f"the header {name!r} contains a line break or another invalid character")
 
 
 async def _exchange(attempt: Attempt, request: _Request, cookies: CookieJar) -> tuple[Response, str]:
@@ -64,22 +81,26 @@ async def _exchange(attempt: Attempt, request: _Request, cookies: CookieJar) -> 
     scheme, host, port = _origin(request.url)
     authority = format_endpoint(host, port).removesuffix(f":{_PORTS[scheme]}")
     headers = {"host": authority} | _DEFAULT_HEADERS | _credentials(request.url)
-    headers |= {name: insert_secrets(value).strip() for name, value in request.headers.items()}
+    headers |= {name: insert_secrets(value, request.values).strip() for name, value in request.headers.items()}
     # With a header `host`, a check can address one of several servers behind a name.
     name, path = _server_name(headers["host"], scheme), urlsplit(request.url).path
     if cookie := cookies.header(scheme, name, path, headers.get("cookie", "")):
         headers["cookie"] = cookie
     if attempt.traceparent:
         headers["traceparent"] = attempt.traceparent
-    message, response = _encode(request, headers, attempt.check.headers), Response(request.method)
-    async with connect(attempt, host, port, tls=scheme == "https", name=name) as connection:
+    proxy = parse_proxy(attempt.check.proxy) if scheme == "http" else None
+    if proxy and proxy.authorization:
+        headers["proxy-authorization"] = proxy.authorization
+    message = _encode(request, headers, attempt.check.headers, prefix=f"http://{authority}" if proxy else "")
+    response, is_foreign = Response(request.method), not is_same_origin(request.url, attempt.check.target)
+    async with connect(attempt, host, port, tls=scheme == "https", name=name, is_foreign=is_foreign) as connection:
         attempt.begin("processing")
         await connection.send(message)
         await response.read_headers(connection, attempt)
         attempt.status = response.status
+        for cookie in response.cookies:
+            cookies.store(cookie, name, path)
         if attempt.check.follow_redirects and response.status in _REDIRECTS and response.headers.get("location"):
-            for cookie in response.cookies:
-                cookies.store(cookie, name, path)
             return response, response.headers["location"]
         attempt.begin("transfer")
         await response.read_body(connection, attempt)
@@ -95,7 +116,8 @@ def _server_name(host_header: str, scheme: str) -> str:
         return host_header
 
 
-def _encode(request: _Request, headers: dict[str, str], written_names: Iterable[str]) -> bytes:
+def _encode(request: _Request, headers: dict[str, str], written_names: Iterable[str], prefix: str) -> bytes:
+    """Return the bytes of a request. prefix: of its path, which tells a proxy where to forward it."""
     # Some devices compare the names of headers by case.
     spellings = {name.lower(): name for name in ("traceparent", *written_names, "Host")}
     if request.body or request.method in ("POST", "PUT", "PATCH"):
@@ -104,10 +126,10 @@ def _encode(request: _Request, headers: dict[str, str], written_names: Iterable[
         raise Failure("invalid", f"{request.method!r} is not a valid method")
     url = urlsplit(request.url)
     path = (url.path or "/") + (f"?{url.query}" if url.query else "")
-    lines = [f"{request.method} {quote(path, safe='%/?:@!$&()*+,;=[]' + chr(39), errors='surrogateescape')} HTTP/1.1"]
+    path = quote(path, safe="%/?:@!$&()*+,;=[]'", errors="surrogateescape")
+    lines = [f"{request.method} {prefix}{path} HTTP/1.1"]
     for name, value in headers.items():
-        if not _TOKEN.fullmatch(name) or _CONTROL_CHARACTER.search(value):
-            raise Failure("invalid", f"the header {name!r} contains a line break or another invalid character")
+        require_valid_header(name, value)
         lines.append(f"{spellings.get(name, name.title())}: {value}")
     return "\r\n".join([*lines, "", ""]).encode(errors="surrogateescape") + request.body
 
@@ -120,7 +142,7 @@ def _redirect(request: _Request, status: int, location: str) -> _Request:
         raise Failure("protocol", "the location of a redirect is not a valid HTTP URL") from None
     if (status == 303 and request.method != "HEAD") or (status in (301, 302) and request.method == "POST"):
         headers = {name: text for name, text in request.headers.items() if not name.startswith("content-")}
-        return _Request("GET", url, headers, b"")
+        return _Request("GET", url, headers, b"", request.values)
     return replace(request, url=url)
 
 
@@ -134,6 +156,7 @@ async def _verify(attempt: Attempt, response: Response, withheld: set[str]) -> N
             names = ", ".join(sorted(withheld))
             message += f"; credentials and other headers ({names}) were dropped at the redirect to {attempt.peer}"
         raise Failure("status", message)
+    await verify_headers(attempt, response)
     if expect.needs_body:
         texts = response.decode_body()
         await verify_body(attempt, texts, response.is_cut)
@@ -147,9 +170,5 @@ def _origin(url: str) -> tuple[str, str, int]:
 
 
 def _credentials(url: str) -> dict[str, str]:
-    parts = urlsplit(url)
-    if parts.username is None:
-        return {}
-    return {
-        "authorization": "Basic " + b64encode(unquote_to_bytes(f"{parts.username}:{parts.password or ''}")).decode()
-    }
+    authorization = basic_authorization(url)
+    return {"authorization": authorization} if authorization else {}

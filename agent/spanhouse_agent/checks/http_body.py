@@ -11,6 +11,7 @@ from spanhouse_agent.checks import regex
 from spanhouse_agent.checks.attempt import Attempt
 from spanhouse_agent.checks.failure import Failure
 
+MISSING = object()
 _ORDERINGS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 
 
@@ -24,7 +25,7 @@ async def verify_body(attempt: Attempt, texts: Sequence[str], is_cut: bool) -> N
     if is_cut and (expect.body_excludes or expect.body_json):
         raise Failure("unsupported", "body_excludes and body_json need the whole body, which is larger than 1 MiB")
     if expect.body_json:
-        document = _parse_json(texts)
+        document = parse_json(texts)
         for condition in expect.body_json:
             _verify_value(document, condition)
 
@@ -34,16 +35,12 @@ async def describe_missing_text(attempt: Attempt, texts: Sequence[str]) -> str:
     expect = attempt.check.expect
     if not any(expect.body in text for text in texts):
         return f"does not contain {expect.body!r}"
-    if expect.body_matches:
-        attempt.begin(None)
-        has_match = await regex.search(expect.body_matches, texts)
-        attempt.begin("transfer")
-        if not has_match:
-            return f"does not match `{expect.body_matches}`"
+    if expect.body_matches and await regex.search(attempt, expect.body_matches, texts) is None:
+        return f"does not match `{expect.body_matches}`"
     return ""
 
 
-def _parse_json(texts: Sequence[str]) -> Any:
+def parse_json(texts: Sequence[str]) -> Any:
     # JSON is UTF-8, which is the last text, whatever the header says, unless that gives invalid characters.
     try:
         return json.loads(texts[0] if "\N{REPLACEMENT CHARACTER}" in texts[-1] else texts[-1])
@@ -51,13 +48,20 @@ def _parse_json(texts: Sequence[str]) -> Any:
         raise Failure("content", "the body is not valid JSON") from None
 
 
-def _verify_value(value: Any, condition: Mapping[str, Any]) -> None:
-    """Follow a path and compare the value. Messages do not show it, because it may be a secret."""
-    for step in condition["path"]:
+def find_value(value: Any, path: Sequence[str | int]) -> Any:
+    """Return the value at the end of a path, or MISSING."""
+    for step in path:
         is_index = isinstance(value, list) and isinstance(step, int) and -len(value) <= step < len(value)
         if not is_index and not (isinstance(value, dict) and step in value):
-            raise Failure("content", f"the body has no value for `{condition['text']}`")
+            return MISSING
         value = value[step]
+    return value
+
+
+def _verify_value(document: Any, condition: Mapping[str, Any]) -> None:
+    """Compare a value. Messages do not show it, because it may be a secret."""
+    if (value := find_value(document, condition["path"])) is MISSING:
+        raise Failure("content", f"the body has no value for `{condition['text']}`")
     expected = json.loads(condition["value"])
     if compare := _ORDERINGS.get(condition["operator"]):
         holds = type(value) in (int, float) and compare(value, expected)

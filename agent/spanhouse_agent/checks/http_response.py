@@ -31,6 +31,7 @@ class Response:
         self.headers: dict[str, str] = {}
         self.cookies: list[str] = []
         self.is_cut = False
+        self._fields: list[tuple[str, str]] = []
         self._has_body = method != "HEAD"
         self._encodings: dict[str, list[str]] = {"content-encoding": [], "transfer-encoding": []}
         self._is_complete = False
@@ -70,6 +71,11 @@ class Response:
                 return
             self._parse_body(data, attempt)
         self.is_cut = not self._is_complete
+
+    def combined_header(self, name: str) -> str | None:
+        """Return the values of all headers with a lower-case name, with commas between them."""
+        values = [value for field_name, value in self._fields if field_name == name]
+        return ", ".join(values) if values else None
 
     def decode_body(self) -> list[str]:
         """Return the body in each character set that it may have, and update `is_cut`."""
@@ -112,6 +118,7 @@ class Response:
             raw_name, _, value = (part.strip() for part in line.partition(b":"))
             name = raw_name.decode("latin-1").lower()
             self.headers[name] = value.decode(errors="surrogateescape")
+            self._fields.append((name, self.headers[name]))
             if name == "set-cookie":
                 self.cookies.append(self.headers[name])
             elif name in self._encodings:

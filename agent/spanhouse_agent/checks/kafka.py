@@ -19,8 +19,9 @@ from aiokafka.protocol.produce import ProduceRequest_v3
 from aiokafka.record.default_records import DefaultRecordBatchBuilder
 
 from spanhouse_agent.checks.attempt import Attempt
-from spanhouse_agent.checks.connection import MAX_RESPONSE_BYTES, Connection, connect, format_endpoint, parse_endpoint
+from spanhouse_agent.checks.connection import MAX_RESPONSE_BYTES, Connection, format_endpoint, parse_endpoint
 from spanhouse_agent.checks.failure import Failure
+from spanhouse_agent.checks.route import connect
 
 _Broker: TypeAlias = tuple[str, int]
 _Leaders: TypeAlias = dict[_Broker, list[int]]

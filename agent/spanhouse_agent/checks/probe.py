@@ -13,6 +13,7 @@ from typing import TypeAlias
 from spanhouse_agent.checks.attempt import Attempt
 from spanhouse_agent.checks.failure import Failure, describe_error
 from spanhouse_agent.checks.http import check_http
+from spanhouse_agent.checks.http_steps import check_steps
 from spanhouse_agent.checks.ping import check_ping
 from spanhouse_agent.checks.tcp import check_tcp
 
@@ -21,7 +22,14 @@ logger = logging.getLogger(__name__)
 Probe: TypeAlias = Callable[[Attempt], Awaitable[None]]
 
 _PROBES: dict[str, Probe] = {"http": check_http, "tcp": check_tcp, "tls": check_tcp, "ping": check_ping}
-_KAFKA_TYPES = ("kafka_producer", "kafka_consumer")
+# The module, the function and the library of the types that are imported on demand.
+_KAFKA = "kafka", "check_kafka", "aiokafka~=0.15.0"
+_LAZY_PROBES = {
+    "kafka_producer": _KAFKA,
+    "kafka_consumer": _KAFKA,
+    "dns": ("dns_records", "check_dns", "dnspython"),
+    "grpc": ("grpc_health", "check_grpc", "h2"),
+}
 _UNFINISHED = {
     "resolve": "no answer from DNS for",
     "connect": "no connection to",
@@ -35,7 +43,7 @@ async def probe(attempt: Attempt) -> None:
     """Run an attempt within the timeout of its check, and record its measurements and its failure in it."""
     check, timeout = attempt.check, asyncio.timeout(None)
     try:
-        run = await _find_probe(check.type)
+        run = check_steps if check.steps and check.type == "http" else await _find_probe(check.type)
         async with timeout:
             timeout.reschedule(asyncio.get_running_loop().time() + check.timeout_ms / 1000)
             await run(attempt)
@@ -49,26 +57,31 @@ async def probe(attempt: Attempt) -> None:
     attempt.begin(attempt.phase)
     if attempt.failure:
         attempt.failure = _exhaustion() or attempt.failure
+        if attempt.steps:
+            step = attempt.steps[-1][1]
+            step.failure = attempt.failure
+            attempt.failure = Failure(step.failure.type, f"step {step.check.name!r}: {step.failure.message}")
     elif (limit := check.expect.within_ms) is not None and attempt.duration * 1000 > limit:
         attempt.failure = Failure("slow", f"the check took {attempt.duration * 1000:.0f} ms, more than {limit:g} ms")
 
 
 async def _find_probe(check_type: str) -> Probe:
-    if check_type in _KAFKA_TYPES:
-        return await asyncio.to_thread(_import_kafka)
+    if check_type in _LAZY_PROBES:
+        return await asyncio.to_thread(_import_probe, check_type)
     if check_type not in _PROBES:
         raise Failure("unsupported", f"this version of the agent has no checks of the type {check_type!r}")
     return _PROBES[check_type]
 
 
 @cache
-def _import_kafka() -> Probe:
-    """Import the optional library, which takes long enough to make the event loop late."""
+def _import_probe(check_type: str) -> Probe:
+    """Import a probe with its library, which takes long enough to make the event loop late."""
+    module, function, library = _LAZY_PROBES[check_type]
     try:
-        check_kafka: Probe = importlib.import_module("spanhouse_agent.checks.kafka").check_kafka
+        run: Probe = getattr(importlib.import_module(f"spanhouse_agent.checks.{module}"), function)
     except ImportError:
-        raise Failure("unsupported", "Kafka checks need a library: pip install 'aiokafka~=0.15.0'") from None
-    return check_kafka
+        raise Failure("unsupported", f"checks of this type need a library: pip install '{library}'") from None
+    return run
 
 
 def _describe_timeout(attempt: Attempt) -> Failure:

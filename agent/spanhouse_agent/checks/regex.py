@@ -10,6 +10,7 @@ import sys
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
+from spanhouse_agent.checks.attempt import Attempt
 from spanhouse_agent.checks.failure import Failure
 
 # The child limits itself, so it also ends if the agent is killed.
@@ -19,17 +20,22 @@ signal.setitimer(signal.ITIMER_PROF, 1)
 if sys.platform == "linux":
     resource.setrlimit(resource.RLIMIT_DATA, (64 << 20, 64 << 20))
 pattern, texts = marshal.loads(sys.stdin.buffer.read())
-print(any(re.search(pattern, text) for text in texts))
+match = next(filter(None, (re.search(pattern, text) for text in texts)), None)
+sys.stdout.buffer.write(marshal.dumps(match and (match[min(1, match.re.groups)] or "")))
 """
 _workers = ThreadPoolExecutor(2, "regex")
 
 
-async def search(pattern: str, texts: Sequence[str]) -> bool:
-    """Return whether one of the strings contains a match."""
-    return await asyncio.wrap_future(_workers.submit(_search, pattern, texts))
+async def search(attempt: Attempt, pattern: str, texts: Sequence[str]) -> str | None:
+    """Return the first match in one of the strings, or its first group. The time does not count for the attempt."""
+    phase = attempt.phase
+    attempt.begin(None)
+    match = await asyncio.wrap_future(_workers.submit(_search, pattern, texts))
+    attempt.begin(phase)
+    return match
 
 
-def _search(pattern: str, texts: Sequence[str]) -> bool:
+def _search(pattern: str, texts: Sequence[str]) -> str | None:
     command, data = [sys.executable, "-I", "-S", "-c", _PROGRAM], marshal.dumps((pattern, list(texts)))
     try:
         child = subprocess.run(command, input=data, capture_output=True, check=False)  # noqa: S603
@@ -40,4 +46,5 @@ def _search(pattern: str, texts: Sequence[str]) -> bool:
     if child.returncode:
         reason = child.stderr.decode(errors="replace").strip().rpartition("\n")[2] or f"status {child.returncode}"
         raise Failure("invalid", f"the search for the regular expression failed: {reason}")
-    return child.stdout.strip() == b"True"
+    match: str | None = marshal.loads(child.stdout)  # noqa: S302
+    return match

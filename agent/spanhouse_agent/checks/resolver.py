@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import socket
 import threading
 from concurrent.futures import Future
+from contextlib import suppress
 from ipaddress import ip_address
 
 from spanhouse_agent.checks.failure import Failure
 from spanhouse_agent.checks.targets import Address, Targets, parse_address
+
+_HOST = re.compile(r"[a-z0-9_.:-]+")
 
 
 class Resolver:
@@ -33,6 +37,17 @@ class Resolver:
             return allowed
         subject = host if literal else f"{addresses[0]}, the address of {host},"
         raise Failure("not_allowed", f"{subject} is not in the agent's `targets`")
+
+    def require_allowed_by_proxy(self, host: str) -> None:
+        """Raise a Failure unless a proxy may be asked for a host. It resolves names itself, so networks allow none."""
+        if not _HOST.fullmatch(host):
+            raise Failure("invalid", f"{host!r} is not a valid host")
+        address = parse_address(host)
+        with suppress(OSError):  # Proxies also accept spellings such as 0x7f.1.
+            address = ip_address(socket.inet_aton(host.removesuffix(".")))
+        if not (self._targets.allows(host, address) if address else self._targets.allows_name(host)):
+            hint = "" if address else "; behind a proxy, a name must be listed as a name"
+            raise Failure("not_allowed", f"{host} is not in the agent's `targets`{hint}")
 
     def _start_lookup(self, host: str) -> Future[list[Address]]:
         if lookup := self._lookups.get(host):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import get_args
 
@@ -46,7 +47,10 @@ class Run:
         # An attempt that the agent could not make would be counted as a call of the service.
         has_reached_service = any(attempt.phases.keys() - {"resolve"} for _, attempt in self.attempts)
         if len(self.attempts) > 1 or (self.check.service and has_reached_service):
-            return self._points(Exemplar(self._cause(), self.trace_id, self.span_id)), [self._span(end)]
+            return self._points(Exemplar(self._cause(), self.trace_id, self.span_id)), [
+                self._span(end),
+                *self._step_spans(),
+            ]
         return self._points(Exemplar(self._cause()) if self.failure else None), []
 
     def _points(self, exemplar: Exemplar | None) -> list[Point]:
@@ -103,6 +107,26 @@ class Run:
             error=self.failure.message if self.failure and is_down else "",
             events=[event for start, attempt in self.attempts for event in _events(start, attempt)],
         )
+
+    def _step_spans(self) -> Iterator[Span]:
+        """Yield a child span for each step of the sampled attempts. They have no URLs, which may contain values."""
+        for attempt_start, attempt in self.attempts:
+            for offset, step in attempt.steps if attempt.traceparent.endswith("-01") else ():
+                start = attempt_start + round(offset * 1e9)
+                attributes = {**self._identity(), "check.step": step.check.name, "user_agent.synthetic.type": "test"}
+                if step.status:
+                    attributes["http.response.status_code"] = step.status
+                yield Span(
+                    name=f"step {step.check.name}",
+                    trace_id=self.trace_id,
+                    span_id=bytes.fromhex(step.traceparent.split("-")[2]),
+                    parent_id=self.span_id,
+                    start=start,
+                    end=start + round(step.duration * 1e9),
+                    attributes=attributes,
+                    error=step.failure.message if step.failure and step.is_down else "",
+                    events=_events(start, step),
+                )
 
     def _identity(self) -> Attributes:
         return {"check.name": self.check.name, "check.type": self.check.type, "check.location": self.location}

@@ -37,7 +37,7 @@ class Targets:
 
     def may_resolve(self, host: str) -> bool:
         """Return whether any address of this host could be allowed."""
-        return bool(self._networks) or self._allows_name(host)
+        return bool(self._networks) or self.allows_name(host)
 
     def allows(self, host: str, address: Address) -> bool:
         address = _unwrap(address)
@@ -45,9 +45,9 @@ class Targets:
         for link_local in _LINK_LOCAL:
             if address in link_local:  # A wider network such as 0.0.0.0/0 does not count as listing it.
                 return any(network.prefixlen >= link_local.prefixlen for network in networks)
-        return bool(networks) or self._allows_name(host)
+        return bool(networks) or self.allows_name(host)
 
-    def _allows_name(self, host: str) -> bool:
+    def allows_name(self, host: str) -> bool:
         if not self._names:
             return not self._networks
         return any(fnmatchcase(host.removesuffix("."), name) for name in self._names)

@@ -68,6 +68,7 @@ def _span(span: Span) -> bytes:
         (
             _message(b"\x0a", span.trace_id),
             _message(b"\x12", span.span_id),
+            _message(b"\x22", span.parent_id) if span.parent_id else b"",
             b"\x2a" + text(span.name) + _CLIENT,
             b"\x39" + fixed64(span.start) + b"\x41" + fixed64(span.end),
             _attributes(b"\x4a", span.attributes),

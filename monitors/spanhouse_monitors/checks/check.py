@@ -8,17 +8,15 @@ from typing import Any, Literal, TypeAlias
 import xxhash
 from spanhouse_alerting.alert import Labels
 
+from spanhouse_monitors.checks.agent_keys import keys_for_agent, type_for_agent
 from spanhouse_monitors.checks.definition import CheckType, Defaults, Definition
-from spanhouse_monitors.checks.json_condition import parse_json_condition
 from spanhouse_monitors.checks.masking import mask_url
 from spanhouse_monitors.checks.schedule import Schedule
-from spanhouse_monitors.checks.values import DownWhen, status_range
+from spanhouse_monitors.checks.values import DownWhen
 
 Source: TypeAlias = Literal["file", "api"]
 
 _NO_DEFAULTS = Defaults()
-# Older agents ignore unknown keys, but report an unknown type.
-_HTTP_WITH_CONDITIONS = "http with body conditions"
 
 
 def offset_of(name: str, interval: int) -> int:
@@ -84,41 +82,15 @@ class Check:
 
     def for_agent(self) -> dict[str, Any]:
         """Return the JSON object that tells an agent how to run the check. It contains the secrets."""
-        keys, expect = self.effective, self.effective.expect
-        statuses = [list(status_range(text)) for text in expect.status]
-        follows_redirects = keys.follow_redirects
-        if follows_redirects is None:  # a check that expects only redirects could not succeed if it followed them
-            follows_redirects = not statuses or any(low < 300 or high > 399 for low, high in statuses)
-        conditions = {
-            "body_excludes": expect.body_excludes,
-            "body_matches": expect.body_matches,
-            "body_json": list(map(parse_json_condition, expect.body_json)),
-        }
         return {
             "name": self.name,
-            "type": _HTTP_WITH_CONDITIONS if any(conditions.values()) else self.type,
-            "target": keys.target,
+            "type": type_for_agent(self.effective),
+            "target": self.effective.target,
             "interval_ms": self.interval,
             "timeout_ms": self.timeout,
             "offset_ms": self.offset,
             "service": self.service,
             "reference": self.reference,
             "peer": "",
-            "method": keys.method or ("POST" if keys.body else "GET"),
-            "headers": keys.headers,
-            "body": keys.body,
-            "follow_redirects": follows_redirects,
-            "tls": bool(keys.tls),
-            "verify": keys.verify,
-            "ca_file": keys.ca_file,
-            "writes": keys.writes,
-            "group": keys.group,
-            "expect": {
-                "status": (statuses or [[200, 299 if follows_redirects else 399]]) if keys.http else None,
-                "body": expect.body,
-                "reads": expect.reads,
-                "within_ms": expect.within,
-                "lag": expect.lag,
-                **{key: condition for key, condition in conditions.items() if condition},
-            },
+            **keys_for_agent(self.effective),
         }

@@ -3,22 +3,36 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Annotated, Any, Literal, Self, TypeAlias, get_args
+from contextlib import suppress
+from functools import partial
+from typing import Annotated, Literal, Self, TypeAlias, get_args
 
-from pydantic import AfterValidator, ConfigDict, Field, model_validator
-from spanhouse_runtime.config_file import Keys, Problem, reject
+from pydantic import AfterValidator, Field, model_validator
+from spanhouse_runtime.config_file import Location, Problem, reject
 
 from spanhouse_monitors.checks import values
+from spanhouse_monitors.checks.records import describe_invalid_record
 from spanhouse_monitors.checks.schedule import check_time_zone, is_cron, parse_schedule
-from spanhouse_monitors.checks.targets import parse_address, parse_host, parse_topic, parse_url
+from spanhouse_monitors.checks.steps import BODY_CONDITIONS, CheckKeys, ResponseExpectations, Step, step_problems
+from spanhouse_monitors.checks.targets import (
+    is_address,
+    parse_address,
+    parse_host,
+    parse_service,
+    parse_topic,
+    parse_url,
+)
 
-CheckType: TypeAlias = Literal["http", "tcp", "tls", "ping", "kafka_producer", "kafka_consumer", "heartbeat"]
+CheckType: TypeAlias = Literal[
+    "http", "tcp", "tls", "dns", "grpc", "ping", "kafka_producer", "kafka_consumer", "heartbeat"
+]
 TYPES: tuple[CheckType, ...] = get_args(CheckType)
 
 _RUN_BY_AGENTS = tuple(name for name in TYPES if name != "heartbeat")
 _KAFKA = ("kafka_producer", "kafka_consumer")
-_WITH_TLS = ("http", "tcp", "tls", *_KAFKA)
-_BODY_CONDITIONS = ("body", "body_excludes", "body_matches", "body_json")
+_WITH_TLS = ("http", "tcp", "tls", "grpc", *_KAFKA)
+_TLS_KEYS = ("verify", "ca_file", "certificate", "client_certificate", "client_key", "starttls")
+_STARTTLS_PORTS = {"smtp": 25, "imap": 143, "pop3": 110, "ftp": 21, "postgres": 5432}
 # The keys that only some types have.
 _TYPES_BY_KEY: dict[tuple[str, ...], tuple[str, ...]] = {
     **{(key,): _RUN_BY_AGENTS for key in ("interval", "timeout", "locations", "down_when", "reference")},
@@ -26,52 +40,44 @@ _TYPES_BY_KEY: dict[tuple[str, ...], tuple[str, ...]] = {
     ("time_zone",): ("heartbeat",),
     ("grace",): ("heartbeat",),
     ("method",): ("http",),
-    ("headers",): ("http",),
+    ("headers",): ("http", "grpc"),
+    ("steps",): ("http",),
     ("body",): ("http",),
     ("follow_redirects",): ("http",),
-    ("tls",): ("tcp", "tls", *_KAFKA),
+    ("tls",): ("tcp", "tls", "grpc", *_KAFKA),
     ("verify",): _WITH_TLS,
     ("ca_file",): _WITH_TLS,
+    ("client_certificate",): _WITH_TLS,
+    ("client_key",): _WITH_TLS,
+    ("proxy",): _WITH_TLS,
+    ("starttls",): ("tcp", "tls"),
+    ("record",): ("dns",),
+    ("name_server",): ("dns",),
     ("writes",): ("tcp",),
     ("group",): ("kafka_consumer",),
     ("expect", "status"): ("http",),
-    **{("expect", key): ("http",) for key in _BODY_CONDITIONS},
+    ("expect", "headers"): ("http",),
+    **{("expect", key): ("http",) for key in BODY_CONDITIONS},
+    ("expect", "records"): ("dns",),
+    ("expect", "records_include"): ("dns",),
     ("expect", "reads"): ("tcp",),
     ("expect", "lag"): ("kafka_consumer",),
     ("expect", "certificate"): _WITH_TLS,
 }
 
 
-class _Keys(Keys):
-    model_config = ConfigDict(coerce_numbers_to_str=True, hide_input_in_errors=True)
-
-    @model_validator(mode="before")
-    @classmethod
-    def _omit_nulls(cls, keys: object) -> object:
-        """Treat null in JSON like a key without a value in a file."""
-        return {key: value for key, value in keys.items() if value is not None} if isinstance(keys, dict) else keys
-
-    @property
-    def written(self) -> dict[str, Any]:
-        """The keys that were written, with their values."""
-        return {key: getattr(self, key) for key in self.model_fields_set}
-
-
-class Expectations(_Keys):
+class Expectations(ResponseExpectations):
     """What a run must observe to succeed. `certificate` is the time before the expiry at which a warning begins."""
 
-    status: values.Statuses = ()
-    body: values.Text | None = None
-    body_excludes: values.Text | None = None
-    body_matches: values.Regex | None = None
-    body_json: values.JsonConditions = ()
+    records: values.Records = ()
+    records_include: values.Records = ()
     reads: values.Text | None = None
     within: values.Timeout | None = None
     lag: int | None = Field(default=None, ge=0, lt=2**63)
     certificate: values.Notice = 14 * 86_400_000
 
 
-class Defaults(_Keys):
+class Defaults(CheckKeys):
     """The keys that checks can inherit. Durations are milliseconds."""
 
     interval: values.Interval = 30_000
@@ -85,6 +91,7 @@ class Defaults(_Keys):
     follow_redirects: bool | None = None
     verify: bool = True
     ca_file: values.AgentPath = ""
+    proxy: values.Proxy = ""
     expect: Expectations = Field(default_factory=Expectations)
 
     @classmethod
@@ -98,6 +105,8 @@ class Definition(Defaults):
     http: Annotated[values.Text, AfterValidator(parse_url)] = ""
     tcp: Annotated[str, AfterValidator(parse_address)] = ""
     tls: values.Tls = False
+    dns: Annotated[str, AfterValidator(parse_host)] = ""
+    grpc: Annotated[str, AfterValidator(parse_service)] = ""
     ping: Annotated[str, AfterValidator(parse_host)] = ""
     kafka_producer: Annotated[str, AfterValidator(parse_topic)] = ""
     kafka_consumer: Annotated[str, AfterValidator(parse_topic)] = ""
@@ -110,6 +119,24 @@ class Definition(Defaults):
     body: values.Text = ""
     writes: values.Text = ""
     group: values.ShortText = ""
+    record: values.Record | None = None
+    name_server: Annotated[str, AfterValidator(partial(parse_address, default_port=53))] = ""
+    starttls: Literal["smtp", "imap", "pop3", "ftp", "postgres"] | None = None
+    client_certificate: values.Certificate = ""
+    client_key: values.PrivateKey = ""
+    steps: tuple[Step, ...] = Field(default=(), max_length=20)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _add_starttls_port(cls, keys: object) -> object:
+        if (
+            isinstance(keys, dict)
+            and isinstance(target := keys.get("tls"), str)
+            and target.lower() not in values.BOOLEANS
+        ):
+            with suppress(KeyError, ValueError):  # the validators of the keys report these
+                return keys | {"tls": parse_address(target, _STARTTLS_PORTS[str(keys.get("starttls"))])}
+        return keys
 
     @model_validator(mode="after")
     def _check_keys(self) -> Self:
@@ -126,6 +153,10 @@ class Definition(Defaults):
     @property
     def target(self) -> str:
         return str(getattr(self, self.type))
+
+    @property
+    def record_type(self) -> str:
+        return self.record or ("PTR" if is_address(self.dns) else "A")
 
     def inherit(self, defaults: Defaults) -> Self:
         """Return the definition with those defaults that its type has. Labels, headers and `expect` are merged."""
@@ -157,19 +188,37 @@ class Definition(Defaults):
         for path in sorted(paths):
             if not self._has(*path):
                 yield path, f"this key is for checks of the type {', '.join(_TYPES_BY_KEY[path])}, not {self.type}"
-            elif path[-1] in ("verify", "ca_file", "certificate") and not (self.http or self.tls):
+            elif path[-1] in _TLS_KEYS and not (self.http or self.tls):
                 yield path, "this key has no effect without `tls: true`"
         for key in ("http", "body", "writes"):
             if "${file:" in getattr(self, key):
-                yield (key,), "only headers can refer to files"
+                yield (key,), "this key cannot refer to files; headers and the body of a step can"
         if self.heartbeat and self.time_zone and not is_cron(self.heartbeat):
             yield ("time_zone",), "this key has no effect with a period; it is for cron expressions"
         if self.type == "kafka_consumer" and not self.group:
             yield ("group",), "name the consumer group whose lag is checked"
-        for key in _BODY_CONDITIONS:
-            if self.method == "HEAD" and getattr(self.expect, key):
-                yield ("expect", key), "the response to HEAD has no body"
+        if self.client_key and not self.client_certificate:
+            yield ("client_certificate",), "the key needs its certificate"
+        if self.client_certificate and not (self.client_key or "${file:" in self.client_certificate):
+            yield ("client_key",), "the certificate needs its private key"
+        for key in ("method", "body"):
+            if self.steps and getattr(self, key):
+                yield (key,), "a check with steps sends only their requests; write this key in a step"
+        yield from step_problems(self.steps)
+        yield from self.expect.head_problems(self.method)
+        yield from self._record_problems()
         yield from self.quorum_problems()
+
+    def _record_problems(self) -> Iterator[Problem]:
+        if is_address(self.dns) and self.record_type != "PTR":
+            yield (
+                ("dns",),
+                "an address has only PTR records; write the name to look up, and its server as `name_server`",
+            )
+        for key in ("records", "records_include"):
+            for index, text in enumerate(getattr(self.expect, key)):
+                if problem := describe_invalid_record(self.record_type, text):
+                    yield ("expect", key, index), problem
 
 
 class StoredDefinition(Definition):
@@ -177,8 +226,11 @@ class StoredDefinition(Definition):
 
     @model_validator(mode="after")
     def _forbid_files(self) -> Self:
-        paths: list[tuple[str, ...]] = [("headers", name) for name, text in self.headers.items() if "${" in text]
+        paths: list[Location] = [("headers", name) for name, text in self.headers.items() if "${" in text]
         paths += [("ca_file",)] if self.ca_file else []
+        paths += [(key,) for key in ("proxy", "client_certificate", "client_key") if "${file:" in getattr(self, key)]
+        for index, step in enumerate(self.steps):
+            paths += [("steps", index, *path) for path, text in step.templates().items() if "${file:" in text]
         reject((path, "only checks in checks_file can refer to files of agents") for path in paths)
         return self
 

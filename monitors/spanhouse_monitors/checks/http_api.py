@@ -14,8 +14,8 @@ from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_monitors.checks.catalogue import Catalogue, EditRejected
 from spanhouse_monitors.checks.check import Check, Source
 from spanhouse_monitors.checks.definition import StoredDefinition
-from spanhouse_monitors.checks.masking import MASK, MissingSecret, mask_secrets, restore_secrets
-from spanhouse_monitors.checks.values import Name
+from spanhouse_monitors.checks.masking import MissingSecret, mask_secrets, restore_secrets
+from spanhouse_monitors.checks.values import MASK, Name
 
 
 class CheckNameParameters(Parameters):

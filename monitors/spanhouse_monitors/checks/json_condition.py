@@ -10,13 +10,18 @@ _STEP = re.compile(r"""(?:^|\.)([\w@$:/-]++)|\.?\[(?:(-?[0-9]+)|"([^"]*)"|'([^']
 _CONDITION = re.compile(rf"(?P<path>(?:{_STEP.pattern})+)\s*(?P<operator>[=!<>]=|[<>])\s*(?P<value>.+)")
 
 
+def parse_json_path(text: str) -> list[str | int]:
+    if not re.fullmatch(rf"(?:{_STEP.pattern})+", text):
+        raise ValueError("expected a path in JSON, such as `token` or `orders[0].id`")
+    path = [int(index) if index else name + "".join(quoted) for name, index, *quoted in _STEP.findall(text)]
+    return path[1:] if re.match(r"\$($|[.\[])", text) else path  # the root, as in JSONPath
+
+
 def parse_json_condition(text: str) -> dict[str, Any]:
     """Return a condition as agents get it. Its value is JSON text, which keeps large numbers exact."""
     if not (match := _CONDITION.fullmatch(text.strip())):
         raise ValueError("expected a path, an operator and a value, such as `status == ok` or `queues[0].length < 100`")
-    path = [int(index) if index else name + "".join(quoted) for name, index, *quoted in _STEP.findall(match["path"])]
-    if re.match(r"\$($|[.\[])", match["path"]):  # the root, as in JSONPath
-        del path[0]
+    path = parse_json_path(match["path"])
     try:
         value = json.loads(match["value"], parse_constant=str)
     except (ValueError, RecursionError):

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections import defaultdict
+from collections.abc import Mapping
 from typing import Any
-from urllib.parse import urlsplit
+from urllib.parse import urljoin, urlsplit
 
 from spanhouse_monitors.checks.definition import Definition, StoredDefinition
-from spanhouse_monitors.checks.values import FILE_REFERENCE
-
-MASK = "***"
+from spanhouse_monitors.checks.steps import Step
+from spanhouse_monitors.checks.targets import has_variable_host
+from spanhouse_monitors.checks.values import FILE_REFERENCE, MASK, VALUE_REFERENCE
 
 _PUBLIC_HEADERS = {
     "accept",
@@ -21,6 +23,8 @@ _PUBLIC_HEADERS = {
     "host",
     "user-agent",
 }
+_SECRET_KEYS = ("body", "writes", "client_key")
+_URL_KEYS = ("http", "url", "proxy")
 # A user name without a password is usually a token.
 _URL_PASSWORD = re.compile(r"^(\w+://(?:[^/?#:]*:)?)([^/?#]+)(?=@)")
 _URL_PARAMETER = re.compile(
@@ -37,65 +41,104 @@ class MissingSecret(Exception):
 
 
 def mask_url(url: str) -> str:
-    return _URL_PARAMETER.sub(rf"\1{MASK}", _URL_PASSWORD.sub(rf"\1{MASK}", url))
+    def mask(match: re.Match[str]) -> str:
+        return match[0] if VALUE_REFERENCE.fullmatch(match[2]) else match[1] + MASK
+
+    return _URL_PARAMETER.sub(mask, _URL_PASSWORD.sub(mask, url))
 
 
-def mask_secrets(definition: Definition) -> dict[str, Any]:
+def mask_secrets(definition: Definition | Step) -> dict[str, Any]:
     """Return the keys that were written, as JSON values without secrets."""
     keys = definition.model_dump(mode="json", exclude_unset=True)
-    keys |= {key: MASK for key in ("body", "writes") if keys.get(key)}
-    if definition.http:
-        keys["http"] = mask_url(definition.http)
+    keys |= {key: MASK for key in _SECRET_KEYS if keys.get(key) and not FILE_REFERENCE.fullmatch(keys[key])}
+    keys |= {key: mask_url(keys[key]) for key in _URL_KEYS if key in keys}
     if definition.headers:
         keys["headers"] = {name: text if _is_public(name, text) else MASK for name, text in definition.headers.items()}
+    if isinstance(definition, Definition) and definition.steps:
+        keys["steps"] = list(map(mask_secrets, definition.steps))
     return keys
 
 
 def restore_secrets(definition: StoredDefinition, previous: Definition | None) -> StoredDefinition:
     """Replace masks with the secrets of the previous definition. Raises MissingSecret."""
+    restoration = _Restoration()
+    changes = restoration.restore_keys(definition.written, previous.written if previous else {})
+    if definition.steps:
+        old_steps = {step.name: step.written for step in previous.steps} if previous else {}
+        changes["steps"] = tuple(
+            step.model_copy(
+                update=restoration.restore_keys(step.written, old_steps.get(step.name, {}), f"steps[{index}].")
+            )
+            for index, step in enumerate(definition.steps)
+        )
+    restored = definition.model_copy(update=changes)
+    # Otherwise, anyone who can edit a check could have its secrets sent to a server of their own.
+    if previous and restoration.keys and not _destinations(restored) <= _destinations(previous):
+        reason = "a secret is kept only if scheme, host and port of the target, the steps and the proxy stay the same"
+        raise MissingSecret(restoration.keys[0], reason)
+    return restored
 
-    def restore(key: str, text: str, secret: str | None) -> str:
+
+class _Restoration:
+    """keys: those whose masks it has replaced."""
+
+    def __init__(self) -> None:
+        self.keys: list[str] = []
+
+    def restore_keys(self, keys: Mapping[str, Any], old: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+        """Return those keys of a check or a step that can have secrets, without masks."""
+        changes: dict[str, Any] = {
+            key: self._restore(prefix + key, keys[key], old.get(key)) for key in _SECRET_KEYS if key in keys
+        }
+        if "headers" in keys:
+            secrets = {name.lower(): text for name, text in old.get("headers", {}).items()}
+            changes["headers"] = {
+                name: self._restore(f"{prefix}headers.{name}", text, secrets.get(name.lower()))
+                for name, text in keys["headers"].items()
+            }
+        for key in filter(keys.__contains__, _URL_KEYS):
+            url = self._restore_url(prefix + key, _URL_PASSWORD, keys[key], old.get(key, ""))
+            changes[key] = self._restore_url(prefix + key, _URL_PARAMETER, url, old.get(key, ""))
+        return changes
+
+    def _restore(self, key: str, text: str, secret: str | None) -> str:
         if text != MASK:
             return text
-        if previous is None or not secret:
+        if not secret:
             raise MissingSecret(key, "no secret is stored for this key")
-        # Otherwise, anyone who can edit a check could have its secrets sent to a server of their own.
-        if _origin(previous) != _origin(definition):
-            raise MissingSecret(key, "a secret is kept only if scheme, host and port of the target stay the same")
+        self.keys.append(key)
         return secret
 
-    def restore_url(pattern: re.Pattern[str], url: str) -> str:
+    def _restore_url(self, key: str, pattern: re.Pattern[str], url: str, old_url: str) -> str:
         # A URL may repeat a parameter.
         secrets: defaultdict[str, list[str]] = defaultdict(list)
-        for prefix, secret in pattern.findall(old.get("http", "")):
+        for prefix, secret in pattern.findall(old_url):
             secrets[prefix.lstrip("?&")].append(secret)
 
         def replace(match: re.Match[str]) -> str:
             unused = secrets[match[1].lstrip("?&")]
-            return match[1] + restore("http", match[2], unused.pop(0) if unused else None)
+            return match[1] + self._restore(key, match[2], unused.pop(0) if unused else None)
 
         return pattern.sub(replace, url)
 
-    old, keys = previous.written if previous else {}, definition.written
-    changes: dict[str, Any] = {key: restore(key, keys[key], old.get(key)) for key in ("body", "writes") if key in keys}
-    if definition.headers:
-        secrets = {name.lower(): text for name, text in old.get("headers", {}).items()}
-        headers = definition.headers.items()
-        changes["headers"] = {
-            name: restore(f"headers.{name}", text, secrets.get(name.lower())) for name, text in headers
-        }
-    if definition.http:
-        changes["http"] = restore_url(_URL_PARAMETER, restore_url(_URL_PASSWORD, definition.http))
-    return definition.model_copy(update=changes)
-
 
 def _is_public(name: str, text: str) -> bool:
-    without_files = FILE_REFERENCE.sub("", text).strip().lower()
-    return name.lower() in _PUBLIC_HEADERS or without_files in ("", "bearer", "basic", "token")
+    without_references = VALUE_REFERENCE.sub("", FILE_REFERENCE.sub("", text)).strip().lower()
+    return name.lower() in _PUBLIC_HEADERS or without_references in ("", "bearer", "basic", "token")
 
 
-def _origin(definition: Definition) -> tuple[object, ...]:
+def _destinations(definition: Definition) -> set[object]:
+    """Return where secrets go, and the values that steps get for them."""
+    proxy = definition.proxy and _origin(definition.proxy)
     if not definition.http:
-        return definition.target.lower(), definition.tls
-    url = urlsplit(definition.http)
+        return {(definition.target.lower(), definition.tls, proxy)}
+    if any(has_variable_host(step.url) for step in definition.steps):  # any part of a request can decide the host
+        return {(json.dumps(definition.model_dump(include={"http", "headers", "steps"}), sort_keys=True), proxy)}
+    target = _origin(definition.http)
+    steps = {(step.name, _origin(urljoin(definition.http, step.url))) for step in definition.steps}
+    return {(target, proxy), *(step for step in steps if step[1] != target)}
+
+
+def _origin(text: str) -> tuple[object, ...]:
+    url = urlsplit(text)
     return url.scheme, url.hostname, url.port or (443 if url.scheme == "https" else 80)

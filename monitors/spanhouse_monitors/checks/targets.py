@@ -27,18 +27,53 @@ def parse_url(text: str) -> str:
     return text
 
 
+def parse_step_url(text: str) -> str:
+    """Return a URL that may be relative, and may refer to values."""
+    text = text.strip()
+    if "${" in re.sub(r"\$\{\w+\}", "", text, flags=re.ASCII):
+        raise ValueError("a URL can only refer to values of earlier steps, as in ${id}")
+    if text.startswith("//") or not re.match(r"$|[/?]|\$\{|https?://", text, re.IGNORECASE):
+        raise ValueError("expected a path that begins with /, a URL with http:// or https://, or ${NAME}")
+    is_literal = text.lower().startswith("http") and not has_variable_host(text)
+    parse_url(text if is_literal else f"http://host/{text}")
+    return text
+
+
+def has_variable_host(step_url: str) -> bool:
+    return re.match(r"(\w+://[^/?#]*)?\$\{", step_url) is not None
+
+
+def parse_proxy(text: str) -> str:
+    """Return `http://HOST:PORT`, optionally with a user and a password."""
+    if not re.fullmatch(r"http://[^/?#]+:[0-9]+/?", text := text.strip()):
+        raise ValueError("expected http://HOST:PORT or http://USER:PASSWORD@HOST:PORT; percent-encode / ? and #")
+    return parse_url(text)
+
+
+def parse_service(text: str) -> str:
+    """Return `HOST:PORT` or `HOST:PORT/SERVICE`."""
+    address, _, service = text.strip().partition("/")
+    if not re.fullmatch(r"([\w.-][\w./-]{0,248})?", service):
+        raise ValueError("expected HOST:PORT or HOST:PORT/SERVICE, without scheme")
+    return f"{parse_address(address)}/{service}".removesuffix("/")
+
+
 def parse_host(text: str) -> str:
     """Return a host name or an IP address without brackets."""
     host = text.strip()
     host = host[1:-1] if host.startswith("[") and host.endswith("]") else host
     try:
-        if ":" in host or host.replace(".", "").isdecimal():
+        if is_address(host):
             return str(ipaddress.ip_address(host))
         if _HOST_NAME.fullmatch(host.encode("idna")):
             return host
     except ValueError:
         pass
     raise ValueError("expected a host name or an IP address, without scheme, port or path")
+
+
+def is_address(host: str) -> bool:
+    return ":" in host or host.replace(".", "").isdecimal()
 
 
 def parse_address(text: str, default_port: int | None = None) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from pathlib import PurePosixPath, PureWindowsPath
 from typing import Annotated, Literal, TypeAlias
 
@@ -10,14 +11,17 @@ from pydantic import AfterValidator, BeforeValidator, Field, PlainValidator, Wit
 from spanhouse_runtime.config_file import Duration
 from spanhouse_runtime.durations import parse_duration_ms
 
+from spanhouse_monitors.checks.http_conditions import HEADER_NAME, check_regex, parse_header_condition, parse_source
 from spanhouse_monitors.checks.json_condition import parse_json_condition
-from spanhouse_monitors.checks.targets import parse_address
+from spanhouse_monitors.checks.records import RecordType
+from spanhouse_monitors.checks.targets import parse_address, parse_proxy
 
 FILE_REFERENCE = re.compile(r"\$\{file:([^}]*)\}")
+VALUE_REFERENCE = re.compile(r"\$\{(\w+)\}", re.ASCII)
+MASK = "***"
 DownWhen: TypeAlias = Literal["majority", "any", "all"] | int
 
-_TOKEN = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]{1,200}")
-_BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
 
 
 def _check_name(name: str) -> str:
@@ -79,11 +83,11 @@ def _parse_tls(value: object) -> bool | str:
     if not isinstance(value, str | bool):
         raise ValueError("expected true, false or HOST:PORT")
     text = str(value)
-    return _BOOLEANS[text.lower()] if text.lower() in _BOOLEANS else parse_address(text, default_port=443)
+    return BOOLEANS[text.lower()] if text.lower() in BOOLEANS else parse_address(text, default_port=443)
 
 
 def _check_token(text: str) -> str:
-    if not _TOKEN.fullmatch(text):
+    if not HEADER_NAME.fullmatch(text):
         raise ValueError("expected one word of letters, digits and hyphens")
     return text
 
@@ -94,6 +98,15 @@ def _check_header_value(text: str) -> str:
         raise ValueError("a header cannot contain line breaks or other control characters")
     if "${" in FILE_REFERENCE.sub("", text):
         raise ValueError("the only supported reference is ${file:/path/on/the/agent}")
+    return _check_files(text)
+
+
+def _check_step_header_value(text: str) -> str:
+    _check_header_value(VALUE_REFERENCE.sub("value", text))
+    return text.strip()
+
+
+def _check_files(text: str) -> str:
     for path in FILE_REFERENCE.findall(text):
         _check_path(path)
     return text
@@ -113,28 +126,60 @@ def _check_label_name(name: str) -> str:
     return name
 
 
-def _check_regex(text: str) -> str:
-    if re.search(r"\[:[a-z]{4,6}:\]", text):  # Python would read it as a set of these characters
-        raise ValueError("classes such as [:digit:] are not supported; write \\d or [0-9]")
-    try:
-        re.compile(text)
-    except (re.error, OverflowError, RecursionError) as error:
-        raise ValueError(f"invalid regular expression: {error}") from None
+def _accepted_by(parse: Callable[[str], object]) -> AfterValidator:
+    """Return a validator that keeps a text as it was written."""
+
+    def check(text: str) -> str:
+        parse(text)
+        return text
+
+    return AfterValidator(check)
+
+
+def _or_file(parse: Callable[[str], str]) -> AfterValidator:
+    """Return a validator that also accepts nothing, or a reference to a file that has the value."""
+
+    def check(text: str) -> str:
+        text = text.strip()
+        return _check_files(text) if not text or FILE_REFERENCE.fullmatch(text) else parse(text)
+
+    return AfterValidator(check)
+
+
+def _check_pem(label: str, text: str) -> str:
+    if "ENCRYPTED" in text:
+        raise ValueError("a key with a password is not supported; `openssl pkey` removes the password")
+    if not re.search(f"-----BEGIN [A-Z ]*{label}-----\r?\n", text) or "${" in text:
+        raise ValueError(f"expected a {label.lower()} in PEM format, or ${{file:/path/on/the/agent}}")
     return text
 
 
-def _check_json_condition(text: str) -> str:
-    parse_json_condition(text)
-    return text
+def _check_certificate(text: str) -> str:
+    if "PRIVATE KEY" in text:  # this key is not masked
+        raise ValueError("write the private key under `client_key`")
+    return _check_pem("CERTIFICATE", text)
+
+
+def _check_key(text: str) -> str:
+    return text if text == MASK else _check_pem("PRIVATE KEY", text)
+
+
+def _check_value_name(name: str) -> str:
+    if not VALUE_REFERENCE.fullmatch(f"${{{name}}}"):
+        raise ValueError("the name of a value has letters, digits and _")
+    return name
 
 
 Name = Annotated[str, AfterValidator(_check_name)]
 Text = Annotated[str, Field(max_length=65_536)]
 ShortText = Annotated[str, Field(max_length=1000)]
-Regex = Annotated[ShortText, AfterValidator(_check_regex)]
-JsonConditions = Annotated[
-    tuple[Annotated[ShortText, AfterValidator(_check_json_condition)], ...], Field(max_length=100)
+Regex = Annotated[ShortText, AfterValidator(check_regex)]
+JsonConditions = Annotated[tuple[Annotated[ShortText, _accepted_by(parse_json_condition)], ...], Field(max_length=100)]
+HeaderConditions = Annotated[
+    tuple[Annotated[ShortText, _accepted_by(parse_header_condition)], ...], Field(max_length=100)
 ]
+Records = Annotated[tuple[Annotated[Text, AfterValidator(str.strip)], ...], Field(max_length=100)]
+Record = Annotated[RecordType, BeforeValidator(lambda value: str(value).upper())]
 Interval = Annotated[Duration, _between("1s", "1d")]
 Timeout = Annotated[Duration, _between("1ms", "10m")]
 Grace = Annotated[Duration, _between("1s", "366d")]
@@ -156,5 +201,17 @@ Headers = Annotated[
     dict[Annotated[str, AfterValidator(_check_token)], Annotated[Text, AfterValidator(_check_header_value)]],
     Field(max_length=100),
 ]
+StepHeaders = Annotated[
+    dict[Annotated[str, AfterValidator(_check_token)], Annotated[Text, AfterValidator(_check_step_header_value)]],
+    Field(max_length=100),
+]
+StepBody = Annotated[Text, AfterValidator(_check_files)]
+Sources = Annotated[
+    dict[Annotated[ShortText, AfterValidator(_check_value_name)], Annotated[ShortText, _accepted_by(parse_source)]],
+    Field(max_length=100),
+]
+Proxy = Annotated[ShortText, _or_file(parse_proxy)]
+Certificate = Annotated[Text, _or_file(_check_certificate)]
+PrivateKey = Annotated[Text, _or_file(_check_key)]
 AgentPath = Annotated[ShortText, AfterValidator(_check_path)]
 AlertLabels = Annotated[dict[Annotated[str, AfterValidator(_check_label_name)], ShortText], Field(max_length=100)]

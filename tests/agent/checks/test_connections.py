@@ -13,7 +13,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 from spanhouse_agent.checks.connection import open_first
-from spanhouse_agent.checks.probe import _import_kafka, probe
+from spanhouse_agent.checks.probe import _import_probe, probe
 from spanhouse_agent.checks.resolver import Resolver
 from spanhouse_agent.checks.targets import Targets
 
@@ -208,9 +208,9 @@ with closed_port() as port:
 def test_unknown_type_missing_extra_and_invalid_target_are_unknown(monkeypatch):
     monkeypatch.setitem(sys.modules, "aiokafka.errors", None)
     monkeypatch.delitem(sys.modules, "spanhouse_agent.checks.kafka", raising=False)
-    _import_kafka.cache_clear()
+    _import_probe.cache_clear()
     with closed_port() as port:
-        results = [attempt(kind, f"127.0.0.1:{port}/topic") for kind in ("grpc", "kafka_producer", "http")]
+        results = [attempt(kind, f"127.0.0.1:{port}/topic") for kind in ("gopher", "kafka_producer", "http")]
     assert [result.failure.type for result in results] == ["unsupported", "unsupported", "invalid"]
     assert "pip install 'aiokafka" in results[1].failure.message
 

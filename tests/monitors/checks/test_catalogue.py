@@ -134,7 +134,7 @@ async def test_unreadable_definition_does_not_affect_the_others(shared_store, te
     shared_store.command(
         "INSERT INTO check_definitions SELECT {tenant:String}, row.1, 1, row.2 FROM (SELECT arrayJoin("
         "[('new', {new:String}), ('old', {old:String})]) AS row)",
-        {"tenant": tenant, "new": '{"dns": "hunter2"}', "old": '{"ping": "a"}'},
+        {"tenant": tenant, "new": '{"gopher": "hunter2"}', "old": '{"ping": "a"}'},
     )
     catalogue = Catalogue(shared_store, None, is_only_process=True)
     await catalogue.refresh()

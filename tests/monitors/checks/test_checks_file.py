@@ -16,12 +16,13 @@ REFERENCE = (DOCS / "reference/checks.md").read_text("utf-8").partition("## How 
 def test_examples_of_the_guide_are_valid_and_agents_understand_all_their_fields():
     files = [parse(text) for text in re.findall(r"```yaml\n(.*?)```", GUIDES + REFERENCE, re.DOTALL)]
     checks = [check for file in files for part in file.sections.values() for check in part.define_checks().values()]
-    assert {check.type for check in checks} == {"http", "tcp", "tls", "ping", "kafka_consumer"}
+    assert {check.type for check in checks} == {"http", "tcp", "tls", "dns", "grpc", "ping", "kafka_consumer"}
     for check in checks:
         parsed = AgentCheck.parse(check.for_agent())
         # A check with conditions for the body is sent with another type, so that old agents reject it.
         document = {**check.for_agent(), "type": check.type}
-        assert all(getattr(parsed, key) == value for key, value in document.items() if key != "expect")
+        assert all(getattr(parsed, key) == value for key, value in document.items() if key not in ("expect", "steps"))
+        assert [step.name for step in parsed.steps] == [step.name for step in check.definition.steps]
         assert all(getattr(parsed.expect, key) == value for key, value in document["expect"].items() if value)
 
 
@@ -95,7 +96,7 @@ def test_statuses_become_ranges(keys, ranges, follows_redirects):
         ("http: 'http://a', headers: {a: \"hunter2\\r\\nb: c\"}", ".headers.a: a header cannot contain line breaks"),
         ("http: 'http://a', headers: {a: '${TOKEN}'}", ".headers.a: the only supported reference is"),
         ("http: 'http://a', headers: {a: '${file:token}'}", ".headers.a: the path must be absolute"),
-        ("http: 'http://a', body: '${file:/token}'", ".body: only headers can refer to files"),
+        ("http: 'http://a', body: '${file:/token}'", ".body: this key cannot refer to files"),
         ("tcp: 'a:1', expect: {certificate: 7d}", ".expect.certificate: this key has no effect without `tls: true`"),
         ("ping: a, interval: 30", ".interval: '30' is not a duration such as 30s"),
         ("ping: a, interval: 10ms", ".interval: it must be from 1s to 1d"),

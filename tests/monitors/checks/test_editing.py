@@ -10,6 +10,8 @@ from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from starlette.testclient import TestClient
 
+from tests.monitors.checks.sites import client_keys
+
 FILE = """
 checks:
   shop:
@@ -145,6 +147,40 @@ def test_secrets_are_not_kept_for_another_origin(api):
     for name, keys in changes:
         assert "only if scheme, host and port" in api.request("PUT", name, keys, status=400)["detail"]
     assert api.check("a").for_agent()["target"] == WITH_SECRETS["http"]
+
+
+def test_secrets_of_steps_proxy_and_client_are_masked_and_kept(api, authority):
+    login = {"name": "a", "url": "https://id.example/?key=hunter2", "body": "hunter3", "extract": {"t": "json t"}}
+    order = {"name": "b", "url": "/?key=${t}", "headers": {"authorization": "Bearer ${t}", "x-key": "hunter4"}}
+    keys = {"http": "https://shop.example", "proxy": "http://ann:hunter5@proxy:1", "steps": [login, order]}
+    masked = api.request("PUT", "a", keys | client_keys(authority))["definition"]
+    document = api.check("a").for_agent()
+    assert ("hunter" in str(masked), masked["client_key"]) == (False, "***")
+    assert masked["steps"][1] == order | {"headers": order["headers"] | {"x-key": "***"}}
+
+    api.request("POST", "a/pause")
+    api.request("PUT", "a", masked | {"steps": [{"name": "new"}, *masked["steps"]]})
+    changed = api.check("a").for_agent()
+    assert changed | {"steps": changed["steps"][1:]} == document
+
+    other_steps = [{"name": "c", "url": url} for url in ("https://other.example/${t}", "https://${t}/", "${t}")]
+    moved_login = masked["steps"][0] | {"url": "https://other.example"}
+    changes = [{"steps": [*masked["steps"], step]} for step in other_steps]
+    for change in [*changes, {"steps": [moved_login]}, {"proxy": "http://other:1"}]:
+        assert "only if scheme, host and port" in api.request("PUT", "a", masked | change, status=400)["detail"]
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"proxy": "${file:/a}"},
+        {"client_certificate": "${file:/a}"},
+        {"steps": [{"name": "a", "body": "${file:/a}"}]},
+        {"steps": [{"name": "a", "headers": {"a": "${file:/a}"}}]},
+    ],
+)
+def test_steps_proxy_and_client_cannot_refer_to_files(api, keys):
+    assert "only checks in checks_file" in api.request("PUT", "a", {"http": "http://a"} | keys, status=400)["detail"]
 
 
 def test_check_of_the_file_is_shown_but_not_changed(file_api):

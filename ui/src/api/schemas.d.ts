@@ -1227,10 +1227,13 @@ export type ExaminedRange = {
 
 export type Expectations = {
     status: number | string | (number | string)[];
+    headers: string[];
     body: string | null;
     body_excludes: string | null;
     body_matches: string | null;
     body_json: string[];
+    records: string[];
+    records_include: string[];
     reads: string | null;
     within: string | null;
     lag: number | null;
@@ -3083,6 +3086,15 @@ export type ReplicaStatus = {
     readonly_tables: number | null;
 };
 
+export type ResponseExpectations = {
+    status: number | string | (number | string)[];
+    headers: string[];
+    body: string | null;
+    body_excludes: string | null;
+    body_matches: string | null;
+    body_json: string[];
+};
+
 export type RetriedCall = {
     /** The service, host, database or queue, or an empty text. */
     peer: string;
@@ -3716,6 +3728,21 @@ export type Status = {
     } | null;
 };
 
+export type Step = {
+    name: string;
+    url: string;
+    method: string;
+    headers?: {
+        [key: string]: string;
+    };
+    body: string;
+    follow_redirects: boolean | null;
+    expect?: ResponseExpectations;
+    extract?: {
+        [key: string]: string;
+    };
+};
+
 export type StoreStatus = {
     /** Version of ClickHouse. */
     engine: string;
@@ -3762,10 +3789,13 @@ export type StoredDefinition = {
     follow_redirects: boolean | null;
     verify: boolean;
     ca_file: string;
+    proxy: string;
     expect?: Expectations;
     http: string;
     tcp: string;
     tls: boolean | string;
+    dns: string;
+    grpc: string;
     ping: string;
     kafka_producer: string;
     kafka_consumer: string;
@@ -3778,6 +3808,12 @@ export type StoredDefinition = {
     body: string;
     writes: string;
     group: string;
+    record: ("A" | "AAAA" | "CAA" | "CNAME" | "MX" | "NS" | "PTR" | "SOA" | "SRV" | "TXT") | null;
+    name_server: string;
+    starttls: ("smtp" | "imap" | "pop3" | "ftp" | "postgres") | null;
+    client_certificate: string;
+    client_key: string;
+    steps: Step[];
 };
 
 export type StoredReceiverBody = {

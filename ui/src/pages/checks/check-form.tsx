@@ -7,18 +7,21 @@ import { FormDialog } from "../../components/form-dialog";
 import { Select } from "../../components/inputs";
 import { displayName } from "../../format";
 import { setParameters } from "../../state/location";
-import { type Draft, type Field, TYPES, draftType, fieldsOf, suggestName, toDefinition, toDraft } from "./draft";
+import { type Draft, type Field, TYPES, draftType, fieldsOf, isMultiline, suggestName, toDefinition, toDraft } from "./draft";
 import { checkPath, sendChange } from "./requests";
+import { StepList } from "./step-list";
+import { findStepKey, toStepDraft, toSteps, withoutStepPrefix } from "./steps";
 import { TYPE_NAMES } from "./text";
 import { TrialResult } from "./trial";
 import type { Definition } from "./types";
 
-const BASIC_KEYS = ["interval", "locations", "group", "grace", "time_zone"];
-const MULTILINE_KEYS = ["expect.body_json", "headers", "body"];
+const BASIC_KEYS = ["interval", "locations", "group", "record", "name_server", "expect.records", "tls", "starttls", "grace", "time_zone"];
 const TARGET_EXAMPLES: Readonly<Record<string, string>> = {
   http: "https://shop.example/health",
   tcp: "db.example:5432",
   tls: "mail.example:465",
+  dns: "shop.example",
+  grpc: "cart.example:50051/shop.Cart",
   ping: "gateway.example",
   heartbeat: "1h, or 30 2 * * *",
 };
@@ -35,7 +38,7 @@ interface Props {
 /** A dialog that creates or changes a check. Only the target is required. */
 export function CheckForm({ stored, usedNames = [], locations, onCreated, close }: Props) {
   const ref = useRef<HTMLDivElement>(null);
-  const [draft, setDraft] = useState<Draft>(stored ? toDraft(stored.definition) : {});
+  const [draft, setDraft] = useState<Draft>(stored ? { ...toDraft(stored.definition), ...toStepDraft(stored.definition) } : {});
   const [outcome, setOutcome] = useState<Outcome<CheckTrial> & { isTesting?: boolean }>({});
   const type = draftType(draft);
   const fields = fieldsOf(type);
@@ -44,7 +47,8 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
   const name = stored?.name ?? (draft["name"]?.trim() || suggestedName);
   // The server names the target by its type, and a part of a value as in `locations[1]` or `headers.accept`.
   const path = outcome.parameter?.replace(/\[.*|(?<=^headers)\..*/, "");
-  const invalidKey = path === type ? "target" : [...fields.map(({ key }) => key), "name"].find((key) => key === path);
+  const invalidField = path === type ? "target" : [...fields.map(({ key }) => key), "name"].find((key) => key === path);
+  const invalidKey = invalidField ?? findStepKey(draft, outcome.parameter ?? "");
   useEffect(() => {
     const input = ref.current?.closest("form")?.querySelector<HTMLElement>("[aria-invalid=true]");
     input?.closest("details")?.setAttribute("open", "");
@@ -52,8 +56,12 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
     if (!input && (outcome.result || outcome.error)) ref.current?.scrollIntoView({ block: "center" });
   }, [outcome]);
 
+  const define = () => ({
+    ...toDefinition(draft, stored?.definition),
+    steps: type === "http" ? toSteps(draft, stored?.definition) : undefined,
+  });
   const save = async () => {
-    const definition = toDefinition(draft, stored?.definition);
+    const definition = define();
     const problem = findNameProblem(name, usedNames);
     const { error, parameter } = problem ?? (await sendChange("PUT", checkPath(name), definition));
     setOutcome(error ? { error, parameter } : {});
@@ -64,7 +72,7 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
   const test = async () => {
     if (outcome.isTesting || !ref.current?.closest("form")?.reportValidity()) return;
     setOutcome({ isTesting: true });
-    const definition = toDefinition(draft, stored?.definition);
+    const definition = define();
     setOutcome(findNameProblem(name, usedNames) ?? (await sendJson("POST", `${checkPath(name)}/test`, definition)));
   };
   const bind = (key: string) => ({
@@ -72,7 +80,7 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
     onInput: ({ currentTarget: { value } }: { currentTarget: { value: string } }) =>
       setDraft((last) => ({ ...last, [key]: value })),
   });
-  const field = ({ key, label, placeholder }: Field) => {
+  const field = ({ key, label, placeholder, options }: Field) => {
     const isInvalid = key === invalidKey;
     const validity = { "aria-invalid": isInvalid, "aria-describedby": isInvalid ? "check-error" : undefined };
     const attributes = { placeholder, spellcheck: false, ...validity, ...bind(key) };
@@ -80,14 +88,20 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
       <div key={key} class={key === "target" ? "whole-row" : undefined}>
         <label>
           {label}
-          {MULTILINE_KEYS.includes(key) ? (
+          {options ? (
+            <select {...validity} {...bind(key)}>
+              {options.map(([value, text]) => (
+                <option value={value}>{text}</option>
+              ))}
+            </select>
+          ) : isMultiline(withoutStepPrefix(key)) ? (
             <textarea rows={2} {...attributes} />
           ) : (
             <input type="text" autocapitalize="off" required={key === "target"} {...attributes} />
           )}
         </label>
         {isInvalid && <FormError text={outcome.error?.replace(`${outcome.parameter}: `, "")} />}
-        {key === "headers" && draft[key] && <EncryptionNotice />}
+        {["headers", "client_key"].includes(key) && draft[key] && <EncryptionNotice />}
         {key === "locations" && locations.length > 0 && <small class="quiet">Known: {locations.join(", ")}</small>}
       </div>
     );
@@ -136,6 +150,7 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
         <summary>Expectations and more</summary>
         <div class="fields">{fields.filter(({ key }) => !BASIC_KEYS.includes(key)).map(field)}</div>
       </details>
+      {type === "http" && <StepList draft={draft} setDraft={setDraft} field={field} />}
       <div ref={ref} class="whole-row" role="status">
         {outcome.result && <TrialResult trial={outcome.result} />}
         {outcome.error && !invalidKey && <FormError text={outcome.error} />}

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 
 import { draftType, suggestName, toDefinition, toDraft } from "./draft";
+import { addStep, findStepKey, removeStep, toStepDraft, toSteps } from "./steps";
 
 test.each([
   ["https://shop.example:8443", "http"],
@@ -31,6 +32,14 @@ test("an edit keeps the keys that it does not change", () => {
 test("a change of the type drops the keys of the previous type", () => {
   const draft = { ...toDraft(STORED), type: "ping", target: "a", locations: "eu" };
   expect(toDefinition(draft, STORED)).toEqual({ ping: "a", locations: "eu", paused: true, expect: {} });
+});
+
+test("steps keep their keys when another is removed", () => {
+  const order = { name: "b", follow_redirects: false, extract: { id: "regex a:(.)" }, expect: { headers: ["a exists"] } };
+  const stored = { http: "https://a", steps: [{ name: "a" }, order] };
+  const draft = addStep(removeStep(toStepDraft(stored), 0));
+  expect(toSteps(draft, stored)).toEqual([order, { name: "step 3", expect: {} }]);
+  expect(findStepKey(draft, "steps[0].expect.headers[0]")).toBe("steps.1.expect.headers");
 });
 
 test("each condition for JSON has a line", () => {

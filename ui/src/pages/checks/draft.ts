@@ -10,13 +10,19 @@ export interface Field {
   placeholder: string;
   /** The types that have this key; all by default. */
   types?: readonly string[];
+  /** The values and labels to choose from. */
+  options?: readonly (readonly [string, string])[];
 }
 
-export const TYPES = ["http", "tcp", "tls", "ping", "kafka_producer", "kafka_consumer", "heartbeat"];
+export const TYPES = ["http", "tcp", "tls", "dns", "grpc", "ping", "kafka_producer", "kafka_consumer", "heartbeat"];
 const HEARTBEAT = ["heartbeat"];
 const RUN_BY_AGENTS = TYPES.filter((type) => type !== "heartbeat");
 const HTTP = ["http"];
-const WITH_TLS = RUN_BY_AGENTS.filter((type) => type !== "ping");
+const WITH_TLS = RUN_BY_AGENTS.filter((type) => type !== "ping" && type !== "dns");
+const DNS = ["dns"];
+const RECORD_TYPES = ["A", "AAAA", "CAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT"];
+const STARTTLS = { "": "None", smtp: "SMTP", imap: "IMAP", pop3: "POP3", ftp: "FTP", postgres: "PostgreSQL" };
+const YES_BY_DEFAULT = Object.entries({ "": "Yes", false: "No" });
 
 export const FIELDS: readonly Field[] = [
   { key: "interval", label: "Interval", placeholder: "30s", types: RUN_BY_AGENTS },
@@ -24,11 +30,30 @@ export const FIELDS: readonly Field[] = [
   { key: "grace", label: "Grace time", placeholder: "1h, at most the period", types: HEARTBEAT },
   { key: "time_zone", label: "Time zone of the cron expression", placeholder: "UTC", types: HEARTBEAT },
   { key: "group", label: "Consumer group", placeholder: "", types: ["kafka_consumer"] },
+  {
+    key: "record",
+    label: "Record type",
+    placeholder: "",
+    types: DNS,
+    options: [["", "Automatic: A or PTR"], ...RECORD_TYPES.map((name) => [name, name] as const)],
+  },
+  { key: "name_server", label: "DNS server", placeholder: "that of the agent's host", types: DNS },
+  { key: "expect.records", label: "Expected records", placeholder: "all of them, one per line", types: DNS },
+  { key: "expect.records_include", label: "Records include", placeholder: "one per line", types: DNS },
+  {
+    key: "tls",
+    label: "Connect with TLS",
+    placeholder: "",
+    types: ["tcp", "grpc", "kafka_producer", "kafka_consumer"],
+    options: Object.entries({ "": "No", true: "Yes" }),
+  },
+  { key: "starttls", label: "STARTTLS", placeholder: "", types: ["tls"], options: Object.entries(STARTTLS) },
   { key: "expect.status", label: "Expected status", placeholder: "such as 200, 3xx", types: HTTP },
   { key: "expect.body", label: "Response contains", placeholder: "any text", types: HTTP },
   { key: "expect.body_excludes", label: "Response does not contain", placeholder: "a string", types: HTTP },
   { key: "expect.body_matches", label: "Response matches", placeholder: "a regular expression", types: HTTP },
   { key: "expect.body_json", label: "Values in JSON", placeholder: "such as status == ok", types: HTTP },
+  { key: "expect.headers", label: "Conditions for headers", placeholder: "such as content-type contains json", types: HTTP },
   { key: "expect.reads", label: "Response begins with", placeholder: "any text", types: ["tcp"] },
   { key: "expect.lag", label: "Highest lag", placeholder: "any", types: ["kafka_consumer"] },
   { key: "expect.within", label: "Responds within", placeholder: "such as 800ms", types: RUN_BY_AGENTS },
@@ -37,12 +62,20 @@ export const FIELDS: readonly Field[] = [
   { key: "service", label: "Service", placeholder: "none" },
   { key: "down_when", label: "Locations that must fail", placeholder: "majority, any, all or a number", types: RUN_BY_AGENTS },
   { key: "method", label: "Method", placeholder: "GET", types: HTTP },
-  { key: "headers", label: "Headers", placeholder: "Name: value", types: HTTP },
+  { key: "headers", label: "Headers", placeholder: "Name: value", types: ["http", "grpc"] },
   { key: "body", label: "Request body", placeholder: "none", types: HTTP },
+  { key: "proxy", label: "Proxy", placeholder: "such as http://proxy.example:3128", types: WITH_TLS },
+  { key: "verify", label: "Verify the server's certificate", placeholder: "", types: WITH_TLS, options: YES_BY_DEFAULT },
+  { key: "client_certificate", label: "Client certificate", placeholder: "in PEM format", types: WITH_TLS },
+  { key: "client_key", label: "Private key of the client", placeholder: "in PEM format", types: WITH_TLS },
 ];
 /** Spaces at the ends of these values are a part of them. */
 const VERBATIM = ["expect.body", "expect.body_excludes", "expect.body_matches", "expect.reads", "body"];
+/** Each line is an item of a list, or an entry of a mapping. */
+const LISTS = ["expect.body_json", "expect.headers", "expect.records", "expect.records_include"];
+const MAPPINGS = ["headers", "extract"];
 
+export const isMultiline = (key: string): boolean => [...LISTS, ...MAPPINGS, "body", "client_certificate", "client_key"].includes(key);
 export const fieldsOf = (type: string): Field[] => FIELDS.filter(({ types }) => types?.includes(type) ?? true);
 
 /** Return the selected type. Without one, `HOST:PORT` is a TCP check, an IP address a ping, a schedule a heartbeat, and the rest a URL. */
@@ -63,11 +96,7 @@ export function suggestName(target: string, usedNames: readonly string[]): strin
 
 export function toDraft(definition: Definition): Draft {
   const type = definitionType(definition);
-  const texts = FIELDS.map(({ key }) => {
-    const [section, name] = locate(definition, key);
-    return [key, toText(section[name], key === "expect.body_json" ? "\n" : ", ")];
-  });
-  return { type, target: toText(definition[type]), public: definition["public"] ? "true" : "", ...Object.fromEntries(texts) };
+  return { type, target: toText(definition[type]), public: definition["public"] ? "true" : "", ...readFields(definition, fieldsOf(type)) };
 }
 
 /** Return the definition of a draft. Keys of `stored` that the form lacks are kept, if the type stays the same. */
@@ -76,13 +105,28 @@ export function toDefinition(draft: Draft, stored: Definition = {}): Definition 
   const { labels, paused, reference } = stored;
   const base: Definition = definitionType(stored) === type ? stored : { labels, paused, reference: type === "heartbeat" ? undefined : reference };
   const definition = { ...base, expect: { ...base.expect }, [type]: completeTarget(type, draft["target"]?.trim() ?? "") };
-  const storedTexts = toDraft(base);
-  for (const { key } of fieldsOf(type)) {
+  writeFields(definition, fieldsOf(type), draft, toDraft(base));
+  return { ...definition, public: draft["public"] ? true : undefined };
+}
+
+export function readFields(definition: Definition, fields: readonly Field[]): Draft {
+  const texts = fields.map(({ key, options }) => {
+    const [section, name] = locate(definition, key);
+    const text = toText(section[name], LISTS.includes(key) ? "\n" : ", ");
+    // A default that is written, such as `verify: true`, is the empty option.
+    const isChoice = options?.some(([value]) => value === text) ?? true;
+    return [key, isChoice ? text : ""];
+  });
+  return Object.fromEntries(texts);
+}
+
+/** Set the keys of a definition whose strings differ from the stored ones. */
+export function writeFields(definition: Definition, fields: readonly Field[], draft: Draft, storedTexts: Draft): void {
+  for (const { key } of fields) {
     const [section, name] = locate(definition, key);
     const text = draft[key] ?? "";
     if (text !== storedTexts[key]) section[name] = toValue(key, VERBATIM.includes(key) ? text : text.trim());
   }
-  return { ...definition, public: draft["public"] ? true : undefined };
 }
 
 function definitionType(definition: Definition): string {
@@ -108,7 +152,7 @@ function toText(value: unknown, separator = ", "): string {
 function toValue(key: string, text: string): unknown {
   if (!text) return undefined;
   const lines = text.split("\n").filter((line) => line.trim());
-  if (key === "expect.body_json") return lines;
-  if (key !== "headers") return text;
+  if (LISTS.includes(key)) return lines;
+  if (!MAPPINGS.includes(key)) return text;
   return Object.fromEntries(lines.map((line) => line.split(/:(.*)/)).map(([name = "", value = ""]) => [name.trim(), value]));
 }

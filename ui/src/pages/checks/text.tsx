@@ -11,6 +11,8 @@ export const TYPE_NAMES: Readonly<Record<string, string>> = {
   http: "HTTP",
   tcp: "TCP",
   tls: "TLS",
+  dns: "DNS",
+  grpc: "gRPC health",
   ping: "Ping",
   kafka_producer: "Kafka producer",
   kafka_consumer: "Kafka consumer",
