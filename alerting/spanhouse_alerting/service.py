@@ -138,6 +138,11 @@ class Alerting:
     def state(self, tenant: str) -> TenantState:
         return self.journal.states.get(tenant) or TenantState()
 
+    @property
+    def configured_tenants(self) -> list[str]:
+        """The tenants that have settings of their own."""
+        return list(self._configuration.tenants)
+
     def config(self, tenant: str) -> TenantConfig:
         return self._runtime.config(tenant)
 

@@ -40,6 +40,7 @@ class Action(Enum):
     CHANGE_ERRORS = "resolve, mute or reopen errors", _EDITORS
     PIN_TRACES = "pin or unpin traces", _EDITORS
     PAUSE_CHECKS = "pause or resume checks", _EDITORS
+    REMOVE_HOSTS = "remove hosts", _EDITORS
     POST_ALERTS = "post alerts", (Role.SENDER, *_EDITORS)
     SEND_TEST_TRACE = "send a test trace", (Role.SENDER, *_EDITORS)
     SEND = "send data", (Role.SENDER,)

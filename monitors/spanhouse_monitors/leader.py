@@ -1,4 +1,4 @@
-"""The work that only one process of a store does: it decides on checks and hosts, and reports them to alerting."""
+"""The work that only one process of a store does: it decides on checks, hosts and regions, and raises alerts."""
 
 from __future__ import annotations
 
@@ -21,7 +21,11 @@ from spanhouse_monitors.agreement.conditions import PARTIAL_ALERT, UNKNOWN_ALERT
 from spanhouse_monitors.backlog import BACKLOG_LEASE, MAX_BACKLOG_SECONDS
 from spanhouse_monitors.condition import Condition
 from spanhouse_monitors.condition_alerts import changed_alerts
+from spanhouse_monitors.fleet.conditions import find_silent_regions
+from spanhouse_monitors.fleet.lower_tiers import OLD_AGE
 from spanhouse_monitors.monitors import Monitors
+from spanhouse_monitors.nodes.forecasts import FORECAST_SECONDS, Forecaster
+from spanhouse_monitors.partitions import find_partitions
 
 if TYPE_CHECKING:
     from spanhouse_monitors.upstream.upstream import Upstream
@@ -29,6 +33,8 @@ if TYPE_CHECKING:
 _LEASE_SECONDS = 4.0
 _CHECKS_SECONDS = 5.0
 _NODES_SECONDS = 15.0
+_REGIONS_SECONDS = 60.0
+_PARTITIONS_SECONDS = 120.0
 _UPSTREAM_SECONDS = 5.0
 _CLEAN_UP_SECONDS = 3600.0
 # After Spanhouse was down or suspended, all agents seem silent until they have delivered what waits on their disks.
@@ -63,6 +69,7 @@ class Leader:
             pool, "monitors", is_only_process=monitors.is_only_process, clock=clock, monotonic=monotonic
         )
         self._backlog_lease = Lease(pool, BACKLOG_LEASE)
+        self._forecaster = Forecaster(monitors.queries)
         self._working_since = self._active_at = clock()
 
     @property
@@ -76,6 +83,9 @@ class Leader:
             tasks.create_task(Job("delete old leases of monitors", self._delete_old_epochs).repeat(_CLEAN_UP_SECONDS))
             tasks.create_task(Job("decide on the states of checks", self.report_checks).repeat(_CHECKS_SECONDS))
             tasks.create_task(Job("decide on the states of nodes", self.report_nodes).repeat(_NODES_SECONDS))
+            tasks.create_task(Job("look for silent regions", self.report_regions).repeat(_REGIONS_SECONDS))
+            tasks.create_task(Job("look for partitions", self.report_partitions).repeat(_PARTITIONS_SECONDS))
+            tasks.create_task(Job("forecast the usage of nodes", self.forecast_nodes).repeat(FORECAST_SECONDS))
             if upstream:
                 tasks.create_task(
                     Job("send histograms upstream", lambda: self._send(upstream)).repeat(_UPSTREAM_SECONDS)
@@ -103,6 +113,26 @@ class Leader:
         self._notice_pause()
         if self._alerting and self.is_leading and not self._is_recovering():
             await self._for_each_tenant("nodes", await self._monitors.registry.tenants(), self._report_nodes_of)
+
+    async def report_regions(self) -> None:
+        self._notice_pause()
+        # After an outage of this tier, regions have as much time as after a snapshot.
+        if self._alerting and self.is_leading and self._clock() >= self._working_since + OLD_AGE:
+            tenants = await self._monitors.registry.tenants_with_regions()
+            await self._for_each_tenant("regions", tenants, self._report_regions_of)
+
+    async def report_partitions(self) -> None:
+        self._notice_pause()
+        if self._alerting and self.is_leading and not self._is_recovering():
+            config = self._alerting.config
+            tenants = [name for name in self._alerting.configured_tenants if config(name).settings.partition_alerts]
+            await self._for_each_tenant("partitions", tenants, partial(self._report_partitions_of, self._alerting))
+
+    async def forecast_nodes(self) -> None:
+        if self._alerting and self.is_leading:
+            config = self._alerting.config
+            tenants = [name for name in await self._monitors.registry.tenants() if config(name).settings.analysis]
+            await self._for_each_tenant("forecasts", tenants, lambda name: self._forecaster.update(name, self._clock()))
 
     def _begin_work(self) -> None:
         self._working_since = self._clock()
@@ -148,6 +178,21 @@ class Leader:
     async def _report_nodes_of(self, tenant: str) -> None:
         conditions = await self._monitors.nodes.conditions(tenant, self._clock())
         await self._report(tenant, "nodes", conditions, lambda _: False)
+
+    async def _report_regions_of(self, tenant: str) -> None:
+        now = self._clock()
+        with self._monitors.queries(tenant).context(now) as context:
+            conditions = await find_silent_regions(context.reader, now)
+        await self._report(tenant, "regions", conditions, lambda _: False)
+
+    async def _report_partitions_of(self, alerting: Alerting, tenant: str) -> None:
+        now, conditions = self._clock(), []
+        if alerting.config(tenant).settings.partition_alerts:
+            alerts = alerting.state(tenant)[ExternalAlert].values()
+            firing = [alert for alert in alerts if alert.source == "partitions" and alert.ends_at > now]
+            with self._monitors.queries(tenant).context(now) as context:
+                conditions = await find_partitions(context, firing, now)
+        await self._report(tenant, "partitions", conditions, lambda _: False)
 
     async def _report(
         self, tenant: str, source: str, conditions: Iterable[Condition], is_undecided: Callable[[Labels], bool]

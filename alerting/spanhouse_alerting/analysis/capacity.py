@@ -16,6 +16,7 @@ from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import STEP, Result, Sample, latest_step
+from spanhouse_alerting.analysis.host_capacity import read_growths, read_host_forecasts
 from spanhouse_alerting.analysis.insight import Finding, Insight
 from spanhouse_alerting.analysis.series_analysis import SeriesAnalysis, split_series
 from spanhouse_alerting.evaluation.promql import evaluate_expression
@@ -23,6 +24,7 @@ from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.state import TenantState
 
 MIN_HORIZON, MAX_HORIZON = 15 * MINUTE_MS, 366 * DAY_MS
+DEFAULT_HORIZON = 7 * DAY_MS
 _MAX_DEFAULT_HISTORY = 28 * DAY_MS
 _MAX_STEPS = 28 * 24
 _MIN_VALUES = 6
@@ -68,7 +70,7 @@ class Capacity(SeriesAnalysis):
     type: ClassVar[str] = "capacity"
 
     limit: FiniteFloat
-    horizon: Duration = 7 * DAY_MS
+    horizon: Duration = DEFAULT_HORIZON
     history: Duration | None = None
     direction: Literal["up", "down"] | None = None
 
@@ -145,6 +147,27 @@ async def forecast_capacity(queries: TenantQueries, capacity: Capacity, now: int
     """
     result = await capacity.run(queries, TenantState(), now)
     return [Insight.from_finding(finding, capacity.id, now) for finding in result.findings]
+
+
+async def forecast_hosts(queries: TenantQueries, horizon: int, now: int) -> list[Insight]:
+    """Return an insight for each file system and memory of a host that will be full within a horizon."""
+    with queries.context(now) as context:
+        forecasts = await read_host_forecasts(context.reader, await read_growths(context.reader, now), now)
+    return [
+        Insight(
+            analysis=f"capacity/host {forecast.space.resource}",
+            at=now,
+            type=Capacity.type,
+            category="limit likely",
+            summary=f"{forecast.space.mountpoint or 'memory'} on host {forecast.labels['host']} will be full in "
+            + _approximately(forecast.seconds * 1000),
+            labels=forecast.labels,
+            end=now + forecast.seconds * 1000,
+            values={"limit": 1, "seconds_to_limit": forecast.seconds},
+        )
+        for forecast in forecasts
+        if forecast.seconds * 1000 <= horizon
+    ]
 
 
 def _approximately(milliseconds: float) -> str:

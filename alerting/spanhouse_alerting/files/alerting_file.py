@@ -91,6 +91,7 @@ class TenantSection(Section):
     capacities: tuple[Capacity, ...] = ()
     counts: tuple[Count, ...] = ()
     analysis: bool = True
+    partition_alerts: bool = False
     builtin_rules: bool = True
     disabled_rules: tuple[Annotated[str, AfterValidator(_check_builtin_rule)], ...] = ()
     missing_data: Duration = 300_000

@@ -8,7 +8,7 @@ from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.analysis import Finding, Insight, forecast_capacity
-from spanhouse_alerting.analysis.capacity import MAX_HORIZON, MIN_HORIZON
+from spanhouse_alerting.analysis.capacity import DEFAULT_HORIZON, MAX_HORIZON, MIN_HORIZON, forecast_hosts
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
 from spanhouse_alerting.http_api.answers import InsightAnswer, InsightsAnswer
 from spanhouse_alerting.http_api.listing import ListParameters, list_records
@@ -51,7 +51,8 @@ async def list_insights(alerting: Alerting, context: RequestContext, parameters:
 async def forecast_capacities(
     alerting: Alerting, context: RequestContext, parameters: ForecastParameters
 ) -> InsightsAnswer:
-    tenant, insights = context.reader.tenant, []
+    tenant = context.reader.tenant
+    insights = await forecast_hosts(alerting.queries(tenant), parameters.horizon or DEFAULT_HORIZON, alerting.clock())
     for capacity in alerting.config(tenant).settings.capacities:
         forecast = capacity.model_copy(update={"horizon": parameters.horizon or capacity.horizon})
         try:

@@ -31,6 +31,8 @@ DESCRIPTIONS: Mapping[str, Description] = {
     "HostCpuExhausted": Description("Host CPU is exhausted", "CPU usage", "ratio"),
     "HostMemoryHigh": Description("Host memory is high", "Memory usage", "ratio"),
     "HostDiskSpaceLow": Description("Disk space is low", "Free space", "ratio"),
+    "HostDiskFillingUp": Description("Disk will be full", "Days until it is full", ""),
+    "HostMemoryFillingUp": Description("Memory will be full", "Days until it is full", ""),
     "HostInodesLow": Description("Inodes are low", "Share of free inodes", "ratio"),
     "HostFileSystemReadOnly": Description("File system is read-only", "A writable file system becomes read-only"),
     "PeerIsolated": Description("Peer is isolated", "No messages now, and the count of the last hour", ""),

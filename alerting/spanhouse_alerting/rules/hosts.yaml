@@ -93,6 +93,26 @@ groups:
         Only {{ $value | humanizePercentage }} of {{ or $labels.mountpoint $labels.system_filesystem_mountpoint }}
         is free on host {{ or $labels.host $labels.host_name $labels.instance $labels.job }}
       description: Writes fail when it is full.
+  # Spanhouse computes this series for the hosts of agents. A week includes working days, and an hour excludes a
+  # temporary file.
+  - alert: HostDiskFillingUp
+    expr: host_seconds_until_full{resource="disk"} / 86400 < 7
+    for: 1h
+    labels:
+      severity: warning
+      type: resource-exhaustion
+    annotations:
+      summary: '{{ $labels.mountpoint }} on host {{ $labels.host }} will be full in {{ printf "%.1f" $value }} days'
+      description: This is a forecast from its steady growth. Delete data or add space.
+  - alert: HostMemoryFillingUp
+    expr: host_seconds_until_full{resource="memory"} / 86400 < 7
+    for: 1h
+    labels:
+      severity: warning
+      type: resource-exhaustion
+    annotations:
+      summary: The memory of host {{ $labels.host }} will be full in {{ printf "%.1f" $value }} days
+      description: This is a forecast from its steady growth. A program may have a memory leak.
   # The same margin as for space. File systems without a fixed number of inodes report zeros, which give no result.
   - alert: HostInodesLow
     expr: |

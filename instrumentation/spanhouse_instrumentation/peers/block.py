@@ -17,7 +17,7 @@ MAX_BLOCK_BYTES = 1024
 
 _HEADER = struct.Struct(">2sBH16s8sBBQ")
 _FIELD_HEADER = struct.Struct(">BH")
-_MESSAGE_ID, _PEER, _FIRST_SENT, _TRACESTATE, _BAGGAGE = range(1, 6)
+_MESSAGE_ID, _PEER, _FIRST_SENT, _TRACESTATE, _BAGGAGE, _FIRST_PEER = range(1, 7)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,6 +52,8 @@ class Block:
             yield _FIRST_SENT, self.hop.first_sent_ns.to_bytes(8, "big")
         yield _TRACESTATE, self.tracestate.encode("ascii", "replace")
         yield _BAGGAGE, self.baggage.encode("ascii", "replace")
+        if len(value := self.hop.first_peer.encode(errors="replace")) <= MAX_NAME_BYTES:
+            yield _FIRST_PEER, value
 
 
 def decode(data: bytes) -> tuple[Block, int] | None:
@@ -73,6 +75,7 @@ def decode(data: bytes) -> tuple[Block, int] | None:
         peer=_decode_name(fields.get(_PEER, b"")),
         sent_ns=sent_ns,
         first_sent_ns=int.from_bytes(first_sent, "big") if len(first_sent) == 8 else 0,
+        first_peer=_decode_name(fields.get(_FIRST_PEER, b"")),
     )
     block = Block(
         trace_id=int.from_bytes(trace_id, "big"),

@@ -114,7 +114,11 @@ class Channel:
         arrival = get_value(_ARRIVAL)
         if isinstance(arrival, Arrival) and not arrival.duplicate:
             arrival.span.set_attribute("spanhouse.hop.type", "delivered")
-            self._metrics.count("delivered", elapsed_ns(arrival.hop.first_sent_ns, time.time_ns()))
+            arrival.span.set_attribute("spanhouse.route", f"{arrival.hop.origin or '?'} -> {self._peer or '?'}")
+            delivery_ns = elapsed_ns(arrival.hop.first_sent_ns, time.time_ns())
+            if delivery_ns is not None and delivery_ns >= 0:
+                arrival.span.set_attribute("spanhouse.route.duration_ms", delivery_ns / 1e6)
+            self._metrics.count("delivered", delivery_ns)
 
     def handler(self, function: Callable[P, T]) -> Callable[P, T]:
         """Decorate a function that handles messages, so that each call has a span for the received message.
@@ -149,6 +153,7 @@ class Channel:
             message_id=message_id or os.urandom(8).hex(),
             peer=self._peer,
             first_sent_ns=previous_hop.first_sent_ns or time.time_ns(),
+            first_peer=previous_hop.origin,
         )
 
     def _remember(self, hop: Hop, span: Span) -> None:

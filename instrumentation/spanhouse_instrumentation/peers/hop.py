@@ -11,7 +11,7 @@ _INCOMING = create_key("spanhouse-incoming-hop")
 _OUTGOING = create_key("spanhouse-outgoing-hop")
 # The field of headers and JSON messages, see docs/reference/peer-context-format.md.
 HOP_FIELD = "spanhouse-hop"
-_MAX_FIELD_LENGTH = 1024
+_MAX_FIELD_LENGTH = 1280
 # For a message id and a peer's name, which receivers may store.
 MAX_NAME_BYTES = 128
 
@@ -21,7 +21,8 @@ class Hop:
     """The way of a message from one peer to the next, described by the sender.
 
     Times are nanoseconds since 1970, 0 if unknown. number: 1 for the way from the first peer, 2 after the message
-    was forwarded once, 0 if not counted. peer: name of the sender.
+    was forwarded once, 0 if not counted. peer: name of the sender. first_peer: name of the peer that sent a forwarded
+    message first.
     """
 
     number: int = 0
@@ -29,6 +30,12 @@ class Hop:
     peer: str = ""
     sent_ns: int = 0
     first_sent_ns: int = 0
+    first_peer: str = ""
+
+    @property
+    def origin(self) -> str:
+        """The name of the peer that sent the message first; empty if it is unknown."""
+        return self.peer if self.number == 1 else self.first_peer
 
 
 UNKNOWN_HOP = Hop()
@@ -64,6 +71,7 @@ def encode_hop(hop: Hop) -> str:
         "first": hop.first_sent_ns,
         "id": _limit_length(hop.message_id),
         "peer": _limit_length(hop.peer),
+        "origin": _limit_length(hop.first_peer),
     }
     return ";".join(f"{name}={quote(str(value), safe='', errors='replace')}" for name, value in values.items() if value)
 
@@ -79,6 +87,7 @@ def decode_hop(text: str) -> Hop:
         peer=_limit_length(unquote(values.get("peer", ""), errors="replace")),
         sent_ns=_parse_number(values.get("sent", "")),
         first_sent_ns=_parse_number(values.get("first", "")),
+        first_peer=_limit_length(unquote(values.get("origin", ""), errors="replace")),
     )
 
 

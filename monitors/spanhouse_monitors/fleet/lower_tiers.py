@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Mapping
 
 from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS
@@ -13,6 +14,8 @@ from spanhouse_monitors.upstream.received import POINTS, SERIES, ReceivedSource
 from spanhouse_monitors.upstream.rollups import PREFIX, Rollups
 from spanhouse_monitors.upstream.source import MINUTE_OF_POINT
 
+OLD_AGE = 5 * MINUTE_MS
+"""From this age, a sender has stopped. A snapshot is taken once a minute, and can wait a minute in each tier."""
 _MAX_AGE = 24 * 60 * MINUTE_MS  # as for nodes
 _LAST_REPORTS = f"""
 SELECT sender, max(last) AS minute
@@ -24,8 +27,17 @@ GROUP BY sender
 
 async def read_lower_tiers(reader: Reader, now: int) -> Rollups:
     """Return the histograms of the snapshots, each with its origin."""
+    return await read_snapshots(reader, await read_last_minutes(reader, now))
+
+
+async def read_last_minutes(reader: Reader, now: int) -> dict[str, int]:
+    """Return the minute of the last snapshot of each sender."""
     rows = await reader.rows(_LAST_REPORTS, prefix=PREFIX + REPORT, since=now - _MAX_AGE, until=now + MINUTE_MS)
-    last = {row["sender"]: row["minute"] for row in rows}
+    return {row["sender"]: row["minute"] for row in rows}
+
+
+async def read_snapshots(reader: Reader, last: Mapping[str, int]) -> Rollups:
+    """Return the histograms of one snapshot of each sender. last: its minute by sender."""
     rollups: Rollups = defaultdict(Histogram)
     if last:
         for minute, reading in (await ReceivedSource(FLEET).read(reader, sorted(set(last.values())))).items():

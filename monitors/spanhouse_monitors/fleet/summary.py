@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import get_args
 
 from spanhouse_query.interface.services import judge_region
-from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.agreement.state import State
 from spanhouse_monitors.fleet.answers import (
@@ -20,14 +20,12 @@ from spanhouse_monitors.fleet.answers import (
     PlaceAnswer,
     SummaryAnswer,
 )
+from spanhouse_monitors.fleet.lower_tiers import OLD_AGE
 from spanhouse_monitors.fleet.snapshot import CHECKS, CPU, DISK, LINK_DURATION, LINKS, MEMORY, NODES, PEER
 from spanhouse_monitors.nodes.node import STATUSES
 from spanhouse_monitors.upstream.histogram import Histogram
 from spanhouse_monitors.upstream.places import Place
 from spanhouse_monitors.upstream.rollups import Key, Origin
-
-# A snapshot is taken once a minute, and can wait a minute in each upstream tier.
-_OLD_AGE = 5 * MINUTE_MS
 
 
 @dataclass(slots=True)
@@ -100,7 +98,7 @@ def _describe_group(place: Place, group: _Group, now: int) -> GroupAnswer:
         is_local=None in group.origins,
         at=at,
         age_ns=(now - at) * MILLISECOND_NS,
-        is_old=now - at > _OLD_AGE,
+        is_old=now - at > OLD_AGE,
         # The link is from another instance, and pages must not get a script as a URL.
         url=next((origin.link for origin in origins if origin.link.startswith(("http://", "https://"))), None),
     )

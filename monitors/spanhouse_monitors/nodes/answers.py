@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pydantic import Field
+from spanhouse_alerting.analysis.host_capacity import Resource
 from spanhouse_query.interface.endpoints import Answer, ListMeta, Time
 
 from spanhouse_monitors.nodes.node import NodeStatus
@@ -16,6 +17,15 @@ class WatcherAnswer(Answer):
     location: str
     reachable: bool | None = Field(description="Whether it reached the node; null if it could not find out.")
     at: Time
+
+
+class ForecastAnswer(Answer):
+    """When a file system or the memory is full, if it continues to grow."""
+
+    resource: Resource
+    mountpoint: str = Field(description="Empty for memory.")
+    full_at: Time
+    remaining_ns: int
 
 
 class NodeAnswer(Answer):
@@ -38,6 +48,7 @@ class NodeAnswer(Answer):
     cpu: float | None = Field(description="Used share from 0 to 1, as the mean of five minutes; null without points.")
     memory: float | None = Field(description="Used share, as for `cpu`.")
     disk: float | None = Field(description="Used share of the fullest file system, as for `cpu`.")
+    forecasts: list[ForecastAnswer] = Field(description="What will be full within 30 days, earliest first.")
     watchers: list[WatcherAnswer]
 
 

@@ -3,17 +3,26 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 
 from anyio import to_thread
 from pydantic import Field
 from spanhouse_access.roles import Action
-from spanhouse_query.interface.endpoints import Endpoint, Limit, Parameters, list_meta, not_found
+from spanhouse_query.interface.endpoints import Duration, Endpoint, Limit, Parameters, conflict, list_meta, not_found
 from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.units import MILLISECOND_NS
+from starlette.responses import Response
 
 from spanhouse_monitors.nodes.agent import Agent
-from spanhouse_monitors.nodes.answers import NodeAnswer, NodeDetailAnswer, NodesAnswer, UsageAnswer, WatcherAnswer
-from spanhouse_monitors.nodes.node import STATUSES, Node, NodeStatus
+from spanhouse_monitors.nodes.answers import (
+    ForecastAnswer,
+    NodeAnswer,
+    NodeDetailAnswer,
+    NodesAnswer,
+    UsageAnswer,
+    WatcherAnswer,
+)
+from spanhouse_monitors.nodes.node import STATUSES, Forecast, Node, NodeStatus
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.signals import read_history
 
@@ -24,6 +33,9 @@ class NodesParameters(Parameters):
     location: str | None = None
     status: NodeStatus | None = None
     name: str = Field("", description="A part of the host name, in any case, or the id.")
+    full_within: Duration | None = Field(
+        None, examples=["7d"], description="Only nodes whose disk or memory will be full by then, earliest first."
+    )
     limit: Limit = 200
 
     def selects(self, agent: Agent) -> bool:
@@ -40,13 +52,22 @@ class NodeParameters(Parameters):
 
 
 async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesParameters) -> NodesAnswer:
-    all_nodes = await nodes.read(context.reader.tenant, context.reader.now // MILLISECOND_NS)
-    selected = [node for node in all_nodes if parameters.selects(node.agent)]
+    tenant, now = context.reader.tenant, context.reader.now // MILLISECOND_NS
+    forecasts = await nodes.forecasts(tenant, now)
+    if parameters.full_within is None:
+        selected = list(await nodes.read(tenant, now))
+        selected.sort(key=lambda node: (STATUSES.index(node.status), node.agent.name))
+    else:
+        until = now + parameters.full_within // MILLISECOND_NS
+        full_at = {agent_id: first.full_at for agent_id, (first, *_) in forecasts.items() if first.full_at <= until}
+        selected = [node for node in await nodes.read(tenant, now) if node.agent.id in full_at] if full_at else []
+        selected.sort(key=lambda node: full_at[node.agent.id])
+    selected = [node for node in selected if parameters.selects(node.agent)]
     counts = Counter(node.status for node in selected)
     selected = [node for node in selected if parameters.status in (None, node.status)]
-    selected.sort(key=lambda node: (STATUSES.index(node.status), node.agent.name))
+    answers = (describe_node(node, forecasts.get(node.agent.id, ()), now) for node in selected[: parameters.limit])
     return NodesAnswer(
-        nodes=await to_thread.run_sync(lambda: [*map(describe_node, selected[: parameters.limit])]),
+        nodes=await to_thread.run_sync(list, answers),
         statuses={status: counts[status] for status in STATUSES},
         meta=list_meta(selected, parameters.limit),
     )
@@ -54,15 +75,30 @@ async def list_nodes(nodes: Nodes, context: RequestContext, parameters: NodesPar
 
 async def get_node(nodes: Nodes, context: RequestContext, parameters: NodeParameters) -> NodeDetailAnswer:
     now = context.reader.now // MILLISECOND_NS
-    node = next((node for node in await nodes.read(context.reader.tenant, now) if node.agent.id == parameters.id), None)
-    if node is None:
-        raise not_found(f"no agent with the id {parameters.id!r} has reported in the last day")
+    node = await _find_node(nodes, context.reader.tenant, parameters.id, now)
+    forecasts = await nodes.forecasts(context.reader.tenant, now)
     usages = await read_history(context.reader, node.agent.id, now)
     history = [UsageAnswer(at=at, cpu=usage.cpu, memory=usage.memory, disk=usage.disk) for at, usage in usages.items()]
-    return NodeDetailAnswer(**dict(describe_node(node)), history=history)
+    return NodeDetailAnswer(**dict(describe_node(node, forecasts.get(node.agent.id, ()), now)), history=history)
 
 
-def describe_node(node: Node) -> NodeAnswer:
+async def remove_node(nodes: Nodes, context: RequestContext, parameters: NodeParameters) -> Response:
+    now = context.reader.now // MILLISECOND_NS
+    agent = (await _find_node(nodes, context.reader.tenant, parameters.id, now)).agent
+    if agent.is_live(now):
+        raise conflict(f"the agent of {agent.name!r} still reports; stop it first")
+    await nodes.registry.remove(context.reader.tenant, agent)
+    return Response(status_code=204)
+
+
+async def _find_node(nodes: Nodes, tenant: str, agent_id: str, now: int) -> Node:
+    for node in await nodes.read(tenant, now):
+        if node.agent.id == agent_id:
+            return node
+    raise not_found(f"no agent with the id {agent_id!r} has reported in the last day, or it was removed")
+
+
+def describe_node(node: Node, forecasts: Sequence[Forecast], now: int) -> NodeAnswer:
     agent = node.agent
     return NodeAnswer(
         id=agent.id,
@@ -82,6 +118,15 @@ def describe_node(node: Node) -> NodeAnswer:
         cpu=node.cpu,
         memory=node.memory,
         disk=node.disk,
+        forecasts=[
+            ForecastAnswer(
+                resource=forecast.resource,
+                mountpoint=forecast.mountpoint,
+                full_at=forecast.full_at,
+                remaining_ns=max(0, forecast.full_at - now) * MILLISECOND_NS,
+            )
+            for forecast in forecasts
+        ],
         watchers=[
             WatcherAnswer(
                 id=watcher.agent.id,
@@ -98,4 +143,12 @@ def describe_node(node: Node) -> NodeAnswer:
 ENDPOINTS = [
     Endpoint("GET /nodes", list_nodes, "Nodes with their health, worst first", Action.READ),
     Endpoint("GET /nodes/{id:path}", get_node, "A node with its watchers and its usage in the last hour", Action.READ),
+    Endpoint(
+        "DELETE /nodes/{id:path}",
+        remove_node,
+        "Remove a node that no longer reports, and end its alert",
+        Action.REMOVE_HOSTS,
+        success_status=204,
+        is_query=False,
+    ),
 ]

@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, TypeAlias, get_args
 
+from spanhouse_alerting.analysis.host_capacity import Resource
+
 from spanhouse_monitors.nodes.agent import Agent
 
 NodeStatus: TypeAlias = Literal["down", "not_reporting", "unhealthy", "degraded", "healthy", "stopped"]
@@ -20,6 +22,15 @@ class Watcher:
     agent: Agent
     is_reachable: bool | None
     at: int
+
+
+@dataclass(frozen=True, slots=True)
+class Forecast:
+    """When a file system or the memory of a node is full, in unix milliseconds."""
+
+    resource: Resource
+    mountpoint: str
+    full_at: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
 from anyio import to_thread
+from spanhouse_alerting.alert import Labels
 from spanhouse_query.interface.metric_sources import AGENT_JOB
 from spanhouse_query.interface.tenant_data import Reader
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.condition import Condition
+from spanhouse_monitors.nodes.agent import Agent
+from spanhouse_monitors.nodes.forecasts import read_forecasts
 from spanhouse_monitors.nodes.health import judge_nodes
-from spanhouse_monitors.nodes.node import Node
+from spanhouse_monitors.nodes.isolation import read_isolated
+from spanhouse_monitors.nodes.node import Forecast, Node
 from spanhouse_monitors.nodes.registry import MAX_AGE, Queries, Registry
 from spanhouse_monitors.nodes.signals import WINDOW, read_peer_results, read_usage
 
@@ -29,12 +34,14 @@ class Nodes:
     def __init__(
         self, registry: Registry, queries: Queries, peers: Callable[[str], Peers | None] = lambda _: None
     ) -> None:
-        self._registry = registry
+        self.registry = registry
         self._peers = peers
         self._usages = _CachedQuery(queries, read_usage)
         self._peer_results = _CachedQuery(
             queries, lambda reader, now: read_peer_results(reader, now, self.peer_window(reader.tenant))
         )
+        self._forecasts = _CachedQuery(queries, read_forecasts)
+        self._isolated = _CachedQuery(queries, self._read_isolated, MINUTE_MS)
 
     def peer_window(self, tenant: str) -> int:
         """Return for how long the result of a watcher counts. It outlasts a missing result."""
@@ -43,15 +50,32 @@ class Nodes:
 
     async def read(self, tenant: str, now: int) -> Sequence[Node]:
         """Return the nodes in the order of their ids."""
-        agents = await self._registry.agents(tenant)
+        agents = await self.registry.agents(tenant)
         if not agents:
             return []
         usages, results = await self._usages.get(tenant, now), await self._peer_results.get(tenant, now)
         return await to_thread.run_sync(judge_nodes, agents, usages, results, now)
 
+    async def forecasts(self, tenant: str, now: int) -> Mapping[str, Sequence[Forecast]]:
+        """Return the forecasts by the id of the agent, earliest first."""
+        return await self._forecasts.get(tenant, now) if await self.registry.agents(tenant) else {}
+
     async def conditions(self, tenant: str, now: int) -> list[Condition]:
-        """Return a condition for each node that is down or not reporting. Rules alert on CPU, memory and disks."""
-        agents = await self._registry.agents(tenant)
+        """Return a condition for each node that is silent or isolated. Rules alert on CPU, memory and disks."""
+        agents = await self.registry.agents(tenant)
+        conditions = await self._silence_conditions(tenant, agents, now)
+        if agents and self._peers(tenant) and (isolated := await self._isolated.get(tenant, now)):
+            live = (agent for agent in agents if agent.id in isolated and agent.is_live(now))
+            conditions += await to_thread.run_sync(
+                lambda: [_describe_isolation(agent, isolated[agent.id]) for agent in live]
+            )
+        return conditions
+
+    async def _read_isolated(self, reader: Reader, now: int) -> dict[str, int]:
+        live = {agent.id for agent in await self.registry.agents(reader.tenant) if agent.is_live(now)}
+        return await read_isolated(reader, live, now, self.peer_window(reader.tenant))
+
+    async def _silence_conditions(self, tenant: str, agents: Sequence[Agent], now: int) -> list[Condition]:
         silent = {agent.id for agent in agents if not agent.has_stopped and not agent.is_live(now)}
         if not silent:
             return []
@@ -61,7 +85,7 @@ class Nodes:
             results = {pair: last for pair, last in all_results.items() if pair[1] in silent}
             involved = silent | {watcher for watcher, _ in results}
             nodes = judge_nodes([agent for agent in agents if agent.id in involved], {}, results, now)
-            return [_build_condition(node) for node in nodes if node.agent.id in silent]
+            return [_describe_silence(node) for node in nodes if node.agent.id in silent]
 
         return await to_thread.run_sync(judge)
 
@@ -75,24 +99,46 @@ class _Result(Generic[T]):
 class _CachedQuery(Generic[T]):
     """Keeps the last result of a query for each tenant."""
 
-    def __init__(self, queries: Queries, read: Callable[[Reader, int], Awaitable[T]]) -> None:
+    def __init__(self, queries: Queries, read: Callable[[Reader, int], Awaitable[T]], max_age: int = MAX_AGE) -> None:
         self._queries = queries
         self._read = read
+        self._max_age = max_age
         self._results: dict[str, _Result[T]] = {}
 
     async def get(self, tenant: str, now: int) -> T:
         result = self._results.get(tenant)
-        if result is None or abs(now - result.read_at) >= MAX_AGE:
+        if result is None or abs(now - result.read_at) >= self._max_age:
             with self._queries(tenant).context(now) as context:
                 result = self._results[tenant] = _Result(now, await self._read(context.reader, now))
         return result.value
 
 
-def _build_condition(node: Node) -> Condition:
-    agent, is_down = node.agent, node.status == "down"
+def _describe_silence(node: Node) -> Condition:
+    agent = node.agent
+    if node.status == "down":
+        name, severity, state = "NodeDown", "error", "is down"
+        description = "Its agent has stopped reporting, and most of its watchers cannot reach it."
+    else:
+        name, severity, state = "NodeNotReporting", "warning", "is not reporting"
+        description = (
+            "Its agent has stopped reporting without a shutdown. Check the agent and its connection to the collector."
+        )
+    annotations = {"summary": f"Node {agent.name} {state}", "description": description}
+    return _build_condition(agent, name, severity, annotations, agent.silent_from)
+
+
+def _describe_isolation(agent: Agent, since: int) -> Condition:
+    annotations = {
+        "summary": f"Node {agent.name} reaches none of its peers",
+        "description": "Its agent reports, but all checks between it and its peers fail. Check its network.",
+    }
+    return _build_condition(agent, "NodeIsolated", "error", annotations, since)
+
+
+def _build_condition(agent: Agent, alert_name: str, severity: str, annotations: Labels, since: int) -> Condition:
     labels = {
-        "alertname": "NodeDown" if is_down else "NodeNotReporting",
-        "severity": "error" if is_down else "warning",
+        "alertname": alert_name,
+        "severity": severity,
         "job": AGENT_JOB,
         "instance": agent.id,
         "host": agent.name,
@@ -100,12 +146,6 @@ def _build_condition(node: Node) -> Condition:
         "region": agent.region,
         "zone": agent.zone,
     }
-    annotations = {
-        "summary": f"Node {agent.name} is {'down' if is_down else 'not reporting'}",
-        "description": "Its agent has stopped reporting, and most of its watchers cannot reach it."
-        if is_down
-        else "Its agent has stopped reporting without a shutdown. Check the agent and its connection to the collector.",
-    }
     labels = {name: value for name, value in labels.items() if value}
     path = "/network?" + urlencode({"node": agent.id})
-    return Condition(labels=labels, annotations=annotations, since=agent.silent_from, path=path)
+    return Condition(labels=labels, annotations=annotations, since=since, path=path)

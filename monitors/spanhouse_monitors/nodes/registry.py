@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
@@ -11,10 +12,11 @@ import anyio
 import orjson
 from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS, unix_milliseconds
-from spanhouse_storage import Store
+from spanhouse_storage import Store, StoreError
 from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_monitors.nodes.agent import Agent
+from spanhouse_monitors.nodes.removals import Removals
 
 Queries: TypeAlias = Callable[[str], TenantQueries]
 
@@ -25,9 +27,10 @@ _DEFAULT_INTERVAL = 30_000
 _OVERLAP, _COMPLETE_READ_INTERVAL = 5 * MINUTE_MS, 15 * MINUTE_MS
 
 _TENANTS = """
-SELECT DISTINCT tenant
+SELECT DISTINCT tenant, metric = 'spanhouse.agent.uptime' AS is_agent
 FROM metric_series
-WHERE metric = 'spanhouse.agent.uptime' AND last_seen >= fromUnixTimestamp64Milli({since:Int64}, 'UTC')
+WHERE metric IN ('spanhouse.agent.uptime', 'rollup.fleet.report')
+    AND last_seen >= fromUnixTimestamp64Milli({since:Int64}, 'UTC')
 """
 _POINTS = """
 FROM metric_numbers
@@ -75,20 +78,24 @@ class _Series:
 class _Listing:
     agents: Sequence[Agent] = ()
     series: dict[int, _Series] = field(default_factory=dict)
+    removed: Mapping[str, int] = field(default_factory=dict)
     read_at: int = 0
     completely_read_at: int = 0
     lock: anyio.Lock = field(default_factory=anyio.Lock)
 
 
 class Registry:
-    """Lists agents. An agent is registered by its first report, and removed a day after its last."""
+    """Lists agents. An agent is registered by its first report, and removed by a user or a day after its last."""
 
     def __init__(self, store: Store, queries: Queries, *, clock: Callable[[], int] = unix_milliseconds) -> None:
         self._store = store
         self._queries = queries
         self._clock = clock
         self._listings: defaultdict[str, _Listing] = defaultdict(_Listing)
+        self._removals = Removals(store)
         self._tenants: frozenset[str] = frozenset()
+        self._tenants_with_regions: frozenset[str] = frozenset()
+        self._tenants_lock = anyio.Lock()
         self._tenants_read_at = 0
         self._watch = TableWatch(store, "metric_series")
 
@@ -105,15 +112,34 @@ class Registry:
                     await self._read(tenant, listing)
         return listing.agents
 
+    async def remove(self, tenant: str, agent: Agent) -> None:
+        """Leave out an agent until it reports again. Raises Problem and StoreError."""
+        listing = self._listings[tenant]
+        async with listing.lock:
+            await self._removals.add(tenant, agent, self._clock())
+            listing.agents = tuple(other for other in listing.agents if other.id != agent.id)
+
     async def tenants(self) -> Collection[str]:
         """Return the tenants that have agents. A new one may be missing for a minute."""
-        now = self._clock()
-        if (self._tenants or self._watch.has_changed()) and abs(now - self._tenants_read_at) >= MINUTE_MS:
-            self._watch.begin()
-            result = await self._store.queries.rows(_TENANTS, {"since": now - DAY_MS})
-            self._tenants, self._tenants_read_at = frozenset(row["tenant"] for row in result.rows), now
-            self._watch.confirm()
+        await self._read_tenants()
         return self._tenants | {tenant for tenant, listing in self._listings.items() if listing.agents}
+
+    async def tenants_with_regions(self) -> Collection[str]:
+        """Return the tenants to which downstream tiers send. This needs no query besides that of `tenants`."""
+        await self._read_tenants()
+        return self._tenants_with_regions
+
+    async def _read_tenants(self) -> None:
+        async with self._tenants_lock:
+            now = self._clock()
+            may_differ = self._tenants or self._tenants_with_regions or self._watch.has_changed()
+            if may_differ and abs(now - self._tenants_read_at) >= MINUTE_MS:
+                self._watch.begin()
+                rows = (await self._store.queries.rows(_TENANTS, {"since": now - DAY_MS})).rows
+                self._tenants = frozenset(row["tenant"] for row in rows if row["is_agent"])
+                self._tenants_with_regions = frozenset(row["tenant"] for row in rows if not row["is_agent"])
+                self._tenants_read_at = now
+                self._watch.confirm()
 
     def _forget_empty_listings(self) -> None:
         """Limit the memory, because requests may name any tenant."""
@@ -139,6 +165,10 @@ class Registry:
             if series := known.get(key):  # a point may be stored a moment before its series
                 series.at, series.has_ended, current[key] = at, bool(has_ended), series
         agents = await anyio.to_thread.run_sync(_list_agents, current.values())
+        if not all(agent.is_live(now) for agent in agents):
+            with suppress(StoreError):  # a damaged table of documents must not stop checks and alerts
+                listing.removed = await self._removals.read(tenant)
+            agents = tuple(agent for agent in agents if agent.last_report > listing.removed.get(agent.id, -1))
         listing.series, listing.agents, listing.read_at = current, agents, now
         if is_complete:
             listing.completely_read_at = now

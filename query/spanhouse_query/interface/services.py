@@ -12,8 +12,9 @@ from spanhouse_query.service_map.samples import list_calls, measure_edges
 from spanhouse_query.service_map.selection import read_map_edges
 from spanhouse_query.service_map.service_map import MAX_DEPTH, build_edges
 from spanhouse_query.service_map.slowdowns import judge_map
-from spanhouse_query.service_map.topology.answer import Status
+from spanhouse_query.service_map.topology.answer import Partition, Status, Topology
 from spanhouse_query.service_map.topology.health import judge_errors, judge_latency, judge_region
+from spanhouse_query.service_map.topology.topology import TopologyParameters, topology
 from spanhouse_query.services.judgement import SampleSource
 from spanhouse_query.services.ownership import ENVIRONMENT_SQL
 from spanhouse_query.services.percentiles import Latency

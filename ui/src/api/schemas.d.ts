@@ -1389,6 +1389,14 @@ export type FleetAnswer = {
     links: LinkAnswer[];
 };
 
+export type ForecastAnswer = {
+    resource: "disk" | "memory";
+    /** Empty for memory. */
+    mountpoint: string;
+    full_at: string;
+    remaining_ns: number;
+};
+
 export type ForecastPoint = {
     /** Start of the step, nanoseconds since 1970. */
     t: string;
@@ -2521,6 +2529,8 @@ export type NodeAnswer = {
     memory: number | null;
     /** Used share of the fullest file system, as for `cpu`. */
     disk: number | null;
+    /** What will be full within 30 days, earliest first. */
+    forecasts: ForecastAnswer[];
     watchers: WatcherAnswer[];
 };
 
@@ -2553,6 +2563,8 @@ export type NodeDetailAnswer = {
     memory: number | null;
     /** Used share of the fullest file system, as for `cpu`. */
     disk: number | null;
+    /** What will be full within 30 days, earliest first. */
+    forecasts: ForecastAnswer[];
     watchers: WatcherAnswer[];
     /** The minutes of the last hour that have points, oldest first. */
     history: UsageAnswer[];
@@ -4205,6 +4217,7 @@ export type Trend = {
     line: Line | null;
     /** Null if nothing repeats at least three times. */
     season: Season | null;
+    /** Null with fewer than ten values, or if they cover less time than lies between them and its end. */
     forecast: ForecastPoint[] | null;
 };
 

@@ -19,6 +19,9 @@ from spanhouse_query.metrics.trends import Fit, Verdict, fit_trend, relative_cha
 from spanhouse_query.store_access.reader import Meta
 
 MAX_FORECAST = 1_000
+_MIN_FORECAST_VALUES = 10
+# The current step and the first one of a rate have no value, but a range can still be continued for its own length.
+_MISSING_STEPS = 2
 
 
 class TrendParameters(PointsParameters):
@@ -72,7 +75,9 @@ class Trend(BaseModel):
     verdict: Verdict | None = Field(description="stable also if the change is not significant.")
     line: Line | None
     season: Season | None = Field(description="Null if nothing repeats at least three times.")
-    forecast: list[ForecastPoint] | None
+    forecast: list[ForecastPoint] | None = Field(
+        description="Null with fewer than ten values, or if they cover less time than lies between them and its end."
+    )
 
 
 class TrendAnswer(BaseModel):
@@ -115,17 +120,24 @@ def _trends(matrix: Matrix, steps: Steps, parameters: TrendParameters, forecast_
     trends = []
     for labels, values in zip(matrix.labels, matrix.nan_filled, strict=True):
         fit = fit_trend(values, confidence=parameters.confidence, seasonal=parameters.seasonal == "true")
+        count = int(np.isfinite(values).sum())
+        has_history = fit is not None and count >= _MIN_FORECAST_VALUES and forecast_steps <= _reach(fit)
         trends.append(
             Trend(
                 group={name: labels.get(name) for name in parameters.group_by.names},
-                n=int(np.isfinite(values).sum()),
+                n=count,
                 verdict=verdict_of_fit(fit, parameters.threshold) if fit else None,
                 line=_line(fit, steps.step / 1000) if fit else None,
                 season=_season(fit, steps.step) if fit else None,
-                forecast=_forecast(fit, end, steps.step, forecast_steps) if fit else None,
+                forecast=_forecast(fit, end, steps.step, forecast_steps) if fit and has_history else None,
             )
         )
     return trends
+
+
+def _reach(fit: Fit) -> int:
+    """Return for how many steps a forecast is credible: as long after the last value as the values cover."""
+    return (fit.last - fit.first + 1) - (fit.size - 1 - fit.last) + _MISSING_STEPS
 
 
 def _line(fit: Fit, step_seconds: float) -> Line:

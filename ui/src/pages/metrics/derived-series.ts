@@ -30,7 +30,7 @@ export function metricLines({ series, step_ns }: MetricSeries, overlays: Overlay
     const derived: Series[] = [];
     if (overlays.earlier) derived.push({ name: overlays.earlier, values: points.map(({ previous }) => finiteOrNull(previous)) });
     if (trend && overlays.showsLine) derived.push(trendLine(trend, times, values));
-    if (trend && overlays.showsForecast) derived.push(forecastLine(trend, times));
+    if (trend?.forecast && overlays.showsForecast) derived.push(forecastLine(trend, times));
     return derived.map((line) => ({ ...line, name: `${name}, ${line.name}`, colour, derivedFrom: name, isReference: true }));
   });
   return { ...axis, times, series: [...lines, ...references] };
@@ -44,10 +44,10 @@ export function withoutNegativeForecasts(answer: TrendAnswer): TrendAnswer {
   return { ...answer, trends: answer.trends.map((trend) => ({ ...trend, forecast: trend.forecast?.map(limit) ?? null })) };
 }
 
-/** The line runs from the first value to the start of the forecast. */
+/** The line runs from the first value to the start of the forecast, or else to the last value. */
 function trendLine({ line, forecast }: Trend, times: readonly number[], values: Series["values"]): Series {
   const start = times[values.findIndex((value) => value !== null)] ?? Infinity;
-  const [end = Infinity] = pointTimes(forecast ?? []);
+  const [end = times[values.findLastIndex((value) => value !== null)] ?? -Infinity] = pointTimes(forecast ?? []);
   const valueAt = (time: number) => (line && time >= start && time <= end ? line.start + line.slope * (time - start) : null);
   return { name: "trend", isEstimate: true, values: times.map(valueAt) };
 }

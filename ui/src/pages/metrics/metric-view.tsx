@@ -86,8 +86,13 @@ function MetricChart({ data, trends }: { data: MetricSeries; trends: TrendAnswer
   const { format, suffix } = metricFormat(metric.value_unit);
   const average = averaged_steps > 1 && `moving average of ${describeLength(parameter("moving_average"))}`;
   const hasEarlierValues = series.some(({ points }) => points.some(({ previous }) => previous !== null));
-  const estimates = [showsLine && "trend", showsForecast && "forecast"].filter(Boolean).join(" and ");
-  const key = [earlier && (hasEarlierValues ? `Dashed: ${earlier}.` : `No values to compare with (${earlier}).`), estimates && `Dotted: ${estimates}.`];
+  const estimates = [showsLine && "trend", showsForecast && trends?.trends.some(({ forecast }) => forecast) && "forecast"].filter(Boolean).join(" and ");
+  const unforecast = showsForecast ? (trends?.trends.filter(({ forecast }) => !forecast).length ?? 0) : 0;
+  const key = [
+    earlier && (hasEarlierValues ? `Dashed: ${earlier}.` : `No values to compare with (${earlier}).`),
+    estimates && `Dotted: ${estimates}.`,
+    unforecast && `Too little history to forecast ${unforecast} of ${series.length} series for ${describeLength(parameter("horizon"))}.`,
+  ];
   return (
     <Chart
       title={[metric.aggregation, describeUnit(suffix), average].filter(Boolean).join(", ")}

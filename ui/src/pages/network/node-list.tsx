@@ -9,7 +9,9 @@ import { StateFilter, StateLabel } from "../../components/state";
 import { type Column, Table } from "../../components/table";
 import { linkHere, parameter } from "../../state/location";
 import { TruncationNotice } from "../alerts/text";
+import { describeForecast, isSoon } from "./forecast";
 import { isInSelectedPlace, placeName } from "./place";
+import { nodesRevision } from "./remove-node";
 import { type Node, type Nodes, RESOURCES } from "./types";
 import { Usage } from "./usage";
 
@@ -17,7 +19,7 @@ const MAX_NODES = 10_000;
 
 /** The hosts of this instance, worst first. `fallback` is shown if there are none. */
 export function NodeList({ fallback }: { fallback: ComponentChildren }) {
-  const query = usePresent<Nodes>("/api/v1/nodes", { limit: MAX_NODES });
+  const query = usePresent<Nodes>("/api/v1/nodes", { limit: MAX_NODES }, nodesRevision.value);
   return <QueryContent query={query}>{(data) => (data.nodes.length ? <NodeTable {...data} /> : fallback)}</QueryContent>;
 }
 
@@ -37,7 +39,7 @@ function NodeTable({ nodes, statuses, meta }: Nodes) {
       </div>
       <TruncationNotice meta={meta} hint="These are the worst." />
       {rows.length ? (
-        <Table caption="Hosts" columns={columns()} rows={rows} rowKey={(node) => node.id} />
+        <Table caption="Hosts" columns={columns(nodes.some(({ forecasts }) => forecasts.length))} rows={rows} rowKey={(node) => node.id} />
       ) : (
         <p class="notice">No host matches the filter.</p>
       )}
@@ -45,7 +47,15 @@ function NodeTable({ nodes, statuses, meta }: Nodes) {
   );
 }
 
-function columns(): readonly Column<Node>[] {
+const FORECAST_COLUMN: Column<Node> = {
+  title: "Forecast",
+  cell: ({ forecasts: [first] }) => first && <span class={isSoon(first) ? "bad" : "quiet"} title={describeForecast(first)}>{describeForecast(first)}</span>,
+  sortValue: ({ forecasts: [first] }) => -(first?.remaining_ns ?? Number.MAX_VALUE),
+  width: 14,
+  priority: 2,
+};
+
+function columns(hasForecasts: boolean): readonly Column<Node>[] {
   return [
     { title: "Health", cell: (node) => <StateLabel state={node.status} />, width: 10 },
     {
@@ -84,6 +94,7 @@ function columns(): readonly Column<Node>[] {
         priority: 2,
       }),
     ),
+    ...(hasForecasts ? [FORECAST_COLUMN] : []),
     {
       title: "Last report",
       cell: (node) => <Age since={node.last_report} />,

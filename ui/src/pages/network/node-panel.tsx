@@ -9,6 +9,8 @@ import { StateLabel } from "../../components/state";
 import { stepCoverage } from "../../components/time-series";
 import { formatExactPercent, formatTime } from "../../format";
 import { linkHere } from "../../state/location";
+import { describeForecast, isSoon } from "./forecast";
+import { RemoveNode } from "./remove-node";
 import { type NodeDetails, RESOURCES } from "./types";
 
 const MINUTE_NS = 60e9;
@@ -39,6 +41,10 @@ function Details({ node }: { node: NodeDetails }) {
       <p>
         <StateLabel state={node.status} /> <span class="quiet">{node.reasons.join(", ")}</span>
       </p>
+      {node.forecasts.map((forecast) => (
+        <p class={isSoon(forecast) ? "bad" : "quiet"}>{describeForecast(forecast)}</p>
+      ))}
+      <RemoveNode node={node} />
       <dl>{Object.entries(facts).map(([term, text]) => text && [<dt>{term}</dt>, <dd>{text}</dd>])}</dl>
       {node.history.length > 0 && <UsageChart id={node.id} name={node.name} history={node.history} />}
       <h3>Watchers</h3>

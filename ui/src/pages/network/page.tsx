@@ -10,6 +10,7 @@ import { Instances } from "./instances";
 import "./network.css";
 import { NodeList } from "./node-list";
 import { NodePanel } from "./node-panel";
+import { nodesRevision } from "./remove-node";
 import type { Fleet } from "./types";
 
 const LEVELS = [
@@ -20,7 +21,7 @@ const LEVELS = [
 /** Regions or zones, their hosts, and the instances of Spanhouse. The parameter `node` opens the side panel. */
 export function NetworkPage() {
   const level = parameter("level");
-  const query = usePresent<Fleet>("/api/v1/fleet", { level: level || "region" });
+  const query = usePresent<Fleet>("/api/v1/fleet", { level: level || "region" }, nodesRevision.value);
   return (
     <div class="monitors network">
       <div>

@@ -25,6 +25,7 @@ import { ServiceTable } from "../services/service-table";
 import { isRealService } from "../start/real-services";
 import { RecentChanges, useReleaseList } from "./changes";
 import { Figures } from "./figures";
+import { FillingHosts } from "./filling-hosts";
 import { writeHeadline } from "./headline";
 import { IncidentTrend } from "./incident-trend";
 import { LatestChange } from "./latest-change";
@@ -112,6 +113,7 @@ function Overview({ answer, queues }: { answer: Services; queues: readonly Queue
           {incidents.length > MAX_INCIDENTS && <a href={link("/incidents")}>Show all {plural(incidents.length, "incident")}</a>}
         </section>
       )}
+      <FillingHosts />
       {showsChange && <LatestChange services={changed} />}
       <Figures total={answer.total} checks={checks} isFailing={changed.some((row) => hasMark(row, "failing"))} />
       {services.length ? (
