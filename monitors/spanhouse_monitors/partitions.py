@@ -24,7 +24,7 @@ _PATH = "/dashboards/hosts"
 async def find_partitions(context: RequestContext, alerts: Iterable[ExternalAlert], now: int) -> list[Condition]:
     """Return the partitions that last, and the new ones. alerts: those of partitions that fire."""
     start = (now - _WINDOW) * MILLISECOND_NS
-    parameters = TopologyParameters.model_validate({"from": str(start), "to": str(now * MILLISECOND_NS)})
+    parameters = TopologyParameters.model_validate({"from": start, "to": "now"}, context={"now": now * MILLISECOND_NS})
     answer = cast("Topology", await topology(context, parameters))  # only drawings are responses
     active = {node.name for node in answer.nodes if node.type == "service" and int(node.last_seen or 0) >= start}
     conditions = [

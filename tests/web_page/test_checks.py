@@ -12,7 +12,9 @@ from playwright.sync_api import expect
 from tests.alerting.delivery.recipients import http_recipient
 from tests.support.command import running_server
 from tests.support.dns_server import dns_server
+from tests.support.metrics import gauge, metrics_request, number
 from tests.support.polling import eventually
+from tests.support.spans import SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.page_checks import fits, violations
 from tests.web_page.servers import NO_SELF_TELEMETRY
@@ -198,6 +200,27 @@ def test_long_list_draws_few_rows_and_can_be_filtered(session, server):
     assert page.get_by_role("row").count() < 100
     page.get_by_label("Search checks").fill("CHECK-999 http")
     expect(page.get_by_role("table").get_by_role("link")).to_have_text(["check-999"])
+
+
+def test_host_shows_its_forecast_and_is_removed(session, server):
+    now = time.time_ns()
+    uptime = gauge("spanhouse.agent.uptime", number(1.0, at=now - 600 * 10**9))
+    labels = {"instance": "db/1", "resource": "disk", "mountpoint": "/data"}
+    forecast = gauge("host_seconds_until_full", number(6.2 * 86_400, labels, at=now))
+    metrics = metrics_request({"spanhouse-agent": [uptime, forecast]}, resource={"service.instance.id": "db/1"})
+    headers = {"Content-Type": "application/x-protobuf", "X-Scope-OrgID": "filling"}
+    for path, export in {"metrics": metrics, "traces": request({"shop": [span(kind=SERVER, start=now)]})}.items():
+        assert server.post(f"/v1/{path}", export.SerializeToString(), headers)[0] == 200
+    eventually(lambda: server.get_json("/api/v1/nodes", "filling", full_within="7d")["nodes"])
+    page = session.open("/?tenant=filling")
+
+    forecasts = page.get_by_role("region", name="Forecasts")
+    expect(forecasts).to_have_text("db/1: Disk /data full in 6 days")
+    forecasts.get_by_role("link").click()
+    expect(page.get_by_role("table", name="Hosts")).to_contain_text("Disk /data full in 6 days")
+    page.get_by_role("button", name="Remove host").click()
+    page.get_by_role("dialog").get_by_role("button", name="Remove", exact=True).click()
+    expect(page.get_by_text("No hosts yet")).to_be_visible()
 
 
 def test_network_shows_node_groups_and_missing_primary(session, server):

@@ -131,3 +131,6 @@ def test_metric_is_compared_averaged_and_continued(server: RunningServer, sessio
     expect(rows.first).to_have_text("Timecartcart, previous 15 mincart, trendcart, forecast")
     expect(rows.nth(1).get_by_role("cell")).to_have_text([NO_VALUE, NO_VALUE, NO_VALUE, "310 (expected 310 to 310)"])
     expect(rows.nth(6).get_by_role("cell")).to_have_text(["296", "266", "300", NO_VALUE])
+
+    page = session.open(f"/metric?name=backlog&tenant=trends&from={end - 60 * minute}&to={end}&horizon=1h")
+    expect(page.get_by_text("Too little history to forecast 1 of 1 series for 1 hour.")).to_be_visible()

@@ -28,7 +28,7 @@ _MIN_CLEAN_UP = 0.05
 # One large rise among small ones is a step.
 _MAX_UNEVENNESS = 2.0
 # Growth whose second half is below this share of its first half is levelling off.
-_MIN_PERSISTENCE = 0.7
+_MIN_PERSISTENCE = 0.9
 
 
 @dataclass(frozen=True, slots=True)

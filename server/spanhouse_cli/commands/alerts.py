@@ -130,11 +130,11 @@ def test_message(api: Api, receiver: str) -> None:
 @click.option("--look-ahead", metavar="DURATION", help="Replaces the `horizon` of each capacity.")
 @click.argument("analysis", type=click.Choice(["capacity"]))
 def analyse(api: Api, look_ahead: str | None, analysis: str) -> None:
-    """Forecast now when the `capacities` of the alerting file reach their limits."""
+    """Forecast now when hosts are full, and when the `capacities` of the alerting file reach their limits."""
     parameters = {"look_ahead": look_ahead} if look_ahead else {}
     insights = api.request(f"/api/v1/insights/{analysis}", None, **parameters)["insights"]
     rows = [(insight["analysis"], insight["summary"]) for insight in insights]
-    click.echo(format_table(rows) if rows else "the alerting file has no `capacities`")
+    click.echo(format_table(rows) if rows else "no host is filling up, and the alerting file has no `capacities`")
 
 
 def _read_files(paths: Sequence[Path], tenant: str) -> tuple[FileContents, list[str]]:

@@ -38,7 +38,7 @@ def test_inject_without_span_changes_nothing():
 
 
 def test_hop_is_carried():
-    hop = Hop(number=2, message_id="m;=ü", peer="peer 7", first_sent_ns=17)
+    hop = Hop(number=2, message_id="m;=ü", peer="peer 7", first_sent_ns=17, first_peer="peer;0")
     carrier = {}
     before = time.time_ns()
     inject(carrier, with_outgoing_hop(hop, ACTIVE))

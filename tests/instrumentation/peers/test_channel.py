@@ -44,6 +44,8 @@ def test_forwarded_message_has_one_trace_with_its_route():
         ("process gossip", SpanKind.CONSUMER, "received"),
         ("process gossip", SpanKind.CONSUMER, "delivered"),
     ]
+    assert attribute(recording.spans[-1], "spanhouse.route") == "first -> third"
+    assert 0 <= attribute(recording.spans[-1], "spanhouse.route.duration_ms") < 600_000
     assert len({span.context.trace_id for span in recording.spans}) == 1
     assert {("first", "second"), ("second", "third")} == route(recording.encode_spans())
     assert service_map_calls(recording.encode_spans()) == {("first", "second"): 1, ("second", "third"): 1}

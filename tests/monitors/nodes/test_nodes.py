@@ -201,17 +201,64 @@ def test_node_stays_down_between_rare_checks_of_its_watchers(network):
     assert [condition.labels["alertname"] for condition in network.conditions()] == ["NodeDown"]
 
 
+@pytest.mark.slow
+def test_node_that_reaches_no_peer_for_two_minutes_is_isolated(network):
+    network.peers = Peers()
+    for ago in (3 * MINUTE, 0):
+        network.report("cut", ago=ago, peers={"a": 0})
+        network.report("a", ago=ago, peers={"b": 1, "cut": 0, "firewalled": 0, "briefly": int(ago > 0)})
+        network.report("firewalled", ago=ago, peers={"b": 1})
+        network.report("widow", ago=ago, peers={"dead": 0})
+    for name in ("b", "briefly"):
+        network.report(name)
+    network.report("dead", ago=HOUR)
+
+    dead, cut = network.conditions()
+
+    assert (dead.labels["alertname"], cut.labels["alertname"]) == ("NodeDown", "NodeIsolated")
+    assert (cut.annotations["summary"], cut.since) == ("Node cut.example reaches none of its peers", NOON - 3 * MINUTE)
+    network.now += MINUTE
+    network.report("cut", peers={"a": 1})
+    assert network.conditions() == [dead]
+
+
+@pytest.mark.slow
+def test_removed_node_has_no_condition_until_it_reports_again(network, client):
+    network.report("rack/gone", ago=HOUR)
+    network.report("stopped", ago=HOUR, uptime=None)
+    network.report("live")
+    assert len(network.conditions()) == 1
+
+    statuses = [client.delete(f"/api/v1/nodes/{name}").status_code for name in ("rack%2Fgone", "stopped", "stopped")]
+
+    assert statuses == [204, 204, 404]
+    assert "still reports; stop it first" in client.delete("/api/v1/nodes/live").json()["detail"]
+    other_process = Network(network.store)
+    other_process.tenant = network.tenant
+    for process in (network, other_process):
+        assert (list(process.read()), process.conditions()) == (["live"], [])
+    network.report("rack/gone")
+    network.now += 10 * SECOND
+    assert list(network.read()) == ["live", "rack/gone"]
+
+
 @pytest.fixture
-def get(network):
+def client(network):
     endpoints = {EndpointAdapter: bind(ENDPOINTS, network.nodes)}
     app = create_app(network.store, registry=CollectorRegistry(), more_endpoints=endpoints, clock=lambda: NOON * 10**6)
-    with TestClient(app, "http://localhost") as client:
+    with TestClient(
+        app, "http://localhost", headers={"X-Scope-OrgID": network.tenant}, client=("127.0.0.1", 1)
+    ) as client:
+        yield client
 
-        def get(path, **parameters):
-            network.flush()
-            return client.get(path, params=parameters, headers={"X-Scope-OrgID": network.tenant})
 
-        yield get
+@pytest.fixture
+def get(network, client):
+    def get(path, **parameters):
+        network.flush()
+        return client.get(path, params=parameters)
+
+    return get
 
 
 def test_nodes_are_listed_worst_first_and_filtered(network, get):

@@ -269,6 +269,16 @@ def test_trend_of_three_values_is_null(service, tenant):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("count", "minutes", "horizon", "length"), [(9, 9, 2, 0), (20, 20, 20, 20), (20, 20, 30, 0), (20, 40, 5, 0)]
+)
+def test_forecast_reaches_no_further_than_its_history(service, tenant, count, minutes, horizon, length):
+    values = np.arange(float(count)).tolist()
+    trend = query_trend(service, tenant, values, to=START + minutes * MINUTE, horizon=f"{horizon}m", staleness="1m")
+    assert (trend["verdict"], len(trend["forecast"] or ())) == ("up", length)
+
+
+@pytest.mark.slow
 def test_trend_uses_confidence_and_threshold(service, tenant):
     values = (100 + 0.1 * np.arange(60) + np.random.default_rng(2).normal(size=60)).tolist()
     wide, narrow = (

@@ -1,0 +1,60 @@
+import math
+
+import numpy as np
+import pytest
+from spanhouse_alerting.analysis.growth import find_growth, hours_until_full
+
+from benchmarks.bench_forecasts import FILLING, HARMLESS, replay, warns_by_growth
+
+HOURS = np.arange(240.0)
+STEADY = 0.3 + 0.002 * HOURS
+
+
+def forecast(shares, present=None):
+    return hours_until_full(find_growth(shares), shares[-1] if present is None else present)
+
+
+def test_steady_growth_is_continued_from_the_present_share():
+    assert forecast(STEADY) == pytest.approx(111)
+    assert forecast(STEADY, 0.5) == pytest.approx(250)
+    assert forecast(STEADY, 0.1) == math.inf
+    assert forecast(STEADY, 1.2) == 0
+
+
+def test_gaps_are_bridged():
+    shares = np.where((HOURS < 20) | (HOURS % 50 == 7) | (HOURS > 237), np.nan, STEADY)
+
+    assert forecast(shares, 0.8) == pytest.approx(100, rel=0.15)
+
+
+def test_forecast_needs_two_days():
+    assert forecast(STEADY[-47:]) == math.inf
+    assert forecast(STEADY[-49:]) == pytest.approx(111)
+
+
+@pytest.mark.parametrize(
+    "shares",
+    [
+        np.full(240, 0.95),
+        STEADY[::-1],
+        np.where(HOURS < 230, 0.4, 0.85) + 1e-6 * HOURS,
+        0.5 + 0.35 * (HOURS % 24) / 24,
+        0.5 + 0.35 * (HOURS % 120) / 120,
+        0.85 - 0.6 * np.exp(-HOURS / 30),
+    ],
+    ids=["flat", "falling", "step", "daily saw-tooth", "second tooth", "levelling off"],
+)
+def test_series_that_will_not_be_full_has_no_forecast(shares):
+    assert forecast(shares) == math.inf
+
+
+def test_growth_after_the_clean_up_of_a_full_disk_is_found():
+    assert forecast(np.where(HOURS < 100, 0.97, STEADY)) == pytest.approx(111)
+
+
+def test_benchmark_finds_growth_and_ignores_a_step():
+    random = np.random.default_rng(1)
+    alarms, full_at = replay(FILLING["grows steadily"](random), warns_by_growth, random)
+
+    assert 5 * 24 < full_at - alarms[0] < 11 * 24
+    assert replay(HARMLESS["one step"](random), warns_by_growth, random)[0] == []
