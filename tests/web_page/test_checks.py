@@ -204,13 +204,13 @@ def test_long_list_draws_few_rows_and_can_be_filtered(session, server):
 
 def test_host_shows_its_forecast_and_is_removed(session, server):
     now = time.time_ns()
-    uptime = gauge("spanhouse.agent.uptime", number(1.0, at=now - 600 * 10**9))
+    uptime = gauge("spanhouse.agent.uptime", number(1.0, at=now - 100 * 10**9))
     labels = {"instance": "db/1", "resource": "disk", "mountpoint": "/data"}
     forecast = gauge("host_seconds_until_full", number(6.2 * 86_400, labels, at=now))
     metrics = metrics_request({"spanhouse-agent": [uptime, forecast]}, resource={"service.instance.id": "db/1"})
-    headers = {"Content-Type": "application/x-protobuf", "X-Scope-OrgID": "filling"}
-    for path, export in {"metrics": metrics, "traces": request({"shop": [span(kind=SERVER, start=now)]})}.items():
-        assert server.post(f"/v1/{path}", export.SerializeToString(), headers)[0] == 200
+    server.export(metrics, "filling")
+    server.export(request({"shop": [span(kind=SERVER, start=now)]}), "filling")
+    eventually(lambda: server.get_json("/api/v1/services", "filling")["services"])
     eventually(lambda: server.get_json("/api/v1/nodes", "filling", full_within="7d")["nodes"])
     page = session.open("/?tenant=filling")
 
