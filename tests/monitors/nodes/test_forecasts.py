@@ -10,9 +10,10 @@ from spanhouse_alerting.analysis.capacity import forecast_hosts
 from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.incidents.incident import nodes_of
 from spanhouse_alerting.templates import expand_rule_template
-from spanhouse_monitors.nodes.forecasts import Forecaster
+from spanhouse_monitors.leader import Leader
+from spanhouse_monitors.monitors import Monitors
 from spanhouse_monitors.nodes.http_api import ENDPOINTS
-from spanhouse_query import create_app
+from spanhouse_query import QueryConfig, create_app
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import bind
 from spanhouse_query.http_api.tenant_queries import TenantQueries
@@ -21,6 +22,7 @@ from starlette.testclient import TestClient
 
 from tests.alerting.clock import NOON
 from tests.alerting.incidents.rule_results import RULES
+from tests.monitors.leader.process import Process
 from tests.monitors.nodes.reports import DAY, HOUR, Network
 from tests.query.metrics.rollup import roll_up
 
@@ -40,7 +42,14 @@ def network(shared_store):
             report("new", memory=0.7 - 0.01 * age)
     network.flush()
     roll_up(network, network.tenant)
-    anyio.run(Forecaster(partial(TenantQueries, shared_store)).update, network.tenant, NOON)
+
+    async def lead():
+        monitors = Monitors(shared_store, QueryConfig(), None, is_only_process=True, clock=lambda: NOON)
+        leader = Leader(monitors, Process(network), clock=lambda: NOON, monotonic=lambda: 0)
+        await leader.take_lease()
+        await leader.forecast_nodes()
+
+    anyio.run(lead)
     return network
 
 

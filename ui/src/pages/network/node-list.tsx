@@ -9,7 +9,7 @@ import { StateFilter, StateLabel } from "../../components/state";
 import { type Column, Table } from "../../components/table";
 import { linkHere, parameter } from "../../state/location";
 import { TruncationNotice } from "../alerts/text";
-import { describeForecast, isSoon } from "./forecast";
+import { describeForecast } from "./forecast";
 import { isInSelectedPlace, placeName } from "./place";
 import { nodesRevision } from "./remove-node";
 import { type Node, type Nodes, RESOURCES } from "./types";
@@ -25,8 +25,8 @@ export function NodeList({ fallback }: { fallback: ComponentChildren }) {
 
 function NodeTable({ nodes, statuses, meta }: Nodes) {
   const [search, state] = [searchText().trim().toLowerCase(), parameter("state")];
-  const hasSearchText = ({ name, id, location, region, zone, address }: Node) =>
-    [name, id, location, region, zone, address].some((text) => text.toLowerCase().includes(search));
+  const hasSearchText = ({ name, id, location, region, zone, address, forecasts }: Node) =>
+    [name, id, location, region, zone, address, ...forecasts.map(describeForecast)].some((text) => text.toLowerCase().includes(search));
   const matches = nodes.filter((node) => isInSelectedPlace(node) && hasSearchText(node));
   const count = (status: string) => matches.filter((node) => node.status === status).length;
   const rows = matches.filter((node) => !state || node.status === state);
@@ -39,7 +39,7 @@ function NodeTable({ nodes, statuses, meta }: Nodes) {
       </div>
       <TruncationNotice meta={meta} hint="These are the worst." />
       {rows.length ? (
-        <Table caption="Hosts" columns={columns(nodes.some(({ forecasts }) => forecasts.length))} rows={rows} rowKey={(node) => node.id} />
+        <Table caption="Hosts" columns={columns()} rows={rows} rowKey={(node) => node.id} />
       ) : (
         <p class="notice">No host matches the filter.</p>
       )}
@@ -47,26 +47,18 @@ function NodeTable({ nodes, statuses, meta }: Nodes) {
   );
 }
 
-const FORECAST_COLUMN: Column<Node> = {
-  title: "Forecast",
-  cell: ({ forecasts: [first] }) => first && <span class={isSoon(first) ? "bad" : "quiet"} title={describeForecast(first)}>{describeForecast(first)}</span>,
-  sortValue: ({ forecasts: [first] }) => -(first?.remaining_ns ?? Number.MAX_VALUE),
-  width: 14,
-  priority: 2,
-};
-
-function columns(hasForecasts: boolean): readonly Column<Node>[] {
+function columns(): readonly Column<Node>[] {
   return [
     { title: "Health", cell: (node) => <StateLabel state={node.status} />, width: 10 },
     {
       title: "Host",
-      cell: ({ id, name, reasons }) => (
+      cell: ({ id, name, reasons, forecasts }) => (
         <>
           <a href={linkHere({ node: id })} aria-current={id === parameter("node") || undefined}>
             <Name value={name} />
           </a>
-          <span class="second-line" title={reasons.join("\n")}>
-            {reasons.join(", ")}
+          <span class="second-line" title={[...reasons, ...forecasts.map(describeForecast)].join("\n")}>
+            {[...reasons, ...forecasts.map(describeForecast)].join(", ")}
           </span>
         </>
       ),
@@ -94,7 +86,6 @@ function columns(hasForecasts: boolean): readonly Column<Node>[] {
         priority: 2,
       }),
     ),
-    ...(hasForecasts ? [FORECAST_COLUMN] : []),
     {
       title: "Last report",
       cell: (node) => <Age since={node.last_report} />,

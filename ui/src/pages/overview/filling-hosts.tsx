@@ -22,7 +22,7 @@ export function FillingHosts() {
           : {forecasts[0] && describeForecast(forecasts[0])}
         </div>
       ))}
-      {data.meta.truncated && <a href={link("/network")}>{data.meta.total} hosts are full within a week</a>}
+      {data.meta.truncated && <a href={link("/network", { search: "full in" })}>{data.meta.total} hosts will be full within a week</a>}
     </section>
   );
 }
