@@ -102,7 +102,8 @@ groups:
       severity: warning
       type: resource-exhaustion
     annotations:
-      summary: '{{ $labels.mountpoint }} on host {{ $labels.host }} will be full in {{ printf "%.1f" $value }} days'
+      summary: >-
+        {{ $labels.mountpoint }} on host {{ $labels.host }} will be full in {{ printf "%.1f" $value }} days
       description: This is a forecast from its steady growth. Delete data or add space.
   - alert: HostMemoryFillingUp
     expr: host_seconds_until_full{resource="memory"} / 86400 < 7
