@@ -48,8 +48,8 @@ def send_snapshot(site, sender, seconds, *regions, link=""):
 
 
 async def test_leader_without_hosts_and_regions_sends_no_queries(process, monkeypatch):
-    await process.start(2 * 86_400, "{}")  # when the regions of other tests have expired
-    await summaries_at(process, 2 * 86_400 + 300)
+    await process.start(30 * 86_400, "{}")  # when the regions of other tests have expired
+    await summaries_at(process, 30 * 86_400 + 300)
     for method in ("rows", "raw"):
         monkeypatch.setattr(type(process.site.store.queries), method, None)
 
