@@ -47,6 +47,7 @@ def send_snapshot(site, sender, seconds, *regions, link=""):
     site.store.insert_metrics(site.tenant, body)
 
 
+@pytest.mark.not_on_cluster("a query service cannot know that no collector has written")
 async def test_leader_without_hosts_and_regions_sends_no_queries(process, monkeypatch):
     await process.start(30 * 86_400, "{}")  # when the regions of other tests have expired
     await summaries_at(process, 30 * 86_400 + 300)
