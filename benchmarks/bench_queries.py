@@ -169,6 +169,8 @@ def _create_overview_queries(dataset: Dataset) -> list[Query]:
         ),
         mesh(name="topology, 5 minutes", paths=[_TOPOLOGY], parameters=five_minutes),
         mesh(name="topology, 5 minutes, uncached", paths=[_TOPOLOGY], parameters=five_minutes, is_uncached=True),
+        mesh(name="topology, 1 hour", paths=[_TOPOLOGY], parameters=hour),
+        mesh(name="topology, 1 hour, uncached", paths=[_TOPOLOGY], parameters=hour, is_uncached=True),
         rollups(name="edge, 1 hour", paths=edge, parameters=history_hour, goal=50),
         rollups(name=f"edge, {days}", paths=edge, parameters=history, goal=50),
         mesh(name="services, 1 hour", paths=["/api/v1/services"], parameters=hour),

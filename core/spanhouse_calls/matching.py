@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, aclosing, nullcontext
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -132,18 +132,22 @@ class Matching:
         *,
         by_minute: bool = True,
         renamed: Callable[[MatchedCalls], MatchedCalls] | None = None,
+        on_calls: Callable[[MatchedCalls], Awaitable[None]] | None = None,
     ) -> MatchedEdges:
         """Compute the service map edges of some minutes from their spans.
 
         minutes: start of each minute in unix seconds, in ascending order, at least one.
         by_minute: whether each edge has a row for each minute, instead of one row in total.
         renamed: function that changes the calls before they are added up, for example the names of clients and servers.
+        on_calls: function that gets each part of the calls too.
         """
         tables, waiting, depends_on_time = [], 0, False
         native_spans: Counter[int] = Counter()
         addresses: set[ServiceAddress] = set()
         async with aclosing(self.calls(minutes)) as parts:
             async for part in parts:
+                if on_calls:
+                    await on_calls(part)
                 if renamed:
                     part = await to_thread.run_sync(renamed, part)
                 edges = await EdgeTable.build(part.calls, part.names)

@@ -131,6 +131,14 @@ def encode_minutes(tables: Sequence[EdgeTable], minutes: Sequence[int], tenant: 
     )
 
 
+def encode_resource_edges(edges: EdgeTable, tenant: str, version: int) -> bytes:
+    """Encode rows of the table `resource_edges_1m` as one block."""
+    _, minute, counts = np.unique(edges.start, return_inverse=True, return_counts=True)
+    announced = {"announced": ("UInt32", counts[minute].astype("<u4").tobytes())}
+    rows = len(edges)
+    return native(rows, _encode_version(tenant, version, rows) | encode_columns(edges, EDGE_COLUMNS) | announced)
+
+
 def _without_edges(minutes: Sequence[int]) -> EdgeTable:
     """Return a row for each minute that has no client, no server and no calls."""
     count = len(minutes)

@@ -47,6 +47,10 @@ START_NS = start_ns()
 HAS_FAILED = has_failed()
 IS_NESTED_SERVER = "bitTest(marks, 4)"
 """Whether a SERVER span is within another request of its service, and so is no request itself."""
+IS_REQUEST = f"(kind IN ('server', 'consumer') AND NOT {IS_NESTED_SERVER} OR parent_span_id = toFixedString('', 8))"
+LONGEST_DURATION = 30 * 86_400 * 10**9
+"""Longer durations count as this long, so that a span with a wrong end does not outweigh all others."""
+LIMITED_DURATION = f"least(duration, {LONGEST_DURATION})"
 
 HTTP_STATUS_KEYS = ("http.response.status_code", "http.status_code")
 RPC_STATUS_KEYS = ("rpc.response.status_code", "rpc.grpc.status_code", "rpc.status_code")

@@ -136,6 +136,8 @@ TABLES = {
     "service_edges_1m": Entry(_EVERYWHERE, Ttl("minute", "minutes"), History("minute", insert="version")),
     "service_edges_1h": Entry(_EVERYWHERE, Ttl("hour", "hours"), History("hour", insert="version")),
     "service_edges_1d": Entry(_EVERYWHERE, Ttl("day", "days"), History("day", insert="version")),
+    "resource_edges_1m": Entry(_EVERYWHERE, Ttl("minute", "spans"), History("minute")),
+    "resource_requests_1m": Entry(_EVERYWHERE, Ttl("minute", "spans"), History("minute")),
     "edge_minutes": Entry(_EVERYWHERE, Ttl("minute", "minutes", _VERSION_MARGIN), History("minute")),
     "edge_hours": Entry(_EVERYWHERE, Ttl("hour", "hours", _VERSION_MARGIN), History("hour")),
     "edge_days": Entry(_EVERYWHERE, Ttl("day", "days", _VERSION_MARGIN), History("day")),
@@ -214,6 +216,7 @@ class Deletion(Enum):
     NAMES = "the rows of a deleted service, and those with a name that a filter selects"
     POINTS = "the points of a deleted service, and the exemplars of deleted spans"
     SERIES = "the series of a deleted service"
+    SHORTCUTS = "all rows of the tenant if spans are selected, because queries can read the spans instead"
     COUNTS = "nothing else, because the rows have no text of spans or log records"
 
 
@@ -241,6 +244,7 @@ DELETIONS = {
         *("red_1m", "red_1h", "red_1d", "service_edges_1m", "service_edges_1h", "service_edges_1d"),
         *("database_names", "service_addresses", "service_claims", "log_counts_1m", "rejects"),
     ),
+    Deletion.SHORTCUTS: ("resource_edges_1m", "resource_requests_1m"),
     Deletion.COUNTS: (
         *("edge_minutes", "edge_hours", "edge_days", "long_spans", "displaced_spans", "log_arrivals"),
         *("metric_limits", "metric_refused", "metric_arrivals", "metric_rolled"),

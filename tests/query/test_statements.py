@@ -35,6 +35,7 @@ from spanhouse_query.service_map.edges import ALL_MEASURES, WHOLE_RANGE
 from spanhouse_query.service_map.late_spans import LATE_SPANS_SQL
 from spanhouse_query.service_map.nodes import requests_sql, span_count_sql
 from spanhouse_query.service_map.peer_services import ADDRESSES_SQL, NAMESPACES_SQL
+from spanhouse_query.service_map.resource_rollup import RolledMinute, RolledMinutes
 from spanhouse_query.service_map.rollup import PROGRESS_SQL, EdgeQuery, versions_sql
 from spanhouse_query.service_map.selection import Selection, selected_services_sql
 from spanhouse_query.service_map.topology.peers import peers_sql
@@ -122,7 +123,7 @@ STATEMENTS = {
     "service_map_of_traces_nodes": selected_services_sql(OF_TRACES),
     "latency_sketch": sketch_sql(latency(service="web", kind="server", group_by="operation"), [0.5], RED),
     "latency_exact": exact_sql(latency(group_by="service,http.route"), FILTERED_ENTRIES, [0.5, 0.999], Bindings()),
-    "topology_peers": peers_sql(is_weighted=True),
+    "topology_peers": peers_sql(RolledMinutes({0: RolledMinute(1, 1, 1)}), [TimeRange(60 * 10**9, 10**18)]),
     "attribute_names": names_sql(FILTERED),
     "attribute_values": attribute_values_sql(FILTERED, "concat('s', name)"),
     "error_groups": ERRORS_SQL % exceptions_sql(FILTERED),

@@ -29,6 +29,7 @@ from spanhouse_collector.edges.announced_spans import AnnouncedSpans
 from spanhouse_collector.edges.changed_minutes import ChangedMinutes
 from spanhouse_collector.edges.distant_minutes import DistantMinutes
 from spanhouse_collector.edges.late_arrivals import LateArrivals
+from spanhouse_collector.edges.resources import ResourceRollup
 from spanhouse_collector.edges.sweep import EdgeSweep
 from spanhouse_collector.edges.tiers import EdgeTiers
 from spanhouse_collector.edges.units import IncompleteMinutes, Unit, Window, split_into_windows
@@ -300,11 +301,13 @@ class EdgeRollup(BackgroundJob):
         announced = await self._announced.count(window)
         total = sum(announced.get(start, 0) for start in window.starts)
         matching = Matching(read=read, lookback=self._config.lookback, memory=self._config.matching, announced=total)
-        result = await matching.edges(window.starts)
+        resources = ResourceRollup(self._store, self._limits, tenant, version)
+        result = await matching.edges(window.starts, on_calls=resources.add)
         starts = self._announced.select_ready(window, announced, result.native_spans, now)
         if not starts:
             return []
         await self._save_addresses(tenant, result.addresses)
+        await resources.finish(starts)
         rows = encode_minutes(result.edges, starts, tenant, version)
         await self._store.queries.insert("service_edges_1m", MINUTE_COLUMNS, rows, limits=self._limits)
         await self._execute(_COPY_VERSIONS, tenant=tenant, version=version, minutes=starts)

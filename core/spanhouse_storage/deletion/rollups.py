@@ -70,6 +70,12 @@ async def delete_names(mutations: Mutations) -> None:
         await mutations.delete(table, condition, names.key)
 
 
+async def delete_shortcuts(mutations: Mutations) -> None:
+    if mutations.selection.spans != NOTHING:
+        for table in DELETIONS[Deletion.SHORTCUTS]:
+            await mutations.delete(table, "true", "tenant")
+
+
 def _condition(selection: Selection, names: _Names) -> str:
     if selection.service:
         return f"has({names.services}, {{service:String}})"

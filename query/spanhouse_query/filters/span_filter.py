@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 from spanhouse_runtime.units import DAY_NS, HOUR_NS
-from spanhouse_storage.span_columns import IS_NESTED_SERVER, START_NS
+from spanhouse_storage.span_columns import IS_REQUEST, LONGEST_DURATION, START_NS
 
 from spanhouse_query.filters.ast import Node, depends_on_others
 from spanhouse_query.filters.condition import node_condition, report_readings
@@ -19,9 +19,8 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, r
 SpanKind = Literal["unspecified", "internal", "server", "client", "producer", "consumer"]
 SpanStatus = Literal["unset", "ok", "error"]
 
-# Longer durations count as this long, so that a span with a wrong end does not outweigh all others.
-MAX_DURATION = 30 * DAY_NS
-IS_ENTRY_SPAN = f"(kind IN ('server', 'consumer') AND NOT {IS_NESTED_SERVER} OR parent_span_id = toFixedString('', 8))"
+MAX_DURATION = LONGEST_DURATION
+IS_ENTRY_SPAN = IS_REQUEST
 # How many spans a sampled span represents, as the integer that weighted percentiles need (docs/adr/0009).
 SPAN_WEIGHT = "round(adjusted_count)::UInt64"
 

@@ -12,8 +12,10 @@ from anyio import to_thread
 from numpy.typing import NDArray
 from spanhouse_calls import EdgeTable, MatchedCalls
 from spanhouse_calls.addresses import ServiceAddress
-from spanhouse_calls.spans import EXTERNAL, SERVICE
+from spanhouse_calls.resource_rollups import replace_services
+from spanhouse_calls.spans import NONE, SERVICE
 from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
+from spanhouse_storage.columns import Names
 
 from spanhouse_query.service_map.peer_services import Peer, find_callees, list_peers, replace_peers
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE
@@ -36,6 +38,7 @@ class ResourceGroups:
         groups = {row["id"]: row["value"] for row in rows}
         if not with_checks:
             groups |= {row["id"]: AGENT_SERVICE for row in rows if row["service"] == AGENT_SERVICE}
+        self._group_names = {str(resource): name for resource, name in groups.items()}
         self.names = list(dict.fromkeys(groups.values()))
         self._ids = np.array(sorted(groups), np.uint64)
         index = {name: number for number, name in enumerate(self.names)}
@@ -44,14 +47,18 @@ class ResourceGroups:
     def rename(self, part: MatchedCalls) -> MatchedCalls:
         """Replace services in calls by the groups of their resources. Nodes without spans keep their names."""
         calls, offset = part.calls, len(part.names)
-        is_peer = calls.server_resource == 0
-        renamed_calls = replace(
-            calls,
-            client=np.where(calls.client_resource == 0, calls.client, self._indexes(calls.client_resource, offset)),
-            server=np.where(is_peer, calls.server, self._indexes(calls.server_resource, offset)),
-            server_type=np.where(is_peer & (calls.server_type == SERVICE), np.uint8(EXTERNAL), calls.server_type),
-        )
-        return replace(part, calls=renamed_calls, names=[*part.names, *self.names])
+        clients, servers = (self._indexes(ids, offset) for ids in (calls.client_resource, calls.server_resource))
+        return replace_services(part, clients, servers, self.names)
+
+    def rename_edges(self, edges: EdgeTable) -> EdgeTable:
+        """Replace the ids of resources in stored edges by their groups."""
+        names = Names("")
+        indexes = names.numbers(edges.names)
+        groups = names.numbers(self._group_names.get(name, "") for name in edges.names)
+        # A row that only counts spans has a client without a type.
+        client = np.where(np.isin(edges.client_type, (SERVICE, NONE)), groups[edges.client], indexes[edges.client])
+        server = np.where(edges.server_type == SERVICE, groups[edges.server], indexes[edges.server])
+        return replace(edges, names=list(names), client=client, server=server)
 
     async def assign_peers(
         self,

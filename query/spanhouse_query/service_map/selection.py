@@ -1,12 +1,13 @@
 """Service maps of selected traces, or with values of a resource attribute as nodes instead of services.
 
-No such edges are stored. Their calls are found by matching spans for each request, as far back as spans are stored.
+Their calls are found by matching spans for each request, as far back as spans are stored. The topology reads busy
+minutes from the rollups by resource instead.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from anyio import to_thread
@@ -28,16 +29,19 @@ from spanhouse_query.filters.span_filter import (
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.service_map.answer import Place
-from spanhouse_query.service_map.edges import MapEdges, matching, read_edges, read_live_addresses
+from spanhouse_query.service_map.edges import WHOLE_RANGE, MapEdges, matching, read_edges, read_live_addresses
 from spanhouse_query.service_map.late_spans import count_late_spans
 from spanhouse_query.service_map.live_spans import minutes_of
 from spanhouse_query.service_map.node_names import closest_names, resolve_nodes, show_databases
 from spanhouse_query.service_map.nodes import ObservedNode
 from spanhouse_query.service_map.peer_services import assign_peers, is_unanswered
 from spanhouse_query.service_map.resource_groups import ResourceGroups
+from spanhouse_query.service_map.resource_rollup import RolledMinutes
+from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.services.percentiles import STANDARD_QUANTILES, build_latency, exact_percentiles_sql
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE, IS_NO_CHECK
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.tiers import TierName
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
 # More calls than fit into memory so often would take more than a minute to match.
@@ -61,12 +65,15 @@ class Selection:
     traces: filter that selects each trace with a matching span; None for all traces.
     groups: SQL subquery that returns the `id` of each resource and the name of its node as `value`, for `group_by`,
     with its `service` and the arrival of its first and last data, `first_ms` and `last_ms`.
+    rolled: minutes whose edges are read from rollups, with `query`. This needs `group_by`, and all traces.
     """
 
     window: TimeRange
     group_by: str | None
     traces: SpanFilter | None
     groups: str = _GROUPS
+    rolled: RolledMinutes = field(default_factory=RolledMinutes)
+    query: EdgeQuery = WHOLE_RANGE
 
     @property
     def parameters(self) -> dict[str, Any]:
@@ -108,11 +115,24 @@ async def _match_edges(
     context: RequestContext, selection: Selection, groups: ResourceGroups | None, parameters: Mapping[str, Any]
 ) -> MapEdges:
     values = {**selection.parameters, **parameters}
-    result = await matching(context, parts=_MAX_PARTS, traces=selection.trace_ids, parameters=values).edges(
-        minutes_of(selection.window), by_minute=False, renamed=groups.rename if groups else None
+    matcher = matching(context, parts=_MAX_PARTS, traces=selection.trace_ids, parameters=values)
+    window, rolled = selection.window, selection.rolled.within(selection.window)
+    gaps = rolled.gaps(window)
+    tables = []
+    tiers: list[TierName] = ["raw"] if gaps else []
+    if groups and rolled.minutes:
+        tables.append(await to_thread.run_sync(groups.rename_edges, await rolled.read_edges(context, selection.query)))
+        tiers.append("minute")
+    rename = groups.rename if groups else None
+    results = [await matcher.edges(minutes_of(gap), by_minute=False, renamed=rename) for gap in gaps]
+    return MapEdges(
+        EdgeTable.concatenate([*tables, *(table for result in results for table in result.edges)]),
+        window,
+        tiers,
+        live=gaps[-1] if gaps and gaps[-1].end == window.end else None,
+        waiting=sum(result.waiting for result in results),
+        addresses=frozenset(address for result in results for address in result.addresses),
     )
-    table, window = EdgeTable.concatenate(result.edges), selection.window
-    return MapEdges(table, window, ["raw"], live=window, waiting=result.waiting, addresses=result.addresses)
 
 
 async def read_selected_services(

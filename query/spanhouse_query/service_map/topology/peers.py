@@ -2,30 +2,39 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from itertools import chain
 from typing import Any
 
+import numpy as np
 from anyio import to_thread
+from spanhouse_calls.resource_rollups import RESOURCE_REQUESTS, request_measures
+from spanhouse_calls.sketches import Sketches
+from spanhouse_calls.span_sources import union
 from spanhouse_runtime.concurrently import run_both
 from spanhouse_runtime.units import MILLISECOND_NS
-from spanhouse_storage.span_columns import HAS_FAILED
+from spanhouse_storage.span_columns import IS_REQUEST
 
-from spanhouse_query.filters.span_filter import IS_ENTRY_SPAN, MAX_DURATION, SPAN_WEIGHT, SpanFilter, has_sampled_spans
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import query_too_large
-from spanhouse_query.service_map.answer import Place
-from spanhouse_query.service_map.edges import MapEdges
+from spanhouse_query.service_map.answer import Place, build_latencies
+from spanhouse_query.service_map.edges import WHOLE_RANGE, MapEdges
 from spanhouse_query.service_map.nodes import ObservedNode
+from spanhouse_query.service_map.resource_rollup import RolledMinutes, RollupChanged, in_periods, period_parameters
+from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.service_map.selection import Selection, read_map_edges
 from spanhouse_query.service_map.topology.answer import Location
-from spanhouse_query.services.percentiles import STANDARD_QUANTILES, build_latency
+from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.store_access import compute_budget
 from spanhouse_query.store_access.check_spans import IS_NO_CHECK
-from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.store_access.time_range import TimeRange
 
 INSTANCE = "service.instance.id"
 _NOWHERE = Location(region=None, zone=None, host=None)
+_ATTEMPTS = 2
+"""After so many attempts with rollups that change meanwhile, all minutes are read from spans."""
 _COST = 100_000
 """Operations that a peer of the topology or an edge costs, see `compute_budget`."""
 
@@ -51,47 +60,45 @@ PEERS = f"""
             toUnixTimestamp64Milli(max(r.last_seen)) AS last_ms
         FROM resources AS r WHERE tenant = {{tenant:String}} GROUP BY id
     )"""
-_LEVELS = ", ".join(f"{quantile!r}" for quantile in STANDARD_QUANTILES)
-_IS_CURRENT = "ts >= fromUnixTimestamp64Nano({from:Int64}, 'UTC')"
-_IS_REQUEST = f"{IS_ENTRY_SPAN} AND {_IS_CURRENT}"
-_DURATION = f"least(duration, {MAX_DURATION})"
+_START = "fromUnixTimestamp64Nano({from:Int64}, 'UTC')"
+# Of the previous time range, the topology only needs to know who called whom.
+_PREVIOUS_EDGES = EdgeQuery(("stored", "calls", "errors", "last"))
 
 
-def peers_sql(*, is_weighted: bool = False) -> str:
-    """Return an SQL query for the peers in two time ranges. is_weighted: whether a span can represent several."""
-    function = "quantilesExactWeightedInterpolated" if is_weighted else "quantilesExactInclusive"
-    value = f"{_DURATION}, {SPAN_WEIGHT}" if is_weighted else _DURATION
+def peers_sql(rolled: RolledMinutes, gaps: Sequence[TimeRange]) -> str:
+    """Return an SQL query for the peers in two time ranges. gaps: their parts that are read from spans."""
+    sources = []
+    if rolled.minutes:
+        sources.append(f"""
+    SELECT resource_id, minute >= {_START} AS is_current, 1 AS rolled_rows,
+        latest, stored, requests, errors, smallest, largest, buckets
+    FROM {RESOURCE_REQUESTS}
+    WHERE {rolled.condition} AND {IS_NO_CHECK}""")
+    if gaps:
+        sources.append(f"""
+    SELECT resource_id, ts >= {_START} AS is_current, 0 AS rolled_rows,
+        {request_measures(f"is_current AND {IS_REQUEST}")}
+    FROM all_spans
+    WHERE tenant = {{tenant:String}} AND {in_periods("ts", "gap", gaps)} AND {IS_NO_CHECK}
+    GROUP BY resource_id, is_current""")
     return f"""
 SELECT
     value AS name,
     arraySort(groupUniqArray(peer.service)) AS services,
     max(lacks_attribute) AS is_named_by_service,
-    max(s.is_present) AS is_present,
-    sum(s.stored) AS stored,
-    sum(s.requests) AS requests,
-    sum(s.errors) AS errors,
-    max(s.largest)::UInt64 AS largest,
-    arrayMap(v -> if(isFinite(v), round(v), 0)::UInt64, {function}Merge({_LEVELS})(s.durations))
-        AS percentiles,
+    max(is_current) AS is_present,
+    sum(s.rolled_rows) AS rolled_rows,
+    sumIf(s.stored, is_current) AS stored,
+    sumIf(s.requests, is_current) AS requests,
+    sumIf(s.errors, is_current) AS errors,
+    minIf(s.smallest, is_current AND s.stored > 0) AS smallest,
+    maxIf(s.largest, is_current) AS largest,
+    mapKeys(sumMapIf(s.buckets, is_current)) AS bucket_numbers,
+    mapValues(sumMapIf(s.buckets, is_current)) AS weights,
     toUnixTimestamp64Milli(min(peer.earliest)) AS first_seen,
     toUnixTimestamp64Nano(max(s.latest)) AS last_seen,
     argMax((region, zone, host), (s.latest, s.resource_id)) AS location
-FROM
-(
-    SELECT
-        resource_id,
-        max({_IS_CURRENT}) AS is_present,
-        countIf({_IS_REQUEST}) AS stored,
-        sumIf(adjusted_count, {_IS_REQUEST}) AS requests,
-        sumIf(adjusted_count, {_IS_REQUEST} AND {HAS_FAILED}) AS errors,
-        maxIf({_DURATION}, {_IS_REQUEST}) AS largest,
-        {function}StateIf({_LEVELS})({value}, {_IS_REQUEST}) AS durations,
-        max(ts) AS latest
-    FROM all_spans
-    WHERE tenant = {{tenant:String}} AND ts >= fromUnixTimestamp64Nano({{previous:Int64}}, 'UTC')
-        AND ts < fromUnixTimestamp64Nano({{to:Int64}}, 'UTC') AND {IS_NO_CHECK}
-    GROUP BY resource_id
-) AS s
+FROM {union(sources)} AS s
 ANY LEFT JOIN (SELECT *, min(first_seen) OVER (PARTITION BY value) AS earliest FROM ({PEERS})) AS peer
     ON s.resource_id = peer.id
 GROUP BY name
@@ -122,18 +129,36 @@ async def read_observations(
     group_by: resource attribute that identifies an instance. region_by: resource attribute with its region.
     Raises Problem (422) for too many instances, before calls are read.
     """
-    is_weighted = await has_sampled_spans(context.reader, SpanFilter(SPANS_IN_RANGE, range_parameters(current)))
-    attributes = {"key": group_by, "region_by": region_by}
-    bounds = {"previous": previous.start, "from": current.start, "to": current.end}
-    rows = await context.reader.rows(peers_sql(is_weighted=is_weighted), bounds, **attributes)
-    await to_thread.run_sync(charge_analysis, len(rows), "peers")
+    both = TimeRange(previous.start, current.end)
 
-    async def read_window(window: TimeRange) -> MapEdges:
-        return await read_map_edges(
-            context, window, Selection(window, group_by, None, groups=PEERS), region_by=region_by
+    async def read(rolled: RolledMinutes) -> tuple[list[TopologyPeer], MapEdges, MapEdges]:
+        peers = await _read_peers(
+            context, rolled, both, {"from": current.start, "key": group_by, "region_by": region_by}
         )
 
-    return [_parse_peer(row) for row in rows], *await run_both(read_window(current), read_window(previous))
+        async def read_window(window: TimeRange, query: EdgeQuery) -> MapEdges:
+            selection = Selection(window, group_by, None, groups=PEERS, rolled=rolled, query=query)
+            return await read_map_edges(context, window, selection, region_by=region_by)
+
+        return peers, *await run_both(read_window(current, WHOLE_RANGE), read_window(previous, _PREVIOUS_EDGES))
+
+    for _ in range(_ATTEMPTS):
+        with suppress(RollupChanged):
+            return await read(await RolledMinutes.read(context.reader, both))
+    return await read(RolledMinutes())
+
+
+async def _read_peers(
+    context: RequestContext, rolled: RolledMinutes, window: TimeRange, parameters: Mapping[str, Any]
+) -> list[TopologyPeer]:
+    gaps = rolled.gaps(window)
+    bounds = period_parameters("gap", gaps) | (rolled.parameters if rolled.minutes else {})
+    rows = await context.reader.rows(peers_sql(rolled, gaps), {**parameters, **bounds})
+    if sum(row["rolled_rows"] for row in rows) != sum(minute.request_rows for minute in rolled.minutes.values()):
+        raise RollupChanged
+    await to_thread.run_sync(charge_analysis, len(rows), "peers")
+    latencies = await to_thread.run_sync(_build_latencies, rows)
+    return list(map(_parse_peer, rows, latencies))
 
 
 def charge_analysis(count: int, unit: str) -> None:
@@ -148,7 +173,19 @@ def charge_analysis(count: int, unit: str) -> None:
         ) from error
 
 
-def _parse_peer(row: dict[str, Any]) -> TopologyPeer:
+def _build_latencies(rows: Sequence[dict[str, Any]]) -> list[Latency]:
+    sketches = Sketches(
+        n=np.array([row["stored"] for row in rows], np.int64),
+        smallest=np.array([row["smallest"] for row in rows], np.uint64),
+        largest=np.array([row["largest"] for row in rows], np.uint64),
+        row=np.repeat(np.arange(len(rows)), [len(row["weights"]) for row in rows]),
+        bucket=np.fromiter(chain.from_iterable(row["bucket_numbers"] for row in rows), np.int16),
+        weight=np.fromiter(chain.from_iterable(row["weights"] for row in rows), np.float64),
+    )
+    return build_latencies(sketches)
+
+
+def _parse_peer(row: dict[str, Any], latency: Latency) -> TopologyPeer:
     region, zone, host = (value or None for value in row["location"])
     return TopologyPeer(
         place=Place(row["name"], "service"),
@@ -161,5 +198,5 @@ def _parse_peer(row: dict[str, Any]) -> TopologyPeer:
         stored_spans=row["stored"],
         requests=row["requests"],
         errors=row["errors"],
-        latency_ns=build_latency(row["percentiles"], row["stored"], row["largest"], error=0.0),
+        latency_ns=latency,
     )

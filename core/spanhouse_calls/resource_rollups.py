@@ -1,0 +1,58 @@
+"""Rollups of calls and requests by resource and minute (schema/0032_resource_rollups.sql)."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+from numpy.typing import NDArray
+from spanhouse_storage.span_columns import HAS_FAILED, IS_REQUEST, LIMITED_DURATION
+
+from spanhouse_calls.matching import MatchedCalls
+from spanhouse_calls.rollup_tables import MINUTES
+from spanhouse_calls.sketches import BUCKETS_PER_OCTAVE, ZERO_BUCKET
+from spanhouse_calls.spans import EXTERNAL, SERVICE
+
+RESOURCE_EDGES = replace(MINUTES, edges="resource_edges_1m")
+RESOURCE_REQUESTS = "resource_requests_1m"
+
+_BUCKET = f"if(duration = 0, {ZERO_BUCKET}, ceil(log2({LIMITED_DURATION}) * {BUCKETS_PER_OCTAVE}) - 1)::Int16"
+
+
+def request_measures(is_request: str = IS_REQUEST) -> str:
+    """Return SQL for the columns of RESOURCE_REQUESTS from `latest` on, which add up the spans of a resource."""
+    return f"""max(ts) AS latest,
+        countIf({is_request}) AS stored,
+        sumIf(adjusted_count, {is_request}) AS requests,
+        sumIf(adjusted_count, {is_request} AND {HAS_FAILED}) AS errors,
+        minIf({LIMITED_DURATION}, {is_request})::UInt64 AS smallest,
+        maxIf({LIMITED_DURATION}, {is_request})::UInt64 AS largest,
+        sumMapIf(map({_BUCKET}, adjusted_count), {is_request})::Map(Int16, Float64) AS buckets"""
+
+
+def name_by_resource(part: MatchedCalls) -> MatchedCalls:
+    """Replace services in calls by the ids of their resources, as decimal numbers."""
+    resources = np.union1d(np.unique(part.calls.client_resource), np.unique(part.calls.server_resource))
+    clients, servers = (
+        np.searchsorted(resources, ids) + len(part.names)
+        for ids in (part.calls.client_resource, part.calls.server_resource)
+    )
+    return replace_services(part, clients, servers, [str(resource) for resource in resources.tolist()])
+
+
+def replace_services(
+    part: MatchedCalls, clients: NDArray[np.int64], servers: NDArray[np.int64], names: list[str]
+) -> MatchedCalls:
+    """Give new names to the nodes that send spans. Other nodes keep theirs, and no longer have the type service.
+
+    clients, servers: the index of the new name for each call. names: these are added after `part.names`.
+    """
+    calls = part.calls
+    is_peer = calls.server_resource == 0
+    renamed_calls = replace(
+        calls,
+        client=np.where(calls.client_resource == 0, calls.client, clients),
+        server=np.where(is_peer, calls.server, servers),
+        server_type=np.where(is_peer & (calls.server_type == SERVICE), np.uint8(EXTERNAL), calls.server_type),
+    )
+    return replace(part, calls=renamed_calls, names=[*part.names, *names])
