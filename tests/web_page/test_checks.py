@@ -241,3 +241,32 @@ def test_network_shows_node_groups_and_missing_primary(session, server):
     page.keyboard.press("Escape")
     expect(page.get_by_role("table", name="Hosts")).to_be_visible()
     assert fits(page, 390)
+
+
+def test_map_shows_hosts_and_results_by_location(session, server):
+    eventually(lambda: server.get_json("/api/v1/nodes")["nodes"])
+    (agent,) = server.get_json("/api/v1/nodes")["nodes"]
+    page = session.open("/network")
+    expect(page.get_by_role("table", name="Hosts")).to_be_visible()
+    wait_until_loaded(page)
+    expect(page.get_by_role("region", name="Hosts by location")).to_have_count(0)
+
+    sites = [
+        {"location": "<b>sydney", "latitude": -33.9, "longitude": 151.2, "status": "down", "statuses": {"down": 2}},
+        {"location": agent["location"], "latitude": 52.5, "longitude": 13.4, "status": "healthy"},
+        {"location": "potsdam", "latitude": 52.4, "longitude": 13.1, "status": "healthy"},
+    ]
+    answer = {"locations": [{"statuses": {"healthy": 1}} | site for site in sites], "meta": {"truncated": False}}
+    page.route("**/api/v1/locations*", lambda route: route.fulfill(json=answer))
+    session.open("/network")
+    places = page.get_by_role("region", name="Hosts by location").get_by_role("listitem")
+    expect(places).to_have_text(["<b>sydney2 down", f"{agent['location']}1 healthy", "potsdam1 healthy"])
+    assert violations(page) == []
+    places.get_by_role("link", name="potsdam").click()
+    expect(page.get_by_label("Search hosts")).to_have_value("potsdam")
+
+    page.set_viewport_size({"width": 390, "height": 844})
+    session.open("/checks?state=down")
+    places = page.get_by_role("region", name="Checks by location").get_by_role("listitem")
+    expect(places).to_have_text([f"{agent['location']}1 down"])
+    assert fits(page, 390)

@@ -42,6 +42,7 @@ class Options:
     location: str = _option("", values.text, "NAME", "location; default: the zone, the region or the host name")
     region: str = _option("", values.text, "NAME", "region of this host")
     zone: str = _option("", values.text, "NAME", "zone of this host")
+    coordinates: str = _option("", values.coordinates, "LAT,LON", "place on the map, as in --coordinates=-33.9,151.2")
     host_name: str = _option("", values.text, "NAME", "name of this host")
     address: str = _option("", values.text, "HOST", "address at which other agents reach this host")
     interval: float = _option(30.0, values.interval, "DURATION", "time between reports; default: 30s")

@@ -33,6 +33,7 @@ def describe_resource(options: Options, agent_id: str, address: str) -> Attribut
         "cloud.region": options.region,
         "cloud.availability_zone": options.zone,
         "spanhouse.agent.location": options.location,
+        "spanhouse.agent.coordinates": options.coordinates,
         "spanhouse.agent.address": address,
         "spanhouse.agent.interval": round(options.interval * 1000),
     }

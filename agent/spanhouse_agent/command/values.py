@@ -84,6 +84,16 @@ def webhook(value: object) -> str:
     raise ValueError("expected a URL in ASCII, such as https://chat.example/hooks/1234")
 
 
+def coordinates(value: object) -> str:
+    """Parse a latitude and a longitude in degrees, from a list or a string with a comma."""
+    parts = value if isinstance(value, list) else str(value).split(",")
+    with suppress(ValueError, TypeError):
+        latitude, longitude = map(float, parts)
+        if abs(latitude) <= 90 and abs(longitude) <= 180:
+            return f"{latitude},{longitude}"
+    raise ValueError("expected a latitude from -90 to 90 and a longitude from -180 to 180, such as 52.52,13.40")
+
+
 def interval(value: object) -> float:
     """Parse a duration, or a number of seconds."""
     if not 1 <= (seconds := parse_duration_s(re.sub(r"^\s*([0-9.]+)\s*$", r"\1s", str(value)))) <= 3600:

@@ -23,6 +23,7 @@ class Agent:
     host_name: str = ""
     region: str = ""
     zone: str = ""
+    coordinates: tuple[float, float] | None = None  # latitude and longitude
     address: str = ""
     os: str = ""
     version: str = ""

@@ -22,6 +22,7 @@ from spanhouse_monitors.nodes.answers import (
     UsageAnswer,
     WatcherAnswer,
 )
+from spanhouse_monitors.nodes.locations import list_locations
 from spanhouse_monitors.nodes.node import STATUSES, Forecast, Node, NodeStatus
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.signals import read_history
@@ -141,6 +142,7 @@ def describe_node(node: Node, forecasts: Sequence[Forecast], now: int) -> NodeAn
 
 
 ENDPOINTS = [
+    Endpoint("GET /locations", list_locations, "Locations with coordinates, and the health of nodes", Action.READ),
     Endpoint("GET /nodes", list_nodes, "Nodes with their health, worst first", Action.READ),
     Endpoint("GET /nodes/{id:path}", get_node, "A node with its watchers and its usage in the last hour", Action.READ),
     Endpoint(

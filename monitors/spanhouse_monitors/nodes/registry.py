@@ -191,6 +191,14 @@ def _list_agents(all_series: Iterable[_Series]) -> Sequence[Agent]:
     )
 
 
+def _parse_coordinates(text: str) -> tuple[float, float] | None:
+    try:
+        latitude, longitude = map(float, text.split(","))
+    except ValueError:
+        return None
+    return (latitude, longitude) if abs(latitude) <= 90 and abs(longitude) <= 180 else None
+
+
 def _build_agent(agent_id: str, uptimes: Sequence[_Series], check_series: Sequence[_Series]) -> Agent:
     latest = max(uptimes, key=lambda series: (series.at, series.resource_id))
     last_checks = max(check_series, key=lambda series: (series.at, not series.has_ended, series.id), default=None)
@@ -203,6 +211,7 @@ def _build_agent(agent_id: str, uptimes: Sequence[_Series], check_series: Sequen
         host_name=resource.get("host.name", ""),
         region=resource.get("cloud.region", ""),
         zone=resource.get("cloud.availability_zone", ""),
+        coordinates=_parse_coordinates(resource.get("spanhouse.agent.coordinates", "")),
         address=resource.get("spanhouse.agent.address", ""),
         os=resource.get("os.type", ""),
         version=resource.get("service.version", ""),

@@ -50,6 +50,11 @@ def test_flags_override_variables_which_override_the_file(tmp_path, caplog):
     assert "did you mean SPANHOUSE_AGENT_LOCATION?" in caplog.text
 
 
+def test_coordinates_are_a_list_or_a_string(tmp_path):
+    texts = ("coordinates: [-33.90, 0]", "coordinates: -33.9, 0")
+    assert [read(tmp_path, text).coordinates for text in texts] == ["-33.9,0.0", "-33.9,0.0"]
+
+
 def test_location_is_the_region_or_the_host_name_without_a_zone(tmp_path):
     assert [read(tmp_path, text).location for text in ("region: eu", "")] == ["eu", socket.gethostname()]
 
@@ -64,6 +69,9 @@ def test_location_is_the_region_or_the_host_name_without_a_zone(tmp_path):
         ("- http://a", "expected options"),
         ("location: [a, b]", "location: expected a single value"),
         ('tenant: "a\\nb"', "tenant: expected at most 253 printable characters"),
+        ("coordinates: 151.2,-33.9", "coordinates: expected a latitude from -90 to 90"),
+        ("coordinates: 52,5,13,4", "such as 52.52,13.40"),
+        ("coordinates: [nan, {a: b}]", "coordinates: expected"),
         ("interval: 0", "interval: expected a duration from 1s to 1h"),
         ("interval: often", "expected a duration, such as 30s, not 'often'"),
         ("spool_size: 64", "spool_size: expected at least 1MB"),

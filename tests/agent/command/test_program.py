@@ -53,7 +53,7 @@ def test_agent_reports_runs_checks_and_ends_its_series(tmp_path):
     with running_collector() as collector, running_collector() as proxy:
         collector.assignment = {"version": "v1", "checks": [tcp_check(collector)]}
         collector.clock_offset = -HOUR
-        options = [f"--collector={collector.url}", "--zone=eu-1", "--host-name=web"]
+        options = [f"--collector={collector.url}", "--zone=eu-1", "--host-name=web", "--coordinates=-33.9,18.4"]
         with running_agent(tmp_path, *options, http_proxy=proxy.url, no_proxy="", NO_PROXY="") as agent:
             eventually(lambda: collector.series("probe.success") and collector.spans and status_of(tmp_path)[0] == 0)
             eventually(lambda: any(map(is_corrected, collector.series("spanhouse.agent.clock.offset"))))
@@ -80,6 +80,7 @@ def test_agent_reports_runs_checks_and_ends_its_series(tmp_path):
         "service.name": "spanhouse-agent",
         "host.name": "web",
         "cloud.availability_zone": "eu-1",
+        "spanhouse.agent.coordinates": "-33.9,18.4",
         "spanhouse.agent.location": "eu-1",
         "spanhouse.agent.address": "127.0.0.1",
         "spanhouse.agent.interval": 1000,

@@ -261,6 +261,24 @@ def get(network, client):
     return get
 
 
+def test_locations_with_coordinates_are_listed_worst_first(network, get):
+    def report(agent, location, coordinates, **options):
+        resource = {"spanhouse.agent.location": location, "spanhouse.agent.coordinates": coordinates}
+        network.report(agent, resource=resource, **options)
+
+    report("a", "gulf", "0,0")
+    report("b", "sydney", "-33.9,151.2")
+    report("c", "sydney", "-33.9,151.2", ago=HOUR)
+    for number, coordinates in enumerate(("", "north", "91,0", "nan,0", "1,2,3")):
+        report(f"other-{number}", "sydney", coordinates)
+
+    assert [tuple(site.values()) for site in get("/api/v1/locations").json()["locations"]] == [
+        ("sydney", -33.9, 151.2, "not_reporting", {"not_reporting": 1, "healthy": 1}),
+        ("gulf", 0, 0, "healthy", {"healthy": 1}),
+    ]
+    assert get("/api/v1/locations", limit=1).json()["meta"] == {"total": 2, "truncated": True}
+
+
 def test_nodes_are_listed_worst_first_and_filtered(network, get):
     def ids(**parameters):
         return [node["id"] for node in get("/api/v1/nodes", **parameters).json()["nodes"]]

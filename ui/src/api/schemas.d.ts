@@ -3515,6 +3515,30 @@ export type SimpleRuleBody = {
     paused: boolean;
 };
 
+export type SiteAnswer = {
+    location: string;
+    /** Degrees north of the equator, negative in the south. */
+    latitude: number;
+    /** Degrees east of Greenwich, negative in the west. */
+    longitude: number;
+    /** The worst status of its nodes. */
+    status: "down" | "not_reporting" | "unhealthy" | "degraded" | "healthy" | "stopped";
+    /** Number of nodes for each status that occurs, worst first. */
+    statuses: {
+        down: number;
+        not_reporting: number;
+        unhealthy: number;
+        degraded: number;
+        healthy: number;
+        stopped: number;
+    };
+};
+
+export type SitesAnswer = {
+    locations: SiteAnswer[];
+    meta: ListMeta;
+};
+
 export type SloAnswer = {
     name: string;
     /** Path of the file, or api. */

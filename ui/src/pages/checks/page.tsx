@@ -8,6 +8,7 @@ import { QueryContent } from "../../components/query-content";
 import { SearchField, searchText } from "../../components/search-field";
 import { SelectionPanel } from "../../components/selection-panel";
 import { StateFilter } from "../../components/state";
+import { LocationMap } from "../../locations/location-map";
 import { PageActions } from "../../shell/slots";
 import { parameter, setParameters } from "../../state/location";
 import { TruncationNotice } from "../alerts/text";
@@ -84,6 +85,7 @@ function CheckList({ checks: listed, meta }: Checks) {
         <div>
           {rows.length > 0 && <CheckTable checks={rows} meta={meta} />}
           {rows.length === 0 && checks.length > 0 && <p class="notice">No check matches the filter.</p>}
+          <LocationMap checks={rows} />
         </div>
         {name && (
           <SelectionPanel name="check">

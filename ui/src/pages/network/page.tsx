@@ -3,6 +3,7 @@ import { EmptyState } from "../../components/empty-state";
 import { Placeholder } from "../../components/placeholder";
 import { QueryContent } from "../../components/query-content";
 import { SelectionPanel } from "../../components/selection-panel";
+import { LocationMap } from "../../locations/location-map";
 import { link, parameter, setParameters } from "../../state/location";
 import { AgentCommand } from "./agent-command";
 import { Groups, Links } from "./groups";
@@ -47,6 +48,7 @@ export function NetworkPage() {
             )
           }
         </QueryContent>
+        <LocationMap />
         <NodeList fallback={query.data?.groups.length ? null : <NoNodes />} />
         <Instances />
       </div>
