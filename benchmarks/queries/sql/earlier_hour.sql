@@ -13,4 +13,16 @@ INSERT INTO red_1m
 SELECT * REPLACE (
     minute - toIntervalHour({hours:UInt32}) AS minute, first_seen - toIntervalHour({hours:UInt32}) AS first_seen,
     last_seen - toIntervalHour({hours:UInt32}) AS last_seen)
-FROM (SELECT * FROM red_1m WHERE tenant = {tenant:String} AND minute >= {start:UInt32} AND minute < {start:UInt32} + 3600)
+FROM (SELECT * FROM red_1m WHERE tenant = {tenant:String} AND minute >= {start:UInt32} AND minute < {start:UInt32} + 3600);
+
+INSERT INTO resource_edges_1m
+SELECT * REPLACE (minute - toIntervalHour({hours:UInt32}) AS minute)
+FROM (SELECT * FROM resource_edges_1m WHERE tenant = {tenant:String} AND minute >= {start:UInt32} AND minute < {start:UInt32} + 3600);
+
+INSERT INTO resource_requests_1m
+SELECT * REPLACE (minute - toIntervalHour({hours:UInt32}) AS minute, latest - toIntervalHour({hours:UInt32}) AS latest)
+FROM (SELECT * FROM resource_requests_1m WHERE tenant = {tenant:String} AND minute >= {start:UInt32} AND minute < {start:UInt32} + 3600);
+
+INSERT INTO edge_minutes (tenant, minute, version)
+SELECT tenant, minute - toIntervalHour({hours:UInt32}), version
+FROM (SELECT * FROM edge_versions_1m WHERE tenant = {tenant:String} AND minute >= {start:UInt32} AND minute < {start:UInt32} + 3600)

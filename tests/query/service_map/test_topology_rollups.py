@@ -100,11 +100,14 @@ def test_random_calls_are_equal(service, monkeypatch, memory):
     if memory:
         monkeypatch.setattr("tests.query.edge_rollup.RollupConfig", partial(RollupConfig, matching=memory))
     tenant, rnd = fresh_tenant(), random.Random(5)
-    spans = call_graph(rnd, traces=25, minutes=2)
+    spans = call_graph(rnd, traces=25, minutes=3, skew=1)
+    for _, span in spans:  # rates in a range that has not ended depend on the time of the request
+        span.start_time_unix_nano -= 60 * MINUTE
+        span.end_time_unix_nano -= 60 * MINUTE
     feed(service, tenant, rnd, spans)
     roll_up(service)
     first = min(span.start_time_unix_nano for _, span in spans)
-    window = {"from": first, "to": first + 10 * MINUTE}
+    window = {"from": first, "to": first + 30 * MINUTE}
 
     tiers, topology = read_topology(service, tenant, **window)
 

@@ -90,6 +90,19 @@ def test_marker_leaves_all_tables_and_answers_and_the_rest_stays(tenant, other, 
     assert MARKER not in str(tenant.store.rows("SELECT command FROM system.mutations"))
 
 
+@pytest.mark.slow
+def test_topology_loses_deleted_spans_and_its_rollups(tenant, monkeypatch):
+    monkeypatch.setattr("spanhouse_collector.edges.resources.MIN_CALLS", 1)
+    tenant.fill()
+    roll_up(tenant.store)
+    assert "minute" in tenant.send("/topology")["meta"]["tiers"]
+
+    tenant.send("/deletions", {"where": MARKER})
+
+    assert rows_of(tenant).keys().isdisjoint(("resource_edges_1m", "resource_requests_1m"))
+    assert MARKER not in str(tenant.send("/topology"))
+
+
 def test_trace_goes_with_its_logs_and_rollups_stay(tenant):
     traffic = tenant.fill()
     before = rows_of(tenant)
