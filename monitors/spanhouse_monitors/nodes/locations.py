@@ -37,7 +37,7 @@ class SitesAnswer(Answer):
 async def list_locations(nodes: Nodes, context: RequestContext, parameters: SitesParameters) -> SitesAnswer:
     tenant, now = context.reader.tenant, context.reader.now // MILLISECOND_NS
     counts: defaultdict[tuple[str, float, float], Counter[NodeStatus]] = defaultdict(Counter)
-    if await nodes.have_coordinates(tenant):
+    if any(agent.coordinates for agent in await nodes.registry.agents(tenant)):
         for node in await nodes.read(tenant, now):
             if node.agent.coordinates:
                 counts[node.agent.location, *node.agent.coordinates][node.status] += 1

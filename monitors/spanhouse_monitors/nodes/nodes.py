@@ -48,9 +48,6 @@ class Nodes:
         peers = self._peers(tenant)
         return max(WINDOW, 2 * (peers.interval + peers.timeout) + _DELIVERY_TIME) if peers else WINDOW
 
-    async def have_coordinates(self, tenant: str) -> bool:
-        return any(agent.coordinates for agent in await self._registry.agents(tenant))
-
     async def read(self, tenant: str, now: int) -> Sequence[Node]:
         """Return the nodes in the order of their ids."""
         agents = await self.registry.agents(tenant)
