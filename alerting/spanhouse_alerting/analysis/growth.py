@@ -1,7 +1,7 @@
 """The growth of a disk or of memory, from the hourly means of its used share.
 
-A fitted line takes one step, or the rising edge of a saw-tooth, for a trend. So this looks at the highest share so far,
-which must have risen in each of four periods in a row. benchmarks/bench_forecasts.py measures the errors.
+A line through weeks of history misses growth that began a day ago. So this looks at the highest share so far, which
+must have risen in each of four periods in a row. benchmarks/bench_forecasts.py measures the errors of both methods.
 """
 
 from __future__ import annotations
