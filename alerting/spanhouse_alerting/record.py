@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from dataclasses import dataclass
-from typing import ClassVar
+from dataclasses import dataclass, replace
+from typing import ClassVar, Self
 
 
 class Record(ABC):
@@ -45,6 +45,9 @@ class NamedRecord(Record):
     @property
     def expires_at(self) -> int | None:
         return self.updated_at if self.is_deleted else None
+
+    def deleted(self, now: int) -> Self:
+        return replace(self, is_deleted=True, updated_at=now)
 
 
 @dataclass(frozen=True, slots=True)

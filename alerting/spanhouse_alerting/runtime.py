@@ -23,7 +23,7 @@ from spanhouse_alerting.files.stored_receiver import StoredReceiver
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.rules.overrides import RuleOverride, apply_overrides
 from spanhouse_alerting.snapshots import Snapshot, SnapshotThread
-from spanhouse_alerting.standby.member import GroupMember
+from spanhouse_alerting.standby.member import GroupConfiguration, GroupMember
 from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.stored_receivers import add_receivers
 
@@ -48,6 +48,7 @@ class AlertingOptions:
     is_only_process: bool = True
     catch_up: Callable[..., Awaitable[None]] | None = None
     member: GroupMember | None = None
+    group_configuration: GroupConfiguration | None = None
     receiver_targets: Targets = field(default_factory=Targets)
     clock: Callable[[], int] = unix_milliseconds
     monotonic: Callable[[], float] = time.monotonic

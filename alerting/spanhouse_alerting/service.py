@@ -40,7 +40,9 @@ from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing import dispatch
 from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.runtime import AlertingOptions, Runtime
+from spanhouse_alerting.standby.member import Changes, Records
 from spanhouse_alerting.standby.shared_changes import SharedChanges
+from spanhouse_alerting.standby.shared_records import SHARED_TYPES, decode_changes, encode_changes, encode_states
 from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.stored_receivers import add_destinations
 
@@ -101,7 +103,7 @@ class Alerting:
             monotonic=options.monotonic,
         )
         self.receiver_targets = options.receiver_targets
-        self.has_members = options.member is not None
+        self.group_configuration = options.group_configuration
         self._configuration = options.configuration
         self._outage = outage = StoreOutage(options)
         self._runtime = Runtime(store, self.journal, options, AlertingMetrics(registry), lambda: bool(outage.error))
@@ -204,7 +206,21 @@ class Alerting:
                 self._term.workers[tenant].wake()
 
     async def write(self, tenant: str, records: Sequence[Record]) -> None:
-        """Store what a user or another program has sent. Raises StoreError."""
+        """Store what a user or another program has sent. Raises StoreError, and what `GroupConfiguration` raises."""
+        if self.group_configuration and any(isinstance(record, SHARED_TYPES) for record in records):
+            await self.group_configuration.commit(encode_changes(tenant, records))
+        else:
+            await self._write(tenant, records)
+
+    async def export_configuration(self) -> Records:
+        await self.journal.reread()
+        return encode_states(self.journal.states)
+
+    async def import_configuration(self, changes: Changes) -> None:
+        for tenant, records in decode_changes(changes, self.journal.states, self.clock()).items():
+            await self._write(tenant, records)
+
+    async def _write(self, tenant: str, records: Sequence[Record]) -> None:
         await self.journal.write(tenant, records)
         if self._shared_changes:
             self._shared_changes.share(tenant, records)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
+from spanhouse_alerting.standby.member import GroupConfiguration
 from spanhouse_query.interface.endpoints import Endpoint, bind
 from spanhouse_query.interface.tenant_data import QueryCache, QueryConfig, TenantQueries
 from spanhouse_runtime.periodic import Job
@@ -30,7 +31,7 @@ _REFRESH_SECONDS = 2.0
 class Monitors:
     """Checks, agents and nodes in one process. Raises InvalidFile for an invalid `checks_file`.
 
-    is_only_process: whether the store is embedded. is_editable: whether the API may change checks.
+    is_only_process: whether the store is embedded. group: set in a member of a group.
     """
 
     def __init__(
@@ -40,14 +41,14 @@ class Monitors:
         checks_file: Path | None,
         *,
         is_only_process: bool,
-        is_editable: bool = True,
+        group: GroupConfiguration | None = None,
         clock: Callable[[], int] = unix_milliseconds,
     ) -> None:
         self.store = store
         self.is_only_process = is_only_process
         self._config = config
         self._cache = QueryCache()
-        self.catalogue = Catalogue(store, checks_file, is_only_process=is_only_process, is_editable=is_editable)
+        self.catalogue = Catalogue(store, checks_file, is_only_process=is_only_process, group=group)
         self.trials = trial.Trials(self.catalogue)
         self.registry = Registry(store, self.queries, clock=clock)
         self.assignments = Assignments(self.catalogue, self.registry)

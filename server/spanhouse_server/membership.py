@@ -44,6 +44,7 @@ class Membership:
             settings.data_dir,
             registry,
             is_witness=is_witness,
+            encrypts=settings.secrets_key_file is not None,
             tls=tls.client_context if tls else cache(ssl.create_default_context),
         )
         self._shutdown = shutdown

@@ -16,6 +16,7 @@ from spanhouse_monitors.backlog import BacklogAnnouncer
 from spanhouse_monitors.leader import Leader
 from spanhouse_monitors.monitors import Monitors
 from spanhouse_monitors.primary import http_api as primary_api
+from spanhouse_monitors.primary.connection import CONFIGURATION_PATH
 from spanhouse_monitors.primary.connection import PATH as VOTE_PATH
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint, bind
@@ -34,6 +35,7 @@ from spanhouse_server.shutdown import Shutdown
 
 if TYPE_CHECKING:
     from spanhouse_monitors.primary.group import Group
+    from spanhouse_monitors.primary.shared_configuration import SharedConfiguration
 
 
 class MonitorService:
@@ -52,9 +54,14 @@ class MonitorService:
         self._group = group
         self._shutdown = shutdown
         self._stack = stack
+        self.group_configuration: SharedConfiguration | None = None
+        if group:
+            from spanhouse_monitors.primary import shared_configuration
+
+            self.group_configuration = shared_configuration.SharedConfiguration(group)
         try:
             self._monitors = Monitors(
-                store, config, settings.checks_file, is_only_process=settings.embedded, is_editable=group is None
+                store, config, settings.checks_file, is_only_process=settings.embedded, group=self.group_configuration
             )
         except InvalidFile as error:
             raise ConfigurationError(f"invalid checks_file\n\n{error}") from error
@@ -65,6 +72,15 @@ class MonitorService:
 
     async def reread_checks(self) -> None:
         await self._monitors.catalogue.reread()
+        if self.group_configuration:
+            await self.group_configuration.reread()
+
+    def share_configuration(self, alerting: Alerting) -> None:
+        if self.group_configuration:
+            from spanhouse_monitors.primary.stored_configuration import StoredConfiguration
+
+            store = StoredConfiguration(self._monitors.store, self._monitors.catalogue, alerting)
+            self._run_in_background(self.group_configuration.run(store), "group-configuration")
 
     def endpoints(self) -> list[Endpoint]:
         primary = self._group.primary_with_epoch if self._group else lambda: None
@@ -73,8 +89,9 @@ class MonitorService:
     def add_routes(self, collector: Collector) -> ASGIApp:
         """Return the web application of a collector, with the routes for agents, jobs and other members."""
         routes = {("GET", "/checks"): checks_handler(collector, self._monitors.assignments)}
-        if self._group is not None:
+        if self._group and self.group_configuration:
             routes["POST", VOTE_PATH] = self._group.respond
+            routes["POST", CONFIGURATION_PATH] = self.group_configuration.respond
         return RoutesMiddleware(HeartbeatMiddleware(collector.http_app, collector, self._monitors.catalogue), routes)
 
     def announce_backlog(self, collector: Collector) -> None:

@@ -311,11 +311,13 @@ class Server:
             is_only_process=self._settings.embedded,
             catch_up=self._collector.store_recent_data if self._collector else None,
             member=self._group,
+            group_configuration=self._monitors.group_configuration,
             receiver_targets=Targets(self._settings.receiver_targets, allows_private=self._settings.access == "open"),
         )
         alerting = self._alerting = Alerting(self._store, options, self._registry)
         self._stack.push_async_callback(lambda: alerting.stop(self._shutdown.remaining(share=0.3)))
         await alerting.start()
+        self._monitors.share_configuration(alerting)
 
     def _start_elections(self) -> None:
         """Take part in the elections of the primary and of the monitors' leader, which needs to know each backlog."""

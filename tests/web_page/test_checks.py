@@ -223,6 +223,30 @@ def test_host_shows_its_forecast_and_is_removed(session, server):
     expect(page.get_by_text("No hosts yet")).to_be_visible()
 
 
+def test_standby_names_the_primary_and_can_take_over(session, server):
+    reason, requests = "b is a standby; make changes on the primary, a", []
+    summary = server.get_json("/api/v1/alerts/summary") | {"read_only_because": reason}
+    status = {"url": "https://eu", "reachable": True, "voting": True, "version": "3.12"}
+    members = [{"name": "a", "role": "primary", **status}, {"name": "b", "role": "standby", **status}]
+    group = {"state": "standby", "member": "b", "primary": "a", "majority": 2, "members": members}
+
+    def answer(route):
+        requests.append(route.request.post_data_json)
+        route.fulfill(json=group)
+
+    session.page.route("**/api/v1/primary*", answer)
+    session.page.route("**/api/v1/alerts/summary*", lambda route: route.fulfill(json=summary))
+    page = session.open("/checks")
+
+    expect(page.get_by_text(f"Changes cannot be saved here: {reason}.")).to_be_visible()
+    page.get_by_role("link", name="Show the instances").click()
+    expect(page.get_by_role("region", name="Instances")).to_contain_text("configuration 3.12")
+    page.get_by_role("button", name="Hand over to b").click()
+    page.get_by_role("dialog").get_by_role("button", name="Hand over").click()
+    expect(page.get_by_text("b becomes the primary")).to_be_visible()
+    assert [body for body in requests if body] == [{"to": "b"}]
+
+
 def test_network_shows_node_groups_and_missing_primary(session, server):
     eventually(lambda: server.get_json("/api/v1/fleet")["groups"])
     member = {"name": "us-1", "url": "https://us", "role": "unknown", "reachable": False, "error": "timed out"}

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, ClassVar, Literal, TypeAlias
 from urllib.parse import unquote, urlsplit
@@ -80,6 +80,9 @@ class StoredReceiver(NamedRecord):
     def expires_at(self) -> int | None:
         # A deleted receiver outlasts its failed notifications, which would otherwise be reported as a problem.
         return self.updated_at + DAY_MS if self.is_deleted else None
+
+    def deleted(self, now: int) -> StoredReceiver:
+        return replace(self, settings={}, is_deleted=True, updated_at=now)
 
     @cached_property
     def receiver(self) -> Receiver:

@@ -421,3 +421,6 @@ class SummaryAnswer(HealthAnswer):
     nodes: dict[str, Severity] = Field(description="Highest severity of the firing alerts of each node of the map.")
     can_write: bool = Field(description="Whether this client may acknowledge, silence and change rules.")
     changed: Time | None = Field(description="Latest event of an alert, incident, silence or notification.")
+    read_only_because: str | None = Field(
+        default=None, description="Why this member of a group cannot change checks, rules, SLOs and receivers now."
+    )

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import replace
 from typing import Annotated, Literal
 
 from pydantic import Field, StrictBool, StringConstraints, field_validator
@@ -31,6 +30,7 @@ from spanhouse_alerting.files.stored_receiver import (
     is_secret,
     keep_secrets,
 )
+from spanhouse_alerting.http_api.editing import edits_configuration
 from spanhouse_alerting.http_api.text_limits import MAX_RECEIVERS
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.service import Alerting
@@ -125,6 +125,7 @@ async def list_all_receivers(alerting: Alerting, context: RequestContext, parame
     )
 
 
+@edits_configuration
 async def put_receiver(
     alerting: Alerting, context: RequestContext, parameters: PutReceiverParameters
 ) -> ReceiverAnswer:
@@ -144,6 +145,7 @@ async def try_receiver(
     return ReceiverTestAnswer(delivered=attempt.is_delivered, response=attempt.response)
 
 
+@edits_configuration
 async def delete_receiver(
     alerting: Alerting, context: RequestContext, parameters: ReceiverParameters
 ) -> ReceiverAnswer:
@@ -152,7 +154,7 @@ async def delete_receiver(
     record = alerting.stored_receivers(tenant).get(name)
     if record is None:
         raise not_found(f"no receiver {name!r} was created through the API; change other receivers in their file")
-    await alerting.write(tenant, [replace(record, settings={}, is_deleted=True, updated_at=alerting.clock())])
+    await alerting.write(tenant, [record.deleted(alerting.clock())])
     return _stored_answer(alerting.file_config(tenant), record, _rules_by_receiver(alerting, tenant)[name])
 
 
@@ -180,8 +182,6 @@ async def _create_record(alerting: Alerting, tenant: str, parameters: PutReceive
 def _why_unavailable(alerting: Alerting, tenant: str) -> str | None:
     if alerting.file_config(tenant).settings.alertmanagers:
         return "the servers in `alertmanagers` send the notifications; create the receiver there"
-    if alerting.has_members:  # the other members would lack it after a failover
-        return "instances with `members` take receivers only from files"
     return None
 
 

@@ -17,6 +17,7 @@ from spanhouse_alerting.files.rule_file import Rule, RuleGroup
 from spanhouse_alerting.files.simple_rule import SimpleRule
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.http_api.answers import RuleAnswer
+from spanhouse_alerting.http_api.editing import edits_configuration
 from spanhouse_alerting.http_api.rules import (
     GroupParameters,
     NamedBodyParameters,
@@ -90,9 +91,9 @@ class RulePreviewAnswer(Answer):
     yaml: str = Field(description="A rule file with only this rule.")
 
 
+@edits_configuration
 async def put_rule(alerting: Alerting, context: RequestContext, parameters: PutRuleParameters) -> RuleAnswer:
     tenant, rule, now = context.reader.tenant, parameters.body, alerting.clock()
-    reject_on_member(alerting)
     groups = stored_groups(alerting, tenant)
     previous = groups.get(parameters.name)
     if rule.name != parameters.name and not previous:
@@ -120,6 +121,7 @@ async def put_rule(alerting: Alerting, context: RequestContext, parameters: PutR
     return describe_group(alerting, tenant, f"{SOURCE};{rule.name}", group, stored).rules[0]
 
 
+@edits_configuration
 async def delete_rule(alerting: Alerting, context: RequestContext, parameters: GroupParameters) -> RuleAnswer:
     tenant, name = context.reader.tenant, parameters.name
     stored = stored_groups(alerting, tenant).get(name)
@@ -130,9 +132,9 @@ async def delete_rule(alerting: Alerting, context: RequestContext, parameters: G
     return describe_group(alerting, tenant, f"{SOURCE};{name}", stored.group, deleted).rules[0]
 
 
+@edits_configuration
 async def put_override(alerting: Alerting, context: RequestContext, parameters: PutOverrideParameters) -> RuleAnswer:
     tenant, name, body = context.reader.tenant, parameters.name, parameters.body
-    reject_on_member(alerting)
     if name not in DESCRIPTIONS:
         raise not_found(f"there is no built-in rule {name!r}{suggest(name, DESCRIPTIONS)}")
     builtin = {key: group for key, group in alerting.config(tenant).groups.items() if key == f"{BUILTIN};{group.name}"}
@@ -169,11 +171,6 @@ async def preview_rule(alerting: Alerting, context: RequestContext, parameters: 
     language = await find_language(context, group.rules[0].expr, all_groups)
     # With its own name, the group would hide the recorded series of the other rules from a replay.
     return RulePreviewAnswer(query=query, language=language, group=document | {"name": "preview"}, yaml=text)
-
-
-def reject_on_member(alerting: Alerting) -> None:
-    if alerting.has_members:
-        raise conflict("the other `members` would lack this change after a failover; make it in their files")
 
 
 def check_receivers(alerting: Alerting, tenant: str, names: Iterable[str], previous: Iterable[str]) -> None:

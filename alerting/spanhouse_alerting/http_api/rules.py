@@ -20,6 +20,7 @@ from spanhouse_alerting.files.rule_file import Rule, RuleGroup
 from spanhouse_alerting.files.simple_rule import SimpleRule
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.http_api.answers import ConfiguredGroupAnswer, RuleAnswer, RuleGroupAnswer, RulesAnswer
+from spanhouse_alerting.http_api.editing import edits_configuration
 from spanhouse_alerting.http_api.text_limits import Annotations, Labels, LongText, ShortText
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.rules import builtin_groups
@@ -110,6 +111,7 @@ async def list_rules(alerting: Alerting, context: RequestContext, parameters: Ru
     return RulesAnswer(groups=answers, meta=ListMeta(total=total, truncated=total > parameters.limit))
 
 
+@edits_configuration
 async def put_group(
     alerting: Alerting, context: RequestContext, parameters: PutGroupParameters
 ) -> ConfiguredGroupAnswer:
@@ -127,6 +129,7 @@ async def put_group(
     return await _store(alerting, tenant, stored)
 
 
+@edits_configuration
 async def delete_group(
     alerting: Alerting, context: RequestContext, parameters: GroupParameters
 ) -> ConfiguredGroupAnswer:

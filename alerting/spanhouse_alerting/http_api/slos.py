@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
 
 import numpy as np
 from pydantic import Field
@@ -24,7 +23,8 @@ from spanhouse_alerting.http_api.answers import (
     SloDetailsAnswer,
     SlosAnswer,
 )
-from spanhouse_alerting.http_api.rule_editing import check_receivers, reject_on_member
+from spanhouse_alerting.http_api.editing import edits_configuration
+from spanhouse_alerting.http_api.rule_editing import check_receivers
 from spanhouse_alerting.http_api.rules import GroupParameters, NamedBodyParameters
 from spanhouse_alerting.http_api.text_limits import Labels, LongText, ShortText
 from spanhouse_alerting.routing.router import named_receivers
@@ -81,9 +81,9 @@ async def preview_slo(
     return details.model_copy(update={"burn_rates": {}})  # they would be those of another objective with its name
 
 
+@edits_configuration
 async def put_slo(alerting: Alerting, context: RequestContext, parameters: PutSloParameters) -> SloDefinitionAnswer:
     tenant, name, slo = context.reader.tenant, parameters.name, parameters.body
-    reject_on_member(alerting)
     if slo.name != name:
         raise invalid_body(f"name: the path names the objective {name!r}", "name")
     if not name.strip("."):  # browsers remove dots from a path
@@ -110,13 +110,14 @@ async def put_slo(alerting: Alerting, context: RequestContext, parameters: PutSl
     return _describe(alerting, tenant, slo)
 
 
+@edits_configuration
 async def delete_slo(alerting: Alerting, context: RequestContext, parameters: GroupParameters) -> SloDefinitionAnswer:
     tenant, name = context.reader.tenant, parameters.name
     stored = _stored_slos(alerting, tenant).get(name)
     if stored is None:
         _reject_name_in_file(alerting, tenant, name)
         raise not_found(f"there is no objective {name!r}")
-    await alerting.write(tenant, [replace(stored, is_deleted=True, updated_at=alerting.clock())])
+    await alerting.write(tenant, [stored.deleted(alerting.clock())])
     return _describe(alerting, tenant, stored.slo)
 
 

@@ -46,6 +46,7 @@ class AlertingSource:
             alerting.config(tenant).warnings,
             alerting.groups_behind(tenant),
             sorted(alerting.failing_requests(tenant)),
+            _why_read_only(alerting),
         )
         return xxhash.xxh3_64_hexdigest(repr(parts).encode())
 
@@ -55,9 +56,13 @@ class AlertingSource:
 
 async def alerts_summary(alerting: Alerting, context: RequestContext, parameters: NoParameters) -> SummaryAnswer:
     tenant = context.reader.tenant
-    return await alerting.compute(
-        tenant, partial(_summarize, _health(alerting, tenant), context.may(Action.ACKNOWLEDGE))
-    )
+    summarize = partial(_summarize, _health(alerting, tenant), context.may(Action.ACKNOWLEDGE))
+    summary = await alerting.compute(tenant, summarize)
+    return summary.model_copy(update={"read_only_because": _why_read_only(alerting)})
+
+
+def _why_read_only(alerting: Alerting) -> str | None:
+    return alerting.group_configuration.refusal() if alerting.group_configuration else None
 
 
 def _summarize(health: HealthAnswer, can_write: bool, snapshot: Snapshot) -> SummaryAnswer:

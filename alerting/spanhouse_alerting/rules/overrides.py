@@ -35,6 +35,9 @@ class RuleOverride(Record):
     def expires_at(self) -> int | None:
         return None if self.is_paused or self.receivers or self.threshold is not None else self.updated_at
 
+    def deleted(self, now: int) -> RuleOverride:
+        return RuleOverride(name=self.name, updated_at=now)
+
     def apply(self, rule: Rule) -> Rule:
         expr, default = rule.expr, find_threshold(rule.expr)
         if default and self.threshold is not None:

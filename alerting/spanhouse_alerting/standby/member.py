@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import NamedTuple, Protocol
+from contextlib import AbstractAsyncContextManager
+from typing import NamedTuple, Protocol, TypeAlias
 
 
 class Entry(NamedTuple):
@@ -33,3 +34,34 @@ class GroupMember(Protocol):
 
     def entries(self, topic: str) -> Mapping[str, Entry]:
         """Return the entries of all members by key."""
+
+
+class RecordKey(NamedTuple):
+    kind: str
+    tenant: str
+    name: str
+
+
+class SharedRecord(NamedTuple):
+    """A check, rule, objective or receiver as JSON, without encryption."""
+
+    text: str
+    has_secrets: bool
+
+
+Records: TypeAlias = dict[RecordKey, SharedRecord]
+Changes: TypeAlias = Mapping[RecordKey, SharedRecord | None]
+"""None deletes a record."""
+
+
+class GroupConfiguration(Protocol):
+    """The checks, rules, objectives and receivers of the API, which all members share."""
+
+    def refusal(self) -> str | None:
+        """Return why this member accepts no change now."""
+
+    def editing(self) -> AbstractAsyncContextManager[None]:
+        """Return the context for reading records and one `commit`. Entering it raises Problem for a refusal."""
+
+    async def commit(self, changes: Changes) -> None:
+        """Store changes here, and wait until no failover can undo them. Raises Problem and StoreError."""

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import anyio
 from anyio import to_thread
+from spanhouse_alerting.standby.member import Changes, GroupConfiguration, RecordKey, Records, SharedRecord
 from spanhouse_runtime.config_file import read_document
 from spanhouse_runtime.periodic import Job
 from spanhouse_runtime.reloadable_file import ReloadableFile
@@ -18,10 +19,12 @@ from spanhouse_storage.tenant import DEFAULT_TENANT
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.checks_file import ChecksFile, Peers
 from spanhouse_monitors.checks.definition import StoredDefinition
+from spanhouse_monitors.checks.masking import has_secrets
 from spanhouse_monitors.checks.stored_checks import StoredChecks
 
 logger = logging.getLogger("spanhouse")
 
+CHECK_KIND = "check"
 MAX_STORED_CHECKS = 10_000
 """Of one tenant."""
 _NO_CHECKS: Mapping[str, Check] = {}
@@ -42,7 +45,7 @@ class Catalogue:
     """The current checks. The constructor reads the file and raises InvalidFile; `refresh` reads the store.
 
     is_only_process: whether no other process uses the store, which is then read only once.
-    is_editable: whether there are checks besides those of the file.
+    group: set if changes must reach the other members of a group.
     is_complete: whether the store has been read.
     """
 
@@ -52,12 +55,12 @@ class Catalogue:
         file: Path | None,
         *,
         is_only_process: bool,
-        is_editable: bool = True,
+        group: GroupConfiguration | None = None,
         clock: Callable[[], int] = unix_milliseconds,
     ) -> None:
         self._path = file
-        self._is_shared = is_editable and not is_only_process
-        self.is_editable = is_editable
+        self._is_shared = not is_only_process
+        self._group = group
         self._stored = StoredChecks(store.queries, store.secret_keys, clock)
         self._lock = anyio.Lock()
         self._is_stale = True
@@ -104,26 +107,49 @@ class Catalogue:
     async def change(
         self, tenant: str, name: str, edit: Callable[[Check | None], StoredDefinition | None]
     ) -> Check | None:
-        """Create, replace or delete a check, and return the result. Raises EditRejected and StoreError.
+        """Create, replace or delete a check, and return the result. Raises EditRejected, Problem and StoreError.
 
         edit: gets the current check, and returns the new definition, or None to delete the check.
         """
         if name in self._file_checks.get(tenant, ()):
             raise EditRejected(f"the check {name!r} is defined in {self._path} (checks_file); change it there")
-        if not self.is_editable:
-            raise EditRejected("members have separate stores, so they need their checks in checks_file, on each member")
-        async with self._lock:
-            await self._read_store()
+        async with self._group.editing() if self._group else self._lock:
+            if not self._group:
+                await self._read_store()
             stored = self._stored.by_tenant.get(tenant, _NO_CHECKS)
             definition = edit(stored.get(name))
             if name not in stored and len(stored) >= MAX_STORED_CHECKS:
                 raise EditRejected(f"the API stores at most {MAX_STORED_CHECKS:,} checks for a tenant; use checks_file")
-            # If the insert is interrupted, only the store knows whether it took effect.
-            self._is_stale = True
-            await self._stored.write(tenant, name, definition)
-            self._is_stale = False
-            self._combine([tenant])
+            record = SharedRecord(definition.to_json(), has_secrets(definition)) if definition else None
+            await (self._group.commit if self._group else self._write)({RecordKey(CHECK_KIND, tenant, name): record})
             return self._stored.by_tenant[tenant].get(name)
+
+    async def export(self) -> Records:
+        """Return the stored checks of all tenants. Raises StoreError."""
+        async with self._lock:
+            await self._read_store()
+            return await to_thread.run_sync(self._encode_checks)
+
+    async def import_checks(self, changes: Changes) -> None:
+        if changes:
+            async with self._lock:
+                await self._read_store()
+                await self._write(changes)
+
+    def _encode_checks(self) -> Records:
+        records = {}
+        for (tenant, name), text in self._stored.texts().items():
+            check = self._stored.by_tenant[tenant].get(name)
+            may_have_secrets = check is None or has_secrets(check.definition)
+            records[RecordKey(CHECK_KIND, tenant, name)] = SharedRecord(text, may_have_secrets)
+        return records
+
+    async def _write(self, changes: Changes) -> None:
+        # If the insert is interrupted, only the store knows whether it took effect.
+        self._is_stale = True
+        await self._stored.write({(key.tenant, key.name): item.text if item else "" for key, item in changes.items()})
+        self._is_stale = False
+        self._combine({key.tenant for key in changes})
 
     async def _read_store(self) -> None:
         if self._is_shared or self._is_stale:
@@ -133,9 +159,9 @@ class Catalogue:
     def _combine(self, tenants: Iterable[str]) -> None:
         for tenant in tenants:
             of_file, stored = self._file_checks.get(tenant, {}), self._stored.by_tenant.get(tenant, {})
-            if ignored := sorted(stored.keys() & of_file.keys() if self.is_editable else stored):
+            if ignored := sorted(stored.keys() & of_file.keys()):
                 logger.warning("checks_file replaces stored checks of the tenant %s: %.200s", tenant, ignored)
-            checks = (stored if self.is_editable else {}) | of_file
+            checks = stored | of_file
             if not checks:
                 self._checks.pop(tenant, None)
             elif checks != self._checks.get(tenant):

@@ -59,6 +59,10 @@ def mask_secrets(definition: Definition | Step) -> dict[str, Any]:
     return keys
 
 
+def has_secrets(definition: Definition) -> bool:
+    return mask_secrets(definition) != definition.model_dump(mode="json", exclude_unset=True)
+
+
 def restore_secrets(definition: StoredDefinition, previous: Definition | None) -> StoredDefinition:
     """Replace masks with the secrets of the previous definition. Raises MissingSecret."""
     restoration = _Restoration()

@@ -45,14 +45,25 @@ class StoredChecks:
         self._digest = row["digest"]
         return tenants
 
-    async def write(self, tenant: str, name: str, definition: StoredDefinition | None) -> None:
-        """Store a check, or delete it if there is no definition."""
-        # The previous version may come from a process whose clock is ahead.
-        version = max(self._clock(), self._versions.get((tenant, name), (0,))[0] + 1)
-        content = definition.to_json() if definition else ""
-        row = self._keys.encrypt(CHECKS, {"tenant": tenant, "name": name, "definition": content, "version": version})
-        await insert_rows(self._pool, "check_definitions", [row], {"version": "UInt64"})
-        self._apply(self._parse_updates([row]))
+    async def write(self, texts: Mapping[tuple[str, str], str]) -> None:
+        """Store definitions as JSON by tenant and name. An empty text deletes a check."""
+        rows = []
+        for (tenant, name), text in texts.items():
+            # The previous version may come from a process whose clock is ahead.
+            version = max(self._clock(), self._versions.get((tenant, name), (0,))[0] + 1)
+            row = {"tenant": tenant, "name": name, "definition": text, "version": version}
+            rows.append(self._keys.encrypt(CHECKS, row))
+        await insert_rows(self._pool, "check_definitions", rows, {"version": "UInt64"})
+        self._apply(await to_thread.run_sync(self._parse_updates, rows))
+
+    def texts(self) -> dict[tuple[str, str], str]:
+        """Return the definitions as JSON by tenant and name, also those that this release cannot read."""
+        texts = {}
+        for (tenant, name), (version, content) in self._versions.items():
+            row = {"tenant": tenant, "name": name, "definition": content, "version": version}
+            if content:
+                texts[tenant, name] = self._keys.decrypt(CHECKS, row)
+        return texts
 
     def _parse_updates(self, rows: Iterable[Mapping[str, Any]]) -> list[tuple[Mapping[str, Any], Check | None]]:
         """Return the rows that are new, each with its check. A replica that lags behind may still have older ones."""

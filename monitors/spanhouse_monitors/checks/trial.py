@@ -61,8 +61,6 @@ class Trials:
     def _find_obstacle(self, tenant: str, check: Check) -> str:
         if check.schedule:
             return "it is a heartbeat; save it, and let its job report"
-        if not self._catalogue.is_editable:
-            return "members run only the checks of checks_file"
         if not self.has_local_agent or find_spec("spanhouse_agent") is None:
             return "this server has no local agent; save it, and your agents run it"
         if tenant != DEFAULT_TENANT:

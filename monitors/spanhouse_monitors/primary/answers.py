@@ -21,6 +21,9 @@ class MemberAnswer(Answer):
     votes_for: str | None
     last_seen: Time | None
     error: str | None = Field(description="Why the last request to it failed, for example because its list differs.")
+    version: str | None = Field(
+        default=None, description="Of its checks, rules, SLOs and receivers, as EPOCH.NUMBER. Null if none is known."
+    )
 
 
 class PrimaryAnswer(Answer):
@@ -35,3 +38,6 @@ class PrimaryAnswer(Answer):
     since: Time | None = Field(description="Since when this member is primary, or since when there is none.")
     majority: int = Field(description="Number of votes that a primary needs.")
     members: list[MemberAnswer] = Field(description="In failover order.")
+    read_only_because: str | None = Field(
+        default=None, description="Why this member cannot change checks, rules, SLOs and receivers now."
+    )

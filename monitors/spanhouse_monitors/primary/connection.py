@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 import httptools
 
 PATH = "/group/vote"
+CONFIGURATION_PATH = "/group/configuration"
 MAX_BODY_BYTES = 16 << 20
 _TIMEOUT_SECONDS = 4.0
 
@@ -34,23 +35,23 @@ class _Response:
 class Connection:
     """Sends one request at a time. tls: function that returns the current configuration for `https`."""
 
-    def __init__(self, url: str, key: str, tls: Callable[[], ssl.SSLContext]) -> None:
+    def __init__(self, url: str, key: str, tls: Callable[[], ssl.SSLContext], path: str = PATH) -> None:
         self._url = parts = urlsplit(url)
         self._tls = tls
         self._head = (
-            f"POST {parts.path}{PATH} HTTP/1.1\r\nHost: {parts.netloc}\r\nAuthorization: Bearer {key}\r\n"
+            f"POST {parts.path}{path} HTTP/1.1\r\nHost: {parts.netloc}\r\nAuthorization: Bearer {key}\r\n"
             "Content-Type: application/json\r\n"
         )
         self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
 
-    async def post(self, body: bytes) -> bytes:
+    async def post(self, body: bytes, seconds: float | None = None) -> bytes:
         """Return the body of the response. Raises MemberError."""
-        response = _Response()
+        response, seconds = _Response(), seconds or _TIMEOUT_SECONDS
         try:
-            async with asyncio.timeout(_TIMEOUT_SECONDS):
+            async with asyncio.timeout(seconds):
                 await self._exchange(body, response)
         except TimeoutError as error:
-            raise MemberError(f"no response within {_TIMEOUT_SECONDS:g} s") from error
+            raise MemberError(f"no response within {seconds:g} s") from error
         except ConnectionRefusedError as error:
             raise MemberError("it refuses the connection") from error
         except (OSError, httptools.HttpParserError) as error:

@@ -169,5 +169,8 @@ class Election:
             self._candidacy.successor, self._candidacy.resigns_at = successor, now + self._timing.drain
 
     def _reply(self, now: float, *, is_granted: bool) -> Reply:
-        voter = self.voter
-        return Reply(is_granted, voter.highest_epoch, voter.is_voting(now), self._is_witness, voter.votes_for(now))
+        voter, own, epoch = self.voter, self._candidacy, self.voter.highest_epoch
+        # A member that learned the epoch of a campaign before its request would not vote for it.
+        if own and own.won_at is None and own.epoch == epoch:
+            epoch -= 1
+        return Reply(is_granted, epoch, voter.is_voting(now), self._is_witness, voter.votes_for(now))

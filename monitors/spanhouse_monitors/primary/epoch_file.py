@@ -4,18 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
 from pathlib import Path
+
+from spanhouse_runtime.durable_files import write_durably
 
 logger = logging.getLogger("spanhouse")
 
 
 class EpochFile:
-    """Errors are only logged: votes alone prevent two primaries, and a full disk must not stop notifications."""
+    """Errors are only logged: votes alone prevent two primaries, and a full disk must not stop notifications.
+
+    epoch: the one on the disk.
+    """
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self.epoch = 0
+        self.epoch = self._failed_epoch = 0
         try:
             self.epoch = int(path.read_bytes())
         except FileNotFoundError:
@@ -25,16 +29,10 @@ class EpochFile:
 
     async def save(self, epoch: int) -> None:
         if epoch > self.epoch:
-            self.epoch = epoch
             try:
-                await asyncio.to_thread(self._write, epoch)
+                await asyncio.to_thread(write_durably, self._path, [b"%d\n" % epoch])
+                self.epoch = epoch
             except OSError as error:
-                logger.warning("cannot write to %s, voting nevertheless: %s", self._path, error.strerror)
-
-    def _write(self, epoch: int) -> None:
-        temporary = self._path.with_suffix(".new")
-        with temporary.open("w") as file:
-            file.write(f"{epoch}\n")
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(self._path)
+                if epoch != self._failed_epoch:
+                    logger.warning("cannot write to %s, voting nevertheless: %s", self._path, error.strerror)
+                self._failed_epoch = epoch

@@ -9,7 +9,7 @@ import secrets
 import ssl
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +24,7 @@ from spanhouse_monitors.primary.connection import MAX_BODY_BYTES, Connection, Me
 from spanhouse_monitors.primary.election import Election
 from spanhouse_monitors.primary.epoch_file import EpochFile
 from spanhouse_monitors.primary.metrics import GroupMetrics
+from spanhouse_monitors.primary.replication import Replication, Report
 from spanhouse_monitors.primary.shared_entries import Batch, SharedEntries
 from spanhouse_monitors.primary.votes import Reply, Request, Timing
 
@@ -31,6 +32,7 @@ logger = logging.getLogger("spanhouse")
 
 _TICK_SECONDS = 0.2
 _SWEEP_SECONDS = 600.0
+_CATCH_UP_SECONDS = 10.0
 
 
 def seconds_since_boot() -> float:
@@ -44,6 +46,7 @@ class _RequestBody:
     members: list[str]
     request: Request
     shared: Batch
+    report: Report | None = None  # earlier releases send none
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +54,7 @@ class _ReplyBody:
     members: list[str]
     reply: Reply
     shared: Batch
+    report: Report | None = None
 
 
 _REQUEST_BODY, _REPLY_BODY = TypeAdapter(_RequestBody), TypeAdapter(_ReplyBody)
@@ -70,6 +74,7 @@ class Group:
     """This instance as one of `members`, which are URLs by name in failover order.
 
     directory: for the highest epoch. is_witness: whether it only votes. tls: returns the configuration for `https`.
+    encrypts: whether it has a key for stored secrets. has_replies: set whenever another member has answered.
     changed_at: when this member last saw the primary change, on the clock `uptime`.
     """
 
@@ -82,6 +87,7 @@ class Group:
         registry: CollectorRegistry,
         *,
         is_witness: bool = False,
+        encrypts: bool = False,
         tls: Callable[[], ssl.SSLContext] = ssl.create_default_context,
         uptime: Callable[[], float] = seconds_since_boot,
         clock: Callable[[], int] = unix_milliseconds,
@@ -93,6 +99,11 @@ class Group:
         self._file = EpochFile(directory / "epoch")
         self.election = Election(member, list(members), uptime(), self._file.epoch, Timing(), is_witness=is_witness)
         self._links = {name: _Link(Connection(url, key, tls)) for name, url in members.items() if name != member}
+        uses_tls = all(members[name].lower().startswith("https:") for name in self._links)
+        self.replication = Replication(self.election, list(members), Report(uses_tls=uses_tls, encrypts=encrypts))
+        self.has_replies = asyncio.Event()
+        self._key, self._tls = key, tls
+        self._polled_report = self.replication.local
         self._shared = SharedEntries()
         self._metrics = GroupMetrics(registry)
         self._logged_primary: str | None = None
@@ -108,7 +119,11 @@ class Group:
         return (primary.name, primary.epoch) if primary else None
 
     def seconds_left(self) -> float:
-        return self.election.seconds_left(self.uptime())
+        now = self.uptime()
+        primary = self.election.primary(now)
+        # A new primary first copies newer receivers and rules. If it cannot, late ones are better than no alerts.
+        is_catching_up = primary and now < primary.since + _CATCH_UP_SECONDS and self.replication.newer_member()
+        return 0.0 if is_catching_up else self.election.seconds_left(now)
 
     def primary(self) -> str | None:
         primary = self.election.primary(self.uptime())
@@ -119,7 +134,15 @@ class Group:
 
     def share(self, entry: Entry) -> None:
         self._shared.put(entry)
+        self.poll()
+
+    def poll(self) -> None:
+        """Exchange the latest state with all other members."""
+        self._polled_report = self.replication.local
         self._broadcast(Request("status", self.name, self.uptime()))
+
+    def connect(self, member: str, path: str) -> Connection:
+        return Connection(self.members[member], self._key, self._tls, path)
 
     def entries(self, topic: str) -> Mapping[str, Entry]:
         return self._shared.of(topic)
@@ -140,6 +163,8 @@ class Group:
             while True:
                 if request := self.election.tick(self.uptime()):
                     self._broadcast(request)
+                if self.replication.local != self._polled_report:
+                    self.poll()
                 self._report()
                 await asyncio.sleep(_TICK_SECONDS)
 
@@ -152,12 +177,18 @@ class Group:
             for link in self._links.values():
                 link.connection.close()
 
+    def authenticate(self, request: requests.Request) -> Response | None:
+        """Return the rejection of a request that lacks the key."""
+        if secrets.compare_digest(request.headers.get("authorization", "").encode(), self._authorization):
+            return None
+        return PlainTextResponse("the key differs from that in members_key_file", 401)
+
     async def respond(self, request: requests.Request) -> Response:
         """Answer `POST /group/vote`."""
-        if not secrets.compare_digest(request.headers.get("authorization", "").encode(), self._authorization):
-            return PlainTextResponse("the key differs from that in members_key_file", 401)
+        if rejection := self.authenticate(request):
+            return rejection
         try:
-            body = _REQUEST_BODY.validate_python(json.loads(await _read_body(request)))
+            body = _REQUEST_BODY.validate_python(json.loads(await read_body(request)))
         except (ValueError, RecursionError, requests.ClientDisconnect):
             return PlainTextResponse("the body is not a request of a member", 400)
         sender = body.request.sender
@@ -168,7 +199,9 @@ class Group:
             return PlainTextResponse(f"the lists differ by more than one member: {', '.join(self.members)}", 409)
         self._shared.merge(sender, body.shared)
         reply = self.election.answer(body.request, self.uptime())
-        content = _encode(_ReplyBody(list(self.members), reply, self._shared.batch_for(sender)))
+        if sender in self._links and body.report not in (None, self.replication.reports.get(sender)):
+            self._links[sender].awake.set()  # only a reply has a known age
+        content = _encode(_ReplyBody(list(self.members), reply, self._shared.batch_for(sender), self.replication.local))
         return Response(content, media_type="application/json")
 
     def _broadcast(self, request: Request) -> None:
@@ -185,6 +218,7 @@ class Group:
             try:
                 members = await self._exchange(name, request)
             except Exception as error:  # of any kind: the election must go on
+                self.replication.forget(name)
                 problem = str(error) if isinstance(error, MemberError) else "its response is not that of a member"
             else:
                 problem = "" if members == list(self.members) else f"its list of members differs: {', '.join(members)}"
@@ -198,16 +232,20 @@ class Group:
 
     async def _exchange(self, name: str, request: Request) -> list[str]:
         """Send a request to a member, apply its reply, and return its list of members."""
-        content = _encode(_RequestBody(name, list(self.members), request, self._shared.batch_for(name)))
+        asked_at, shared = self.uptime(), self._shared.batch_for(name)
+        content = _encode(_RequestBody(name, list(self.members), request, shared, self.replication.local))
         body = _REPLY_BODY.validate_python(json.loads(await self._links[name].connection.post(content)))
         self._shared.merge(name, body.shared)  # first, so that a new primary knows what its voters know
         self.election.receive(name, request, body.reply, self.uptime())
+        self.replication.receive(name, body.report, asked_at, is_witness=body.reply.is_witness)
+        self.has_replies.set()
         return body.members
 
     async def _save_epochs(self) -> None:
         # Votes do not wait for this. With a slow disk, they would always arrive after the end of the campaign.
         while True:
             await self._file.save(self.election.voter.highest_epoch)
+            self.replication.local = replace(self.replication.local, saved_epoch=self._file.epoch)
             await asyncio.sleep(_TICK_SECONDS)
 
     async def _remove_expired(self) -> None:
@@ -235,7 +273,7 @@ def _encode(body: Any) -> bytes:
     return json.dumps(asdict(body)).encode()
 
 
-async def _read_body(request: requests.Request) -> bytearray:
+async def read_body(request: requests.Request) -> bytearray:
     body = bytearray()
     async for chunk in request.stream():
         body += chunk

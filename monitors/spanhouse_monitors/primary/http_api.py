@@ -63,6 +63,7 @@ def _describe(group: Group) -> PrimaryAnswer:
 
     def describe_member(name: str, url: str) -> MemberAnswer:
         status, last = election.status_of(name, now), election.replies.get(name)
+        report = group.replication.local if name == group.name else group.replication.reports.get(name)
         role: Role = "unknown" if status is None else "witness" if status.is_witness else "standby"
         return MemberAnswer(
             name=name,
@@ -72,7 +73,8 @@ def _describe(group: Group) -> PrimaryAnswer:
             voting=status is not None and status.is_voting,
             votes_for=status.votes_for if status else None,
             last_seen=unix_now if name == group.name else to_unix(last[0]) if last else None,
-            error=group.error_of(name),
+            error=group.error_of(name) or (report.error if report else None) or None,
+            version=str(report.version) if report and report.version.epoch else None,
         )
 
     return PrimaryAnswer(
@@ -83,6 +85,7 @@ def _describe(group: Group) -> PrimaryAnswer:
         since=to_unix(primary.since if primary else group.changed_at),
         majority=election.majority,
         members=[describe_member(name, url) for name, url in group.members.items()],
+        read_only_because=group.replication.refusal(now),
     )
 
 

@@ -75,8 +75,10 @@ def _describe(answer: dict[str, Any]) -> str:
             member["role"],
             member["votes_for"] or ("nobody" if member["voting"] else "not yet" if member["reachable"] else "-"),
             format_age(member["last_seen"]) if member["last_seen"] else "never",
+            member.get("version") or "-",
             member["error"] or "",
         )
         for member in answer["members"]
     ]
-    return f"{heading}\n\n{format_table([('MEMBER', 'ROLE', 'VOTES FOR', 'LAST SEEN', 'PROBLEM'), *rows])}"
+    columns = "MEMBER", "ROLE", "VOTES FOR", "LAST SEEN", "VERSION", "PROBLEM"
+    return f"{heading}\n\n{format_table([columns, *rows])}"

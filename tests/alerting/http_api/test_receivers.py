@@ -179,12 +179,6 @@ def test_receivers_of_the_file_cannot_be_changed(api, url):
     assert "in their file" in api.request("DELETE", f"{RECEIVERS}/hook", status=404)["detail"]
 
 
-def test_member_of_a_group_stores_no_receiver(api, url, monkeypatch):
-    monkeypatch.setattr(api.alerting, "has_members", True)
-
-    assert put(api, "own", url=url, status=409)["detail"] == api.get(RECEIVERS)["unavailable"]
-
-
 def test_stored_receiver_that_the_file_defines_too_is_reported_and_not_used(api, url):
     api.store(StoredReceiver(name="team", type="webhook", settings={"url": url}, updated_at=api.now))
 

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 import yaml
+from prometheus_client import CollectorRegistry
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
 from spanhouse_alerting.commits.journal import Journal
 from spanhouse_alerting.files.rule_file import RuleFile
@@ -13,6 +14,9 @@ from spanhouse_alerting.rules.descriptions import DESCRIPTIONS
 from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.rules.threshold import find_threshold
 from spanhouse_alerting.service import RECORD_TYPES
+from spanhouse_monitors.primary.group import Group
+from spanhouse_monitors.primary.shared_configuration import SharedConfiguration
+from spanhouse_monitors.primary.votes import Request
 
 from tests.alerting.http_api.api import HOUR, ORDER, SHOP
 
@@ -196,12 +200,23 @@ def test_every_builtin_rule_has_words_and_its_threshold_can_be_replaced():
         assert changed.count("0.123") == (2 if name in ("HostMemoryHigh", "PeerMessageLarge") else 1), name
 
 
-def test_member_of_a_group_rejects_what_the_others_would_lack(api, monkeypatch):
-    monkeypatch.setattr(api.alerting, "has_members", True)
+def test_standby_refuses_each_change_and_its_summary_says_why(api, monkeypatch, tmp_path):
+    group = Group("b", {"a": "http://127.0.0.1:1", "b": "http://127.0.0.1:2"}, "", tmp_path, CollectorRegistry())
+    group.election.answer(Request("renew", "a", 0, epoch=1), group.uptime() + 3600)
+    monkeypatch.setattr(api.alerting, "group_configuration", SharedConfiguration(group))
+    reason = "b is a standby; make changes on the primary, a"
 
-    put(api, "slow", SLOW, status=409)
-    api.request("PUT", BUILTIN + "ServiceSlow", {"paused": True}, status=409)
-    api.request("PUT", f"{SLOS}/cart", {"service": "cart", "objective": 99}, status=409)
+    assert api.get("/api/v1/alerts/summary")["read_only_because"] == reason
+    assert put(api, "slow", SLOW, status=409)["detail"] == reason
+    for path, body in (
+        (BUILTIN + "ServiceSlow", {"paused": True}),
+        (f"{SLOS}/cart", {"service": "cart", "objective": 99}),
+        ("/api/v1/alerts/groups/shop", {"rules": [{"alert": "Up", "expr": "up"}]}),
+        ("/api/v1/receivers/own", {"type": "webhook", "settings": {"url": "http://127.0.0.1:1"}}),
+    ):
+        assert api.request("PUT", path, body, status=409)["detail"] == reason
+    for kind in ("alerts/rules", "alerts/groups", "slos", "receivers"):
+        assert api.request("DELETE", f"/api/v1/{kind}/name", status=409)["detail"] == reason
 
 
 def test_another_process_reads_the_same_definitions(api):

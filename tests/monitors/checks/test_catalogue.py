@@ -102,15 +102,6 @@ async def test_file_hides_a_stored_check(shared_store, tenant, tmp_path, caplog)
     assert f"replaces stored checks of the tenant {tenant}" in caplog.text
 
 
-async def test_members_use_only_the_file(shared_store, tenant):
-    await put(Catalogue(shared_store, None, is_only_process=True), tenant, "a", "one")
-    member = Catalogue(shared_store, None, is_only_process=True, is_editable=False)
-    await member.refresh()
-    assert targets(member, tenant) == {}
-    with pytest.raises(EditRejected, match=r"separate stores.*checks_file"):
-        await put(member, tenant, "b", "two")
-
-
 async def test_limit_holds_for_concurrent_requests_and_allows_changes(shared_store, tenant, monkeypatch):
     monkeypatch.setattr(catalogue_module, "MAX_STORED_CHECKS", 1)
     catalogue, errors = Catalogue(shared_store, None, is_only_process=True), []

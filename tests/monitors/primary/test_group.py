@@ -42,9 +42,11 @@ class Network:
         options |= {"tls": tls.client_context} if tls else {}
         member = Group(name, members, key, self.path / name, CollectorRegistry(), uptime=lambda: self.now, **options)
         context = tls.http_context(require_certificate=True) if tls else None
-        app = Router([Route(PATH, member.respond, methods=["POST"])])
-        await self.servers.start(app, self.listeners[at or name], context)
+        await self.servers.start(Router(self.routes(member)), self.listeners[at or name], context)
         return member
+
+    def routes(self, member):
+        return [Route(PATH, member.respond, methods=["POST"])]
 
     def run(self, *members):
         for member in members:

@@ -1,10 +1,11 @@
 import { useEffect, useState } from "preact/hooks";
 
-import { describeRequirement, isAllowed, isDenied } from "../../api/me";
+import { describeRequirement, isDenied } from "../../api/me";
 import { usePresent } from "../../api/query";
 import { EmptyState } from "../../components/empty-state";
 import { Icon } from "../../components/icon";
 import { QueryContent } from "../../components/query-content";
+import { ReadOnlyNotice } from "../../components/read-only-notice";
 import { SearchField, searchText } from "../../components/search-field";
 import { SelectionPanel } from "../../components/selection-panel";
 import { StateFilter } from "../../components/state";
@@ -55,6 +56,7 @@ function CheckList({ checks: listed, meta }: Checks) {
   );
   return (
     <div class="checks">
+      <ReadOnlyNotice />
       {meta.error && (
         <div class="notice problem" role="alert">
           <p>The checks file is invalid, so its previous version stays in use: {meta.error}</p>
@@ -75,8 +77,7 @@ function CheckList({ checks: listed, meta }: Checks) {
       {!meta.may_write && (
         <p id="read-only" class="notice">
           {meta.may_pause ? "You can only pause and resume checks." : "You can only read."}{" "}
-          {isDenied("change_checks") && describeRequirement("change checks", "admin")}{" "}
-          {isAllowed("change_checks") && "Instances with members take checks only from the checks file."}
+          {isDenied("change_checks") && describeRequirement("change checks", "admin")}
         </p>
       )}
       {!name && probes.some(isWaiting) && probes.every((check) => check.paused || isWaiting(check)) && <AgentHint />}

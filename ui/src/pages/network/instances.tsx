@@ -1,8 +1,10 @@
+import { isAllowed } from "../../api/me";
 import { usePolling } from "../../api/polling";
 import { Card } from "../../components/card";
 import { Name } from "../../components/name";
 import { StateLabel } from "../../components/state";
 import { formatTime } from "../../format";
+import { HandOver } from "./hand-over";
 import type { Member, Primary } from "./types";
 
 /** The members in failover order, and which of them is the primary. */
@@ -23,6 +25,7 @@ export function Instances() {
               {member.name === group.member && <span class="badge">this instance</span>}
               <p class="quiet">{describeMember(member)}</p>
             </div>
+            {group.primary && member.role === "standby" && member.voting && isAllowed("hand_over") && <HandOver to={member.name} />}
             <StateLabel state={member.reachable ? "reachable" : "unreachable"} />
           </li>
         ))}
@@ -31,7 +34,7 @@ export function Instances() {
   );
 }
 
-function Verdict({ state, primary, since, majority, members }: Primary) {
+function Verdict({ state, primary, since, majority, members, read_only_because }: Primary) {
   const start = since ? ` since ${formatTime(since)}` : "";
   if (state === "single")
     return (
@@ -41,7 +44,8 @@ function Verdict({ state, primary, since, majority, members }: Primary) {
     );
   return primary ? (
     <p>
-      <Name value={primary} /> has been the primary{start}. Only the primary sends notifications.
+      <Name value={primary} /> has been the primary{start}. Only the primary sends notifications, and accepts changes of checks, rules,
+      SLOs and receivers.{state === "primary" && read_only_because && <span class="warn"> It accepts none now: {read_only_because}.</span>}
     </p>
   ) : (
     <p class="notice problem" role="alert">
@@ -51,7 +55,8 @@ function Verdict({ state, primary, since, majority, members }: Primary) {
   );
 }
 
-function describeMember({ url, reachable, voting, votes_for, last_seen, error }: Member): string {
+function describeMember({ url, reachable, voting, votes_for, last_seen, version, error }: Member): string {
   const vote = voting ? votes_for && `votes for ${votes_for}` : "does not vote yet";
-  return [url, reachable ? vote : last_seen && `last seen ${formatTime(last_seen)}`, error].filter(Boolean).join(" · ");
+  const status = reachable ? vote : last_seen && `last seen ${formatTime(last_seen)}`;
+  return [url, status, version && `configuration ${version}`, error].filter(Boolean).join(" · ");
 }

@@ -12,6 +12,7 @@ import { FormDialog } from "../../components/form-dialog";
 import { Icon } from "../../components/icon";
 import { Menu } from "../../components/menu";
 import { QueryContent } from "../../components/query-content";
+import { ReadOnlyNotice } from "../../components/read-only-notice";
 import { showToast } from "../../components/toast";
 import { PageActions } from "../../shell/slots";
 import { parameter, setParameters } from "../../state/location";
@@ -35,6 +36,7 @@ function ReceiverList({ list }: { list: Receivers }) {
   );
   return (
     <div class="stack receivers">
+      <ReadOnlyNotice />
       {list.notifies ? (
         <PageActions>{createButton}</PageActions>
       ) : (

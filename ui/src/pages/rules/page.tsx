@@ -6,6 +6,7 @@ import { Card } from "../../components/card";
 import { EmptyState } from "../../components/empty-state";
 import { Icon } from "../../components/icon";
 import { QueryContent } from "../../components/query-content";
+import { ReadOnlyNotice } from "../../components/read-only-notice";
 import { SearchField, searchText } from "../../components/search-field";
 import { plural } from "../../format";
 import { PageActions } from "../../shell/slots";
@@ -47,6 +48,7 @@ export function RulesPage() {
         </button>
       </PageActions>
       <AlertingProblems />
+      <ReadOnlyNotice />
       {alertSummary.value?.configuration_warnings.map((warning) => (
         <p class="notice caution">{warning}</p>
       ))}

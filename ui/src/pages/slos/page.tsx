@@ -5,6 +5,7 @@ import { EmptyState } from "../../components/empty-state";
 import { Icon } from "../../components/icon";
 import { Name } from "../../components/name";
 import { QueryContent } from "../../components/query-content";
+import { ReadOnlyNotice } from "../../components/read-only-notice";
 import { ServiceLink } from "../../components/service-link";
 import { type Column, Table } from "../../components/table";
 import { formatFactor, plural } from "../../format";
@@ -90,6 +91,7 @@ function SloList() {
   );
   return (
     <>
+      <ReadOnlyNotice />
       <QueryContent query={query}>
         {({ slos }) =>
           slos.length ? (

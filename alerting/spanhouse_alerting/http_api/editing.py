@@ -1,0 +1,28 @@
+"""The decorator for handlers that change rules, objectives or receivers."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from functools import wraps
+from typing import TypeAlias, TypeVar
+
+from spanhouse_query.interface.tenant_data import RequestContext
+
+from spanhouse_alerting.service import Alerting
+
+P = TypeVar("P")
+A = TypeVar("A")
+_Handler: TypeAlias = Callable[[Alerting, RequestContext, P], Awaitable[A]]
+
+
+def edits_configuration(handler: _Handler[P, A]) -> _Handler[P, A]:
+    """In a group, run a handler only on a primary that has all earlier changes, and one at a time."""
+
+    @wraps(handler)
+    async def edit(alerting: Alerting, context: RequestContext, parameters: P) -> A:
+        if alerting.group_configuration is None:
+            return await handler(alerting, context, parameters)
+        async with alerting.group_configuration.editing():
+            return await handler(alerting, context, parameters)
+
+    return edit
