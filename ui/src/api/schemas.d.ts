@@ -96,6 +96,8 @@ export type AlertingSummaryAnswer = {
     can_write: boolean;
     /** Latest event of an alert, incident, silence or notification. */
     changed: string | null;
+    /** Why this member of a group cannot change checks, rules, SLOs and receivers now. */
+    read_only_because: string | null;
 };
 
 export type AlertmanagerError = string;
@@ -2194,6 +2196,8 @@ export type MemberAnswer = {
     last_seen: string | null;
     /** Why the last request to it failed, for example because its list differs. */
     error: string | null;
+    /** Of its checks, rules, SLOs and receivers, as EPOCH.NUMBER. Null if none is known. */
+    version: string | null;
 };
 
 export type MergeBody = {
@@ -2807,6 +2811,8 @@ export type PrimaryAnswer = {
     majority: number;
     /** In failover order. */
     members: MemberAnswer[];
+    /** Why this member cannot change checks, rules, SLOs and receivers now. */
+    read_only_because: string | null;
 };
 
 export type PrivacyFindings = {
