@@ -33,7 +33,7 @@ def _roll_up_small_minutes(monkeypatch):
     monkeypatch.setattr(resources, "MIN_CALLS", 3)
 
 
-def send_traffic(service, *, use_views=False):
+def send_traffic(service, *, use_views=False, trace_state=""):
     """Send six minutes. The regions exchange calls only in the first three, and the fifth has a single call."""
     traffic = Traffic()
     for minute in (-3, -2, -1, 0, 2):
@@ -49,6 +49,9 @@ def send_traffic(service, *, use_views=False):
         if minute < 0:
             traffic.calls(WEB, OTHER_CART, at, 10)
     traffic.calls(WEB, CART, START + MINUTE)
+    for spans in traffic.spans.values():
+        for span in spans:
+            span.trace_state = trace_state
     tenant = fresh_tenant()
     service.feed(traffic.exports(), tenant=tenant, use_views=use_views)
     return tenant
@@ -113,6 +116,17 @@ def test_random_calls_are_equal(service, monkeypatch, memory):
 
     assert "minute" in tiers
     assert topology == read_from_spans(service, tenant, **window)
+
+
+@pytest.mark.slow
+def test_sampled_spans_count_for_several(service):
+    tenant = send_traffic(service, trace_state="ot=th:c")
+    roll_up(service)
+
+    tiers, topology = read_topology(service, tenant)
+
+    assert (tiers, topology) == (["raw", "minute"], read_from_spans(service, tenant))
+    assert [node["requests"] for node in topology["nodes"] if node["name"] == "c0"] == [4 * 29]
 
 
 @pytest.mark.slow
