@@ -216,7 +216,7 @@ pictures: $(TOOLS) ## Take the screenshots for the manual, with data from the de
 
 NAME := ingest
 BENCHMARKS := ingest suite comparison queries analyze logs log_ingest privacy metrics alerting page idle outage \
-	backup demo_faults baselines remote_write instrumentation access.store_outage size_limit \
+	backup demo_faults baselines remote_write instrumentation access.store_outage size_limit cold_storage \
 	$(addprefix monitors.,agents assignment checks failover locations outage upstream) \
 	$(addprefix cluster.,add_shard keeper_outage kills leader_kills promote restarts shard_outage)
 BENCH = $(if $(filter $(1),$(BENCHMARKS)),,$(error Unknown benchmark "$(1)". Set NAME to one of: $(BENCHMARKS))) \

@@ -10,7 +10,9 @@ from datetime import UTC, datetime
 from anyio import to_thread
 from spanhouse_runtime.units import DAY_S
 from spanhouse_storage import QueryLimits, Retention, Store
+from spanhouse_storage.config import ColdStorage
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff, record_cutoff, record_points_cutoff
+from spanhouse_storage.size_limit.early_moves import move_partition, select_oldest
 from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES, POINT_TABLES, day_of, delete_before, find_cutoff
 from spanhouse_storage.size_limit.part_settings import limit_parts
 from spanhouse_storage.tables import TABLES
@@ -33,8 +35,9 @@ _MIN_SHARE = 0.2
 
 
 class SizeLimit(BackgroundJob):
-    """Deletes all spans and logs before one time, the cutoff. max_size: bytes of the active parts of all tables.
+    """Deletes all spans and logs before one time, the cutoff. max_size: local bytes of the active parts of all tables.
 
+    With cold storage, it moves spans and logs there instead, because a cutoff would delete all cold data first.
     readers: jobs that get a turn before each deletion. metric_rollup: set if metric points may be deleted too.
     """
 
@@ -76,14 +79,17 @@ class SizeLimit(BackgroundJob):
             if unfinished := await load_cutoff(store):
                 partitions, allowance = await self._delete(unfinished)
             self._prepared_engine = store.inserter
-        if _size(partitions) > allowance and (cutoff := await self._begin(partitions, allowance - self._step_bytes)):
-            partitions, allowance = await self._delete(cutoff)
+        if _size(partitions) > allowance:
+            if self._retention.cold:
+                partitions, allowance = await self._move(partitions, allowance, self._retention.cold)
+            elif cutoff := await self._begin(partitions, allowance - self._step_bytes):
+                partitions, allowance = await self._delete(cutoff)
         if _size(partitions) <= allowance:
             self._watch.confirm()
 
     async def _delete_points(self, rollup: MetricRollup) -> None:
         """Delete days of metric points that are rolled up, and not newer than the oldest spans and logs."""
-        everything = await read_partitions(self._pool)
+        everything = await read_partitions(self._pool, self._store.cold_disks)
         points = [partition for partition in everything if partition.table in POINT_TABLES]
         others = [partition for partition in everything if partition.table in LIMITED_TABLES]
         last_day = time.time() - 2 * DAY_S  # checks, hosts and rules read the points of the last 24 hours
@@ -106,7 +112,7 @@ class SizeLimit(BackgroundJob):
 
     async def _measure(self) -> tuple[list[Partition], int]:
         """Return the partitions of spans and logs, and how many bytes they may have."""
-        everything = await read_partitions(self._pool)
+        everything = await read_partitions(self._pool, self._store.cold_disks)
         partitions = [partition for partition in everything if partition.table in LIMITED_TABLES]
         excess = _size(everything) - self._max_size
         self._metrics.size_limit_excess.set(max(0, excess))
@@ -146,6 +152,23 @@ class SizeLimit(BackgroundJob):
         )
         return remaining, allowance
 
+    async def _move(
+        self, partitions: Sequence[Partition], allowance: int, cold: ColdStorage
+    ) -> tuple[list[Partition], int]:
+        oldest = select_oldest(partitions, _size(partitions) - allowance + self._step_bytes)
+        if self._store.layout.is_cluster:
+            self._warn("it cannot move data of a cluster to cold storage; lower cold_after")
+        elif _size(oldest) < self._step_bytes:  # each small insert would become objects of its own
+            self._warn("the indexes of the spans and logs in cold storage use most of it")
+        else:
+            for partition in oldest:
+                await move_partition(self._pool, partition, cold)
+                day = datetime.fromtimestamp(day_of(partition), UTC).date()
+                logger.info(
+                    "moved %s of %s to cold storage, because the store exceeded max_data_size", partition.table, day
+                )
+        return await self._measure()
+
     def _warn(self, problem: str) -> None:
         """Log the first problem since the store was last within the limit."""
         if not self._problem:
@@ -158,4 +181,4 @@ class SizeLimit(BackgroundJob):
 
 
 def _size(partitions: Sequence[Partition]) -> int:
-    return sum(partition.bytes for partition in partitions)
+    return sum(partition.local_bytes for partition in partitions)

@@ -38,6 +38,15 @@ class QueryLimits:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class ColdStorage:
+    """A storage policy of a ClickHouse server, and its volume to which spans and logs move `after` so many seconds."""
+
+    policy: str
+    volume: str
+    after: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Retention:
     """How many seconds data is stored; None means forever (docs/adr/0008).
 
@@ -47,6 +56,7 @@ class Retention:
     audit: for the audit log, also independent. logs: for log records, also independent.
     important: for the copies of important traces and their log records.
     shorter_points: for the metric points that have rollups, if they stay shorter than `minutes`.
+    cold: where old spans and logs move. Without it, the tables keep their storage policy and their moves.
     """
 
     spans: int = 7 * DAY_S
@@ -58,6 +68,7 @@ class Retention:
     logs: int = 7 * DAY_S
     important: int = 30 * DAY_S
     shorter_points: int | None = None
+    cold: ColdStorage | None = None
 
     @property
     def points(self) -> int:

@@ -44,6 +44,10 @@ class QueryTimeout(StoreError):
     """A database query exceeded its time limit."""
 
 
+class ColdQueryTimeout(QueryTimeout):
+    """The server did not stop a query at its time limit, which happens while it waits for cold storage."""
+
+
 class QueryTooLarge(StoreError):
     """A database query exceeded its limit of memory or rows."""
 
@@ -108,6 +112,7 @@ _QUOTED_CODE = re.compile(r"\bCode: (\d+)")
 _MENTIONED_PART = re.compile(rf"(?:\bpart '?|/)({part_names.PATTERN})\b")
 _MENTIONED_TABLE = re.compile(r" in table \w+\.(\w+)")
 _UNKNOWN_PART = 232
+_S3_ERROR = 499
 _UNTRUSTED_CERTIFICATE = "CERTIFICATE_VERIFY_FAILED"  # from OpenSSL
 
 
@@ -131,6 +136,8 @@ def _damage_error(error: ClickHouseError) -> PartUnreadable | None:
 def query_error(error: ClickHouseError) -> StoreError:
     code = code_of(error)
     message = str(error)
+    if code == _S3_ERROR:  # its message has the address of the bucket
+        return StoreUnavailable("ClickHouse cannot reach the cold storage, which has the older data; see its log")
     if damage := _damage_error(error):
         return damage
     if _is_unavailable(error):

@@ -23,6 +23,7 @@ from spanhouse_storage.cluster.placement import reads_shards
 from spanhouse_storage.cluster.replicas import wait_for_replicas
 from spanhouse_storage.config import QueryLimits
 from spanhouse_storage.errors import (
+    ColdQueryTimeout,
     PartUnreadable,
     ShardUnavailable,
     StoreError,
@@ -42,6 +43,7 @@ T = TypeVar("T")
 _KILL = "KILL QUERY WHERE Settings['log_comment'] = {query:String} ASYNC"
 _KILL_PREFIX = "KILL QUERY WHERE startsWith(Settings['log_comment'], {prefix:String}) SYNC"
 _INSERT_WAIT_SECONDS = 2.0
+_TIMEOUT_MARGIN_SECONDS = 1.0
 _REMEMBERED_TOKENS = 1000
 
 
@@ -99,7 +101,9 @@ class QueryPool:
         span_source: SpanSource | None = None,
         spare_space: Callable[[], SpareSpace | None] = lambda: None,
         on_damage: Callable[[list[str]], None] = lambda _: None,
+        has_cold_storage: Callable[[], bool] = lambda: False,
     ) -> None:
+        self._has_cold_storage = has_cold_storage
         self._on_damage = on_damage
         self._spare_space = spare_space
         self._gate, self._write_gate = gate or Gate(), write_gate or Gate()
@@ -158,7 +162,7 @@ class QueryPool:
             elapsed_ms = int(summary.get("elapsed_ns", 0)) / 1e6
             return Rows(list(result.named_results()), int(summary.get("read_rows", 0)), elapsed_ms)
 
-        return await self._run(self._share_shard_failure(run, sql), limits)
+        return await self._run(self._share_shard_failure(run, sql), limits, is_read=True)
 
     async def raw(
         self,
@@ -179,7 +183,7 @@ class QueryPool:
             sql_text, sql_parameters = split_long_arrays(span_sql, parameters or {})
             return client.raw_query(f"{sql_text}\n{clause}", sql_parameters, dict(self.layout.read_settings), output)
 
-        return await self._run(self._share_shard_failure(run, sql), limits)
+        return await self._run(self._share_shard_failure(run, sql), limits, is_read=True)
 
     async def execute(
         self,
@@ -290,21 +294,28 @@ class QueryPool:
 
         await self._run(write, limits)
 
-    async def _run(self, run: Callable[[Client, dict[str, Any]], T], limits: QueryLimits | None) -> T:
+    async def _run(
+        self, run: Callable[[Client, dict[str, Any]], T], limits: QueryLimits | None, *, is_read: bool = False
+    ) -> T:
         query_id = f"{self._query_prefix}-{uuid.uuid4().hex}"
         settings = {**(limits or self.limits).settings(), "log_comment": query_id}
+        # A server cannot stop a query that waits for S3, so the client has to leave it.
+        may_hang = is_read and self._has_cold_storage()
+        wait_seconds = (limits or self.limits).seconds + _TIMEOUT_MARGIN_SECONDS if may_hang else None
         results: list[T] = []
         query_failure: Exception | None = None
         async with self._client() as client, anyio.create_task_group() as tasks:
             call = _CancellableCall(lambda: results.append(self._name_failed_shard(run, client, settings)))
             has_ended = anyio.Event()
-            tasks.start_soon(self._stop_if_cancelled, query_id, call, has_ended)
+            tasks.start_soon(self._stop_if_cancelled, query_id, call, has_ended, wait_seconds)
             try:
                 await to_thread.run_sync(call, limiter=self._threads)
             except Exception as error:
                 query_failure = error  # raised below, because the task group would wrap it in an ExceptionGroup
             has_ended.set()
         await anyio.lowlevel.checkpoint_if_cancelled()
+        if query_failure is not None and may_hang and call.hangup.is_triggered and not self._is_closed:
+            raise ColdQueryTimeout("the query exceeded its time limit; the cold storage may be down")
         if isinstance(query_failure, ClickHouseError):
             if isinstance(store_error := query_error(query_failure), PartUnreadable):
                 self._on_damage(store_error.parts)
@@ -337,20 +348,25 @@ class QueryPool:
             self._shard_failure = shard_error(client, self.layout, error)
             raise self._shard_failure from error
 
-    async def _stop_if_cancelled(self, query_id: str, call: _CancellableCall, has_ended: anyio.Event) -> None:
-        """Stop a query if its task is cancelled, and wait for its thread, because threads cannot be cancelled."""
+    async def _stop_if_cancelled(
+        self, query_id: str, call: _CancellableCall, has_ended: anyio.Event, wait_seconds: float | None
+    ) -> None:
+        """Stop a query if its task is cancelled, and wait for its thread, because threads cannot be cancelled.
+
+        wait_seconds: if set, the query is also stopped after this time, and its connection is closed in both cases.
+        """
         self._calls.add(call)
         try:
-            await has_ended.wait()
-        except anyio.get_cancelled_exc_class():
-            with anyio.CancelScope(shield=True):
-                if self.layout.is_cluster:
-                    call.hangup.trigger()
-                else:
-                    await to_thread.run_sync(self._kill, _KILL, {"query": query_id})
-                await to_thread.run_sync(call.cancel)
-            raise
+            with anyio.move_on_after(wait_seconds):
+                await has_ended.wait()
         finally:
+            if not has_ended.is_set():
+                with anyio.CancelScope(shield=True):
+                    if not self.layout.is_cluster:
+                        await to_thread.run_sync(self._kill, _KILL, {"query": query_id})
+                    if self.layout.is_cluster or wait_seconds:
+                        call.hangup.trigger()
+                    await to_thread.run_sync(call.cancel)
             self._calls.remove(call)
 
     @asynccontextmanager

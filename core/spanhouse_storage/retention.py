@@ -6,9 +6,11 @@ import logging
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from spanhouse_storage.config import Retention
+from spanhouse_storage.cold_storage import COLD_TABLES, with_move_rule
+from spanhouse_storage.config import ColdStorage, Retention
 from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.schema_changes import change_schema
+from spanhouse_storage.sql import literal
 from spanhouse_storage.store import Store
 from spanhouse_storage.tables import TTLS, Ttl
 from spanhouse_storage.ttl_rules import TtlRules
@@ -18,7 +20,7 @@ logger = logging.getLogger(__name__)
 TABLE_TTL = "extract(engine_full, ' TTL (.*?)( SETTINGS|$)')"
 """SQL for the TTL clause of a table in `system.tables`, for `TtlRules.parse`."""
 _TABLES = f"""
-SELECT name, {TABLE_TTL} AS ttl
+SELECT name, {TABLE_TTL} AS ttl, storage_policy
 FROM system.tables WHERE database IN (currentDatabase(), {{shard_database:String}})
 AND engine NOT IN ('Distributed', 'View', 'MaterializedView')
 """  # noqa: S608 - a constant
@@ -27,12 +29,12 @@ AND engine NOT IN ('Distributed', 'View', 'MaterializedView')
 def apply_retention(store: Store, retention: Retention) -> list[str]:
     """Set how long ClickHouse stores the rows of each table, and return the changed tables. Other TTL rules stay."""
     ttls = {table: TtlRules(clause) for table, clause in ttl_clauses(retention).items()}
-    if not (store.layout.is_cluster and _outdated_tables(store, ttls)):
-        return _set_ttls(store, ttls)
+    if not (store.layout.is_cluster and _plan_changes(store, ttls, retention.cold)):
+        return _set_ttls(store, ttls, retention.cold)
     # If collectors change a replicated table at the same time, the queue of changes can stall.
     with BlockingLeaseKeeper(store, "retention") as keeper:
         keeper.hold()
-        return _set_ttls(store, ttls, keeper.hold)
+        return _set_ttls(store, ttls, retention.cold, keeper.hold)
 
 
 def ttl_clauses(retention: Retention) -> dict[str, str]:
@@ -42,7 +44,7 @@ def ttl_clauses(retention: Retention) -> dict[str, str]:
 
 def copy_retention(source: Store, target: Store) -> None:
     """Give a target the retention of a source, and the other TTL rules that need no storage policy."""
-    ttls = {table: rules for table, rules in _read_ttls(source).items() if table in TTLS}
+    ttls = {table: TtlRules.parse(row["ttl"]) for table, row in _read_tables(source).items() if table in TTLS}
     for table, rules in ttls.items():
         if moves := rules.moves:
             logger.warning("the TTL rules of %s that move data are not copied: %s", table, ", ".join(moves))
@@ -50,31 +52,39 @@ def copy_retention(source: Store, target: Store) -> None:
     _set_ttls(target, ttls)
 
 
-def _read_ttls(store: Store) -> dict[str, TtlRules]:
-    rows = store.rows(_TABLES, {"shard_database": store.layout.shard_database})
-    return {row["name"]: TtlRules.parse(row["ttl"]) for row in rows}
+def _read_tables(store: Store) -> dict[str, dict[str, str]]:
+    return {row["name"]: row for row in store.rows(_TABLES, {"shard_database": store.layout.shard_database})}
 
 
-def _outdated_tables(store: Store, ttls: Mapping[str, TtlRules]) -> dict[str, str]:
-    """Return the new TTL clauses of the tables that need one. A table that has other rules keeps its own."""
-    current = _read_ttls(store)
-    clauses = {table: replace(ttl, others=current[table].others or ttl.others).clause for table, ttl in ttls.items()}
-    return {
-        table: sql for table, sql in clauses.items() if _without_spaces(current[table].clause) != _without_spaces(sql)
-    }
+def _plan_changes(store: Store, ttls: Mapping[str, TtlRules], cold: ColdStorage | None) -> list[tuple[str, str]]:
+    """Return each table that needs a change, with the clause of ALTER. A table that has other rules keeps its own."""
+    tables, changes = _read_tables(store), []
+    for table, ttl in ttls.items():
+        current = TtlRules.parse(tables[table]["ttl"])
+        wanted = replace(ttl, others=current.others or ttl.others)
+        if cold and table in COLD_TABLES:
+            wanted = with_move_rule(table, wanted, cold)
+            if tables[table]["storage_policy"] != cold.policy:
+                changes.append((table, f"MODIFY SETTING storage_policy = {literal(cold.policy)}"))
+        if _without_spaces(current.clause) != _without_spaces(wanted.clause):
+            # Waiting until the new limit is applied to all parts would block every other change of a cluster's tables.
+            # With a separate MATERIALIZE TTL, a replica that was down could apply the old limit instead.
+            # A single server does not wait for parts on another volume, which may be down.
+            settings = " SETTINGS alter_sync = 0" if store.layout.is_cluster or current.moves else ""
+            changes.append((table, (f"MODIFY TTL {wanted.clause}" if wanted.clause else "REMOVE TTL") + settings))
+    return changes
 
 
 def _set_ttls(
-    store: Store, ttls: Mapping[str, TtlRules], before_change: Callable[[], None] = lambda: None
+    store: Store,
+    ttls: Mapping[str, TtlRules],
+    cold: ColdStorage | None = None,
+    before_change: Callable[[], None] = lambda: None,
 ) -> list[str]:
-    clauses = _outdated_tables(store, ttls)
-    # Waiting until the new limit is applied to all parts would block every other change of a cluster's tables.
-    # With a separate MATERIALIZE TTL, a replica that was down could apply the old limit instead.
-    settings = " SETTINGS alter_sync = 0" if store.layout.is_cluster else ""
-    for table, clause in clauses.items():
-        change = f"MODIFY TTL {clause}" if clause else "REMOVE TTL"
-        change_schema(store, f"ALTER TABLE {store.layout.local_table(table)} {change}{settings}", before_change)
-    return list(clauses)
+    changes = _plan_changes(store, ttls, cold)
+    for table, change in changes:
+        change_schema(store, f"ALTER TABLE {store.layout.local_table(table)} {change}", before_change)
+    return list(dict(changes))
 
 
 def _ttl_sql(ttl: Ttl, retention: Retention) -> str:

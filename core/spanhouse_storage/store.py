@@ -53,6 +53,7 @@ class Store:
     history_since: while `spanhouse promote` copies the history, the unix seconds from which it is complete; else 0.
     size_cutoff: the unix seconds before which `max_data_size` has deleted spans and logs, or 0.
     points_cutoff: the same for metric points; see `points_deleted_before`.
+    cold_disks: those of the cold volume, once `check_cold_storage` has read them.
     deletions: grows when `spanhouse delete` has removed data. What was read before must not be used again.
     damage: the parts that are damaged or missing. secret_keys: for the stored receivers and checks.
     telemetry_gate: where queries for spans and metrics wait until the newest history is copied.
@@ -78,6 +79,7 @@ class Store:
         self.telemetry_gate, self._gate, self._write_gate = Gate(), Gate(), Gate()
         self._span_source = SpanSource(self.write_count)
         self.size_cutoff = self.points_cutoff = 0
+        self.cold_disks: tuple[str, ...] = ()
         self._pools: list[QueryPool] = []
         self.queries = self._add_pool(config.query_clients, config.limits, None, self.telemetry_gate)
 
@@ -232,6 +234,7 @@ class Store:
             span_source=self._span_source,
             spare_space=lambda: self.spare_space,
             on_damage=lambda parts: self.damage.suspects.update(parts),
+            has_cold_storage=lambda: bool(self.cold_disks),
         )
         self._pools.append(pool)
         return pool

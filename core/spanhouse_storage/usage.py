@@ -17,7 +17,10 @@ KINDS = ("spans", "logs", "important", "metrics", "rollups", "other")
 
 @dataclass(frozen=True, slots=True)
 class Partition:
-    """oldest: unix seconds, or 0 if ClickHouse does not record it. recent_bytes: of rows of the last 24 hours."""
+    """The active parts of a partition. cold_bytes: those of `bytes` that are in cold storage.
+
+    oldest: unix seconds, or 0 if ClickHouse does not record it. recent_bytes: of rows of the last 24 hours.
+    """
 
     table: str
     id: str
@@ -25,15 +28,21 @@ class Partition:
     bytes: int
     oldest: int
     recent_bytes: float
+    cold_bytes: int = 0
+
+    @property
+    def local_bytes(self) -> int:
+        return self.bytes - self.cold_bytes
 
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """bytes_per_day: what new data adds, before anything is deleted. oldest: unix seconds."""
+    """bytes: without `cold_bytes`. bytes_per_day: what new data adds, before any is deleted. oldest: unix seconds."""
 
     bytes: int
     bytes_per_day: int | None = None
     oldest: int | None = None
+    cold_bytes: int = 0
 
 
 def kind_of(table: str) -> str:
@@ -47,8 +56,8 @@ def kind_of(table: str) -> str:
     return "rollups" if table in HISTORY else "other"
 
 
-async def read_partitions(pool: QueryPool) -> list[Partition]:
-    partitions = [Partition(**row) for row in (await pool.rows(partitions_sql(pool.layout))).rows]
+async def read_partitions(pool: QueryPool, cold_disks: Sequence[str] = ()) -> list[Partition]:
+    partitions = [Partition(**row) for row in (await pool.rows(partitions_sql(pool.layout, cold_disks))).rows]
     # The index of words has only hours, which begin before its oldest record.
     return [replace(partition, oldest=0) if partition.table == "log_words" else partition for partition in partitions]
 
@@ -60,17 +69,19 @@ def summarize_usage(partitions: Sequence[Partition], now: int) -> dict[str, Usag
 
 
 def _summarize(partitions: Iterable[Partition], now: int) -> Usage:
-    size, tables = 0, defaultdict(list)
+    size, cold_bytes, tables = 0, 0, defaultdict(list)
     for partition in partitions:
         size += partition.bytes
+        cold_bytes += partition.cold_bytes
         if partition.oldest:
             tables[partition.table].append(partition)
     oldest = min((partition.oldest for table in tables.values() for partition in table), default=None)
     if oldest is None or now - oldest < MINUTE_S:
-        return Usage(size, None, oldest)
+        return Usage(size - cold_bytes, None, oldest, cold_bytes)
     # Tables without times, such as the index of traces, are assumed to grow like the others.
     share = sum(partition.bytes for table in tables.values() for partition in table) / size
-    return Usage(size, round(sum(_bytes_per_day(table, now) for table in tables.values()) / share), oldest)
+    growth = round(sum(_bytes_per_day(table, now) for table in tables.values()) / share)
+    return Usage(size - cold_bytes, growth, oldest, cold_bytes)
 
 
 def _bytes_per_day(table: Sequence[Partition], now: int) -> float:

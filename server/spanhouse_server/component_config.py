@@ -9,6 +9,7 @@ from spanhouse_access.roles import Grants
 from spanhouse_collector import CollectorConfig, Rate, RollupConfig
 from spanhouse_runtime.resources import own_resources
 from spanhouse_storage import DataDirectory, EmbeddedConfig, QueryLimits, Retention, ServerConfig, StoreConfig
+from spanhouse_storage.config import ColdStorage
 from spanhouse_storage.encryption.keys import MIN_KEY_BYTES, SecretKey, SecretKeys
 
 from spanhouse_server.configuration.settings import Settings, default_data_dir
@@ -116,6 +117,7 @@ def collector_config(settings: Settings) -> CollectorConfig:
 
 
 def retention(settings: Settings) -> Retention:
+    cold = ColdStorage(policy=settings.cold_storage_policy, volume=settings.cold_volume, after=settings.cold_after)
     return Retention(
         spans=settings.retention_spans,
         minutes=settings.retention_minutes,
@@ -126,6 +128,7 @@ def retention(settings: Settings) -> Retention:
         logs=settings.retention_logs,
         important=settings.retention_important,
         shorter_points=settings.retention_points,
+        cold=cold if cold.policy else None,
     )
 
 

@@ -227,6 +227,7 @@ class Server:
         self._stack.push_async_callback(asyncio.to_thread, store.close)
         damage_monitor = DamageMonitor(store, self._registry)
         await damage_monitor.check_at_start()
+        await store_setup.prepare_cold_storage(store, self._settings)
         if self._role.collects:
             await asyncio.to_thread(store_setup.prepare_for_inserts, store, self._settings, self._stack)
         else:

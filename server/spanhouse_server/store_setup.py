@@ -23,6 +23,7 @@ from spanhouse_storage import (
     migrate,
     open_store,
 )
+from spanhouse_storage.cold_storage import check_cold_storage
 from spanhouse_storage.encryption.keys import UnreadableSecret
 from spanhouse_storage.encryption.stored_secrets import StoredSecrets
 from spanhouse_storage.errors import code_of
@@ -62,6 +63,12 @@ async def connect(settings: Settings, shutdown: Shutdown, *, create_database: bo
                 is_logged = True
         if await shutdown.wait_for(_RETRY_SECONDS):
             return None
+
+
+async def prepare_cold_storage(store: Store, settings: Settings) -> None:
+    """Check the options of cold storage, before any table changes. Raises StoreError."""
+    if cold := retention(settings).cold:
+        await asyncio.to_thread(check_cold_storage, store, cold)
 
 
 def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack) -> None:

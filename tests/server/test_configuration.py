@@ -262,3 +262,17 @@ def test_only_rollups_by_day_can_be_stored_forever():
     assert days_error.endswith("such as 36h, 30d or 2w, or forever")
     (spans_error,) = load_errors({"retention_spans": "forever"})
     assert "a time from 1d to 366d" in spans_error
+
+
+@pytest.mark.parametrize(
+    ("flags", "message"),
+    [
+        ({"cold_storage_policy": "tiered"}, "cannot start while S3 is down, and its backups would lack the cold parts"),
+        ({"cold_after": "2d"}, "cold_after requires a ClickHouse server"),
+        ({"store": "http://127.0.0.1:1", "cold_volume": "s3"}, "cold_volume requires cold_storage_policy"),
+        ({"store": "http://127.0.0.1:1", "cold_storage_policy": "tiered", "cold_after": "7d"}, "must be shorter"),
+    ],
+)
+def test_cold_storage_needs_a_server_a_policy_and_time(flags, message):
+    with pytest.raises(ConfigurationError, match=message):
+        load(flags, environment={})

@@ -8,6 +8,8 @@ import pytest
 from spanhouse_server import store_setup
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_storage import StoreError, StoreUnavailable, apply_retention
+from spanhouse_storage.cold_storage import check_cold_storage
+from spanhouse_storage.config import ColdStorage
 
 from tests.collector.conftest import wait_until
 
@@ -47,3 +49,9 @@ async def test_error_that_a_retry_cannot_solve_ends_the_start(store, monkeypatch
     async with AsyncExitStack() as stack:
         with pytest.raises(StoreError, match="not enough privileges"):
             store_setup.prepare_for_inserts(store, SETTINGS, stack)
+
+
+@pytest.mark.parametrize(("policy", "message"), [("tiered", "does not exist"), ("default", "has no volume 'cold'")])
+def test_servers_of_a_cluster_need_the_cold_volume(store, policy, message):
+    with pytest.raises(StoreError, match=message):
+        check_cold_storage(store, ColdStorage(policy=policy, volume="cold", after=86_400))

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from clickhouse_connect.driver.client import Client
 
 from spanhouse_storage.cluster.placement import is_sharded
-from spanhouse_storage.sql import identifier, literal
+from spanhouse_storage.sql import identifier, literal, settings_clause
 
 MAX_REPLICA_DELAY = 30
 """Seconds that a replica may lag before queries prefer another one."""
@@ -71,6 +71,13 @@ class Layout:
     def local_table(self, table: str) -> str:
         """Return the name of a table for ALTER and DELETE, which Distributed tables do not pass on."""
         return f"{identifier(self.shard_database)}.{table}" if self.is_cluster and is_sharded(table) else table
+
+    def on_each_server(self, query: str) -> str:
+        """Return a statement with the rows that a query has on each server that responds."""
+        if not self.is_cluster:
+            return query
+        servers = f"clusterAllReplicas({literal(self.database)}, view({query}))"
+        return f"SELECT * FROM {servers} {settings_clause(RESPONDING_SERVERS)}"  # noqa: S608 - constants and a literal
 
     def system_table(self, table: str) -> str:
         """Return the SQL for a system table with the rows of all servers."""

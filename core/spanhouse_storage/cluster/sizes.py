@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from spanhouse_storage.cluster.layout import RESPONDING_SERVERS, Layout
 from spanhouse_storage.sql import literal, settings_clause
 
@@ -32,16 +34,17 @@ GROUP BY table
 _PARTITIONS = """
 SELECT if(database = {shards}, {shard}, '') AS shard, table, partition_id AS id, sum(p.rows) AS rows,
     sum(bytes_on_disk) AS bytes, toUnixTimestamp(min(min_time)) AS oldest,
+    sumIf(bytes_on_disk, has([{cold_disks}], disk_name)) AS cold_bytes,
     sum(bytes_on_disk * greatest(0, least(1, (max_time - (now() - 86400)) / (max_time - min_time + 1)))) AS recent_bytes
 FROM system.parts AS p WHERE active AND p.rows > 0 AND database IN ({shared}, {shards})
 GROUP BY shard, table, id
 """
 _TOTAL_PARTITIONS = """
 SELECT table, id, sum(s.rows) AS rows, sum(s.bytes) AS bytes, min(s.oldest) AS oldest,
-    sum(s.recent_bytes) AS recent_bytes
+    sum(s.recent_bytes) AS recent_bytes, sum(s.cold_bytes) AS cold_bytes
 FROM (
     SELECT table, id, max(r.rows) AS rows, max(r.bytes) AS bytes, min(r.oldest) AS oldest,
-        max(r.recent_bytes) AS recent_bytes
+        max(r.recent_bytes) AS recent_bytes, max(r.bytes) - max(r.bytes - r.cold_bytes) AS cold_bytes
     FROM {servers} AS r GROUP BY shard, table, id) AS s
 GROUP BY table, id
 """
@@ -57,15 +60,15 @@ def tables_sql(layout: Layout) -> str:
     return _add_up_parts(layout, _TOTAL_TABLES, _TABLES)
 
 
-def partitions_sql(layout: Layout) -> str:
+def partitions_sql(layout: Layout, cold_disks: Sequence[str] = ()) -> str:
     """Return a query for the fields of each `usage.Partition`."""
-    return _add_up_parts(layout, _TOTAL_PARTITIONS, _PARTITIONS)
+    return _add_up_parts(layout, _TOTAL_PARTITIONS, _PARTITIONS, cold_disks=", ".join(map(literal, cold_disks)))
 
 
-def _add_up_parts(layout: Layout, total: str, of_server: str) -> str:
+def _add_up_parts(layout: Layout, total: str, of_server: str, **values: str) -> str:
     databases = (layout.database, layout.shard_database)
     shared, shards = (literal(name) if layout.is_cluster else "currentDatabase()" for name in databases)
-    return _add_up(layout, total, of_server.format(shard=_shard(layout), shared=shared, shards=shards))
+    return _add_up(layout, total, of_server.format(shard=_shard(layout), shared=shared, shards=shards, **values))
 
 
 def _shard(layout: Layout) -> str:

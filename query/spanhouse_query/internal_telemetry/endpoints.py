@@ -80,7 +80,8 @@ class ReplicaStatus(BaseModel, from_attributes=True):
 class DataUsage(BaseModel):
     """The disk space of one kind of data."""
 
-    bytes: int
+    bytes: int = Field(description="Without `cold_bytes`.")
+    cold_bytes: int = Field(description="What has moved to cold storage.")
     bytes_per_day: int | None = Field(
         description="What new data adds before old data is deleted, estimated from the last 24 hours, or from less if "
         "less is stored. Null for less than a minute."
@@ -98,7 +99,8 @@ class StoreStatus(BaseModel):
         default=None, description="Rows of the trace index. A trace has several rows until ClickHouse merges them."
     )
     logs: int | None = Field(default=None, description="Log records.")
-    bytes_on_disk: int | None = None
+    bytes_on_disk: int | None = Field(default=None, description="Without `cold_bytes`.")
+    cold_bytes: int | None = Field(default=None, description="Size of the data in cold storage; null without it.")
     max_data_size: int | None = Field(default=None, description="The limit of `bytes_on_disk`; null without one.")
     deleted_before: str | None = Field(
         default=None,
@@ -198,9 +200,11 @@ async def _read_contents(reader: Reader) -> dict[str, Any]:
         (totals,) = await reader.rows_of_all_tenants(STATUS_SQL)
     except PartUnreadable as unreadable:
         return {"problem": str(unreadable)}
-    newest, kinds = totals.pop("newest"), summarize_usage(await read_partitions(reader.pool), reader.now // SECOND_NS)
+    newest, cold_disks = totals.pop("newest"), reader.store.cold_disks
+    kinds = summarize_usage(await read_partitions(reader.pool, cold_disks), reader.now // SECOND_NS)
     return totals | {
         "bytes_on_disk": sum(usage.bytes for usage in kinds.values()),
+        "cold_bytes": sum(usage.cold_bytes for usage in kinds.values()) if cold_disks else None,
         "data": {
             kind: asdict(usage) | {"oldest": usage.oldest and str(usage.oldest * SECOND_NS)}
             for kind, usage in kinds.items()

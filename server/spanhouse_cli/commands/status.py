@@ -91,6 +91,8 @@ def _format_replica(server: Mapping[str, Any]) -> tuple[str, str]:
 
 def _format_usage(usage: Mapping[str, Any]) -> str:
     text = humanize_size(usage["bytes"])
+    if usage.get("cold_bytes"):
+        text += f" local, {humanize_size(usage['cold_bytes'])} cold"
     if usage["bytes_per_day"] is not None:
         text += f", {humanize_size(usage['bytes_per_day'])} per day"
     return f"{text}, since {format_time(usage['oldest'])}" if usage["oldest"] else text
@@ -98,7 +100,7 @@ def _format_usage(usage: Mapping[str, Any]) -> str:
 
 def _format_value(name: str, value: Any) -> str:
     text = value if isinstance(value, str) else json.dumps(value)
-    if name.endswith((".bytes", ".bytes_on_disk", ".max_data_size")):
+    if name.endswith((".bytes", ".bytes_on_disk", ".cold_bytes", ".max_data_size")):
         text = humanize_size(value)
     if name == "store.newest_span":
         text = f"started {format_age(value)}"

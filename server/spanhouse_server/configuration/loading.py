@@ -33,6 +33,7 @@ _RETENTION_ORDER = (
     *(("retention_spans", "retention_important"), ("retention_points", "retention_minutes")),
 )
 _FOLLOW_SPANS = ("retention_important", "retention_minutes", "retention_hours")
+_COLD_STORAGE = ("cold_storage_policy", "cold_volume", "cold_after")
 _REQUIRED_WITH = (
     *(("tls_cert", "tls_key"), ("tls_key", "tls_cert"), ("tls_client_ca", "tls_cert")),
     *(("member", "members"), ("members", "members_key_file")),
@@ -142,9 +143,25 @@ def _find_conflicts(settings: Settings, origins: Mapping[str, Origin]) -> Iterat
         )
     if settings.member and settings.members and settings.member not in (names := dict(settings.members)):
         yield Problem(origins["member"], f"members has no {settings.member!r}; it has: {', '.join(names)}")
+    yield from _find_cold_storage_conflicts(settings, origins)
     for finer, coarser in _RETENTION_ORDER:
         limit = getattr(settings, coarser)
         if limit is not None and limit < (getattr(settings, finer) or 0):
             texts = [OPTIONS[name].type.format(getattr(settings, name)) for name in (finer, coarser)]
             origin = origins.get(finer, origins.get(coarser, DEFAULT))
             yield Problem(origin, f"{coarser} ({texts[1]}) must be at least as long as {finer} ({texts[0]})")
+
+
+def _find_cold_storage_conflicts(settings: Settings, origins: Mapping[str, Origin]) -> Iterator[Problem]:
+    names = [name for name in _COLD_STORAGE if getattr(settings, name) != getattr(Settings(), name)]
+    if not names:
+        return
+    origin = origins[names[0]]
+    if settings.embedded:
+        reason = "the embedded engine cannot start while S3 is down, and its backups would lack the cold parts"
+        yield Problem(origin, f"{names[0]} requires a ClickHouse server as `store`: {reason}")
+    elif not settings.cold_storage_policy:
+        yield Problem(origin, f"{names[0]} requires cold_storage_policy")
+    elif settings.cold_after >= max(settings.retention_spans, settings.retention_logs):
+        age = OPTIONS["cold_after"].type.format(settings.cold_after)
+        yield Problem(origin, f"cold_after ({age}) must be shorter than retention_spans or retention_logs")

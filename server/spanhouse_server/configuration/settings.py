@@ -395,12 +395,21 @@ class Settings:
         types.size_or_off(16 * MIB),
         None,
         "Size of the store beyond which the oldest spans and logs are deleted before their retention ends. Metrics, "
-        "rollups, kept traces and settings count, but stay.",
+        "rollups, kept traces and settings count, but stay. With cold storage, spans and logs move there instead.",
     )
     delete_points_by_size: bool = RETENTION.option(
         types.SWITCH,
         False,
         "Let `max_data_size` also delete the oldest days of raw metric points, once they are rolled up.",
+    )
+    cold_storage_policy: str = RETENTION.option(
+        types.TEXT,
+        "",
+        "Storage policy of the ClickHouse server that has a volume for old spans and logs, such as a bucket of S3.",
+    )
+    cold_volume: str = RETENTION.option(types.TEXT, "cold", "Name of that volume.")
+    cold_after: int = RETENTION.option(
+        types.age(DAY_S, 366 * DAY_S), 3 * DAY_S, "Age at which spans and logs move to that volume."
     )
 
     query_timeout: float = QUERIES.option(types.duration(0.001, 3600.0), 10.0, "Time limit of a query.")

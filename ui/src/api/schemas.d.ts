@@ -870,7 +870,10 @@ export type DashboardSummary = {
 };
 
 export type DataUsage = {
+    /** Without `cold_bytes`. */
     bytes: number;
+    /** What has moved to cold storage. */
+    cold_bytes: number;
     /** What new data adds before old data is deleted, estimated from the last 24 hours, or from less if less is stored. Null for less than a minute. */
     bytes_per_day: number | null;
     /** Time of the oldest data, nanoseconds since 1970; null if unknown. */
@@ -3794,7 +3797,10 @@ export type StoreStatus = {
     traces: number | null;
     /** Log records. */
     logs: number | null;
+    /** Without `cold_bytes`. */
     bytes_on_disk: number | null;
+    /** Size of the data in cold storage; null without it. */
+    cold_bytes: number | null;
     /** The limit of `bytes_on_disk`; null without one. */
     max_data_size: number | null;
     /** Set if `max_data_size` has shortened the retention: spans and logs before this time are deleted. Nanoseconds since 1970. */

@@ -24,12 +24,20 @@ const COLUMNS: Column<DataUsage & { name: string }>[] = [
   { title: "Oldest", cell: (row) => age(row.oldest), sortValue: (row) => -Number(row.oldest ?? 1e19), width: 8 },
 ];
 
+const COLD_COLUMN: (typeof COLUMNS)[number] = {
+  title: "Cold",
+  cell: (row) => (row.cold_bytes ? formatBytes(row.cold_bytes) : "–"),
+  sortValue: (row) => row.cold_bytes,
+  width: 6,
+};
+
 /** The size, growth and age of each kind of data. */
 export function DiskUsage({ data }: { data: Record<string, DataUsage> }) {
   const rows = Object.entries(data).map(([kind, usage]) => ({ ...usage, name: NAMES[kind] ?? kind }));
+  const columns = rows.some((row) => row.cold_bytes) ? COLUMNS.toSpliced(2, 0, COLD_COLUMN) : COLUMNS;
   return (
     <Card title="Disk usage" isFlush>
-      <Table caption="Disk usage" columns={COLUMNS} rows={rows} rowKey={(row) => row.name} />
+      <Table caption="Disk usage" columns={columns} rows={rows} rowKey={(row) => row.name} />
     </Card>
   );
 }

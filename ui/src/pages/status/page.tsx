@@ -24,6 +24,7 @@ export function StatusPage() {
               <Tile label="Stored traces" value={formatCount(store.traces ?? 0)} />
               <Tile label="Stored log records" value={formatCount(store.logs ?? 0)} />
               <Tile label="On disk" value={formatBytes(store.bytes_on_disk ?? 0)} />
+              {store.cold_bytes !== null && <Tile label="In cold storage" value={formatBytes(store.cold_bytes)} />}
               <Tile label="Newest span's age" value={age(store.newest_span)} />
             </div>
           )}
