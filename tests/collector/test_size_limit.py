@@ -220,7 +220,7 @@ def test_status_has_size_growth_and_oldest_data(service):
         assert usage["oldest"] == str(oldest)
         assert usage["bytes"] == pytest.approx(110_000, rel=0.2)
         assert usage["bytes_per_day"] == pytest.approx(2 * usage["bytes"], rel=0.05)
-    assert status["data"]["metrics"] == {"bytes": 0, "bytes_per_day": None, "oldest": None}
+    assert status["data"]["metrics"] == {"bytes": 0, "cold_bytes": 0, "bytes_per_day": None, "oldest": None}
     assert status["deleted_before"] is None
     text = _format_status(SimpleNamespace(url=""), True, {"store": status})
     assert re.search(r"store.data.logs +[\d.]+ KiB, [\d.]+ KiB per day, since \d", text)
