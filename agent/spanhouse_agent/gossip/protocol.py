@@ -23,6 +23,7 @@ _ISOLATION_SECONDS = 20.0
 _VERIFIERS = 6  # agents that probe a suspect in each period, on average
 _FAREWELLS = 10
 _MAX_RUMOURS = 12  # more never fit into a datagram
+_HINT = -1  # instead of hops: the sender considers this peer down, so the recipient should probe it next
 
 
 @dataclass(slots=True)
@@ -138,7 +139,10 @@ class Protocol:
             self._send(sender, Message(Kind.CORRECTION, self.record, sender.session), corrections)
 
     def _learn(self, record: Record, hops: int) -> None:
-        if record.id != self.record.id:
+        if hops == _HINT:
+            if record.id in self.members.alive:
+                self._round = [*(peer for peer in self._round if peer != record.id), record.id]
+        elif record.id != self.record.id:
             if self.members.merge(record, self.now):
                 self._spread(record.id, hops)
             elif record.id in self.members.down and not record.witnesses:  # a partition may have ended
@@ -224,8 +228,9 @@ class Protocol:
         if ping.origin or ping.checksum == self._checksum():
             self._send(sender, ack, self._take_news(6))
             return
-        peers = sorted(peer for peer in self.members.records if peer > ping.cursor and peer not in self.members.down)
-        page = [(0, self.members.records[peer]) for peer in peers[:_MAX_RUMOURS]]
+        records, down = self.members.records, self.members.down
+        peers = sorted(peer for peer in records if peer > ping.cursor)
+        page = [(_HINT if peer in down else 0, records[peer]) for peer in peers[:_MAX_RUMOURS]]
         ack = ack._replace(rumours=self._take_news(1))
         count = count_fitting(self._add_claim(ack, sender), page)
         cursor = peers[count - 1] if 0 < count < len(peers) else ""
