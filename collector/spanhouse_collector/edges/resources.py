@@ -5,7 +5,8 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 
 import numpy as np
 from anyio import to_thread
@@ -14,7 +15,7 @@ from spanhouse_calls.edges import EDGE
 from spanhouse_calls.resource_rollups import RESOURCE_EDGES, RESOURCE_REQUESTS, name_by_resource, request_measures
 from spanhouse_calls.rollup_tables import encode_resource_edges
 from spanhouse_runtime.units import MINUTE_S
-from spanhouse_storage import QueryLimits, QueryTooLarge, Store
+from spanhouse_storage import QueryLimits, Store, StoreError
 
 from spanhouse_collector.background_job import DatabaseTask
 
@@ -37,7 +38,10 @@ HAVING toUnixTimestamp(minute) IN {{minutes:Array(UInt32)}}
 
 
 class ResourceRollup(DatabaseTask):
-    """Stores one version of some minutes of a tenant. Queries use it once the service map has the same version."""
+    """Stores one version of some minutes of a tenant. Queries use it once the service map has the same version.
+
+    Errors of the store are only logged: queries can read the spans instead, and the service map must not wait.
+    """
 
     def __init__(self, store: Store, limits: QueryLimits, tenant: str, version: int) -> None:
         super().__init__(store, limits)
@@ -47,12 +51,16 @@ class ResourceRollup(DatabaseTask):
         self._minutes: set[int] = set()  # of the tables
         self._skipped: set[int] = set()
         self._stored: set[int] = set()
+        self._has_failed = False
 
     async def add(self, part: MatchedCalls) -> None:
         """Add up the calls of some minutes, or of a slice of one. The slices of a minute must follow each other."""
+        if self._has_failed:
+            return
         minutes, counts = await to_thread.run_sync(lambda: np.unique(part.calls.minute, return_counts=True))
         if self._minutes.isdisjoint(minutes.tolist()) and len(minutes):
-            await self._store_edges()
+            with self._logging_errors():
+                await self._store_edges()
         self._skipped.update(minutes[counts < MIN_CALLS].tolist())
         if not self._skipped.issuperset(minutes.tolist()):
             part = await to_thread.run_sync(name_by_resource, part)
@@ -61,20 +69,26 @@ class ResourceRollup(DatabaseTask):
 
     async def finish(self, published: Sequence[int]) -> None:
         """Store the remaining edges, and the requests of the minutes that the service map publishes."""
-        await self._store_edges()
-        minutes = sorted(self._stored.intersection(published) - self._skipped)
-        if not minutes:
+        if self._has_failed:
             return
+        with self._logging_errors():
+            await self._store_edges()
+            if minutes := sorted(self._stored.intersection(published) - self._skipped):
+                await self._store_requests(minutes)
+
+    @contextmanager
+    def _logging_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except StoreError as error:
+            self._has_failed = True
+            logger.warning("cannot roll up some minutes by resource: %s; the topology reads their spans", error)
+
+    async def _store_requests(self, minutes: Sequence[int]) -> None:
         bounds = {"since": minutes[0], "until": minutes[-1] + MINUTE_S, "minutes": minutes}
         parameters = {"tenant": self._tenant, "version": self._version, **bounds}
         queries = self._store.queries
-        try:
-            rows = await queries.raw(
-                _REQUESTS, parameters, output="Native", settings=self._settings, limits=self._limits
-            )
-        except QueryTooLarge as error:
-            logger.warning("cannot roll up the requests by resource: %s; the topology reads their spans", error)
-            return
+        rows = await queries.raw(_REQUESTS, parameters, output="Native", settings=self._settings, limits=self._limits)
         if rows:
             await queries.insert(RESOURCE_REQUESTS, (), rows, limits=self._limits)
 

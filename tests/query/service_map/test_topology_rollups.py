@@ -8,6 +8,8 @@ import pytest
 from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.edges import resources
 from spanhouse_query.service_map.resource_rollup import RolledMinutes
+from spanhouse_storage import QueryTimeout
+from spanhouse_storage.pool import QueryPool
 
 from tests.query.edge_rollup import roll_up
 from tests.query.service import fresh_tenant
@@ -169,6 +171,24 @@ def test_spans_replace_an_incomplete_rollup(service, monkeypatch, table, rows, i
         delete()
 
     assert read_topology(service, tenant) == (["raw"], expected)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("failing_table", ["resource_edges_1m", "resource_requests_1m"])
+def test_failure_does_not_stop_the_service_map(service, monkeypatch, failing_table):
+    tenant, insert = send_traffic(service), QueryPool.insert
+
+    async def insert_or_fail(pool, table, *arguments, **options):
+        if table == failing_table:
+            raise QueryTimeout("the insert took too long")
+        await insert(pool, table, *arguments, **options)
+
+    monkeypatch.setattr(QueryPool, "insert", insert_or_fail)
+    roll_up(service)
+
+    published = service.store.rows("SELECT DISTINCT minute FROM edge_minutes WHERE tenant = {t:String}", {"t": tenant})
+    assert len(published) == 6
+    assert read_topology(service, tenant) == (["raw"], read_from_spans(service, tenant))
 
 
 @pytest.mark.slow
