@@ -42,7 +42,7 @@ from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.runtime import AlertingOptions, Runtime
 from spanhouse_alerting.standby.member import Changes, Records
 from spanhouse_alerting.standby.shared_changes import SharedChanges
-from spanhouse_alerting.standby.shared_records import SHARED_TYPES, decode_changes, encode_changes, encode_states
+from spanhouse_alerting.standby.shared_records import decode_changes, encode_changes, encode_states, is_shared
 from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.stored_receivers import add_destinations
 
@@ -207,7 +207,7 @@ class Alerting:
 
     async def write(self, tenant: str, records: Sequence[Record]) -> None:
         """Store what a user or another program has sent. Raises StoreError, and what `GroupConfiguration` raises."""
-        if self.group_configuration and any(isinstance(record, SHARED_TYPES) for record in records):
+        if self.group_configuration and any(map(is_shared, records)):
             await self.group_configuration.commit(encode_changes(tenant, records))
         else:
             await self._write(tenant, records)

@@ -21,6 +21,7 @@ from tests.support.ports import free_ports
 KILLS = 20 if IS_RELEASE else 1 if IS_BRIEF else 2
 WITNESSES = [True, False] if IS_RELEASE else [True]
 TARGET = "127.0.0.1:1"
+RULE_GROUP = {"rules": [{"alert": "Up", "expr": "up"}]}
 # The body that has a number, by the path of each kind.
 BODIES = {
     "checks": lambda number: {"http": f"http://{TARGET}/?token=s3cr3t", "service": str(number), "paused": True},
@@ -126,6 +127,8 @@ def test_kills_of_the_primary_lose_no_confirmed_change(tmp_path, has_witness):
     (tmp_path / "alerting.yaml").write_text("builtin_rules: false\n")
     with ExitStack() as stack:
         group = Group(tmp_path, stack, has_witness)
+        for name in group.servers:  # probably before the first election
+            assert group.request(name, "PUT", f"alerts/groups/own-{name}", RULE_GROUP)[0] == 200
         for _ in range(KILLS):
             killed = eventually(group.find_primary)
             group.edit_and_kill(killed)
@@ -135,6 +138,7 @@ def test_kills_of_the_primary_lose_no_confirmed_change(tmp_path, has_witness):
             if has_witness:
                 status, problem = group.request(primary, "PUT", "slos/refused", BODIES["slos"](0))
                 assert (status, "slos/refused" in group.read(primary)) == (409, False), problem
+                assert group.request(primary, "PUT", f"alerts/groups/own-{primary}", RULE_GROUP)[0] == 200
             else:  # the killed member returns with an old version
                 eventually(lambda: group.edit(group.find_primary() or primary))  # noqa: B023
             group.start(killed)
@@ -142,5 +146,8 @@ def test_kills_of_the_primary_lose_no_confirmed_change(tmp_path, has_witness):
         eventually(lambda: group.edit(eventually(group.find_primary)))
         eventually(lambda: len({json.dumps(group.read(name), sort_keys=True) for name in group.servers}) == 1)
         assert group.find_losses("a") == {}
+        for name in group.servers:
+            rule_groups = group.request(name, "GET", "alerts/rules?search=own-")[1]["groups"]
+            assert [rule_group["name"] for rule_group in rule_groups] == [f"own-{name}"]
         assert not any("s3cr3t" in log.read_text() for log in tmp_path.glob("*.log"))
         print(f"{KILLS} kills, {group.confirmations} confirmed changes")

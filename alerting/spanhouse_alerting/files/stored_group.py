@@ -20,6 +20,7 @@ class StoredGroup(NamedRecord):
 
     document: the group as JSON, in the format of rule files. is_paused: whether it is not evaluated, which is also true
     once it is deleted. simple_document: the simple rule from which the group was made, as JSON, if there is one.
+    is_shared: whether the members of a failover group share it. They share each simple rule in any case.
     """
 
     kind: ClassVar[str] = "rule_group"
@@ -27,6 +28,7 @@ class StoredGroup(NamedRecord):
     document: str
     is_paused: bool = False
     simple_document: str = ""
+    is_shared: bool = False
 
     @cached_property
     def group(self) -> RuleGroup:

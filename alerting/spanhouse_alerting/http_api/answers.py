@@ -273,6 +273,7 @@ class ConfiguredGroupAnswer(RuleGroupAnswer):
     """A rule group after a change through the API."""
 
     configured: bool = Field(description="True once the group is stored, false once it is deleted.")
+    shared: bool = Field(description="False if the change does not reach the other members of a failover group.")
 
 
 class ReplayAnswer(Answer):

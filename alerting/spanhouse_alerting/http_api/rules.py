@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Any, NamedTuple
 
 from pydantic import Field, model_validator
@@ -28,6 +29,7 @@ from spanhouse_alerting.rules.descriptions import DESCRIPTIONS
 from spanhouse_alerting.rules.overrides import BUILTIN, RuleOverride, apply_overrides
 from spanhouse_alerting.rules.threshold import find_threshold
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.standby.shared_records import is_shared
 
 MAX_GROUPS = 1000
 MAX_RULES = 10_000
@@ -77,6 +79,7 @@ class RuleGroupBody(RuleGroup):
     labels: Labels = Field(default_factory=dict)
     rules: tuple[RuleBody, ...] = ()
     paused: bool = False
+    shared: bool = Field(False, description="Share it with all members of a failover group, until it is deleted.")
 
 
 class GroupParameters(Parameters):
@@ -111,9 +114,24 @@ async def list_rules(alerting: Alerting, context: RequestContext, parameters: Ru
     return RulesAnswer(groups=answers, meta=ListMeta(total=total, truncated=total > parameters.limit))
 
 
-@edits_configuration
 async def put_group(
     alerting: Alerting, context: RequestContext, parameters: PutGroupParameters
+) -> ConfiguredGroupAnswer:
+    if parameters.body.shared or is_shared(stored_groups(alerting, context.reader.tenant).get(parameters.name)):
+        return await edits_configuration(partial(_put_group, shares=True))(alerting, context, parameters)
+    return await _put_group(alerting, context, parameters, shares=False)
+
+
+async def delete_group(
+    alerting: Alerting, context: RequestContext, parameters: GroupParameters
+) -> ConfiguredGroupAnswer:
+    stored = stored_groups(alerting, context.reader.tenant).get(parameters.name)
+    delete = edits_configuration(_delete_group) if is_shared(stored) else _delete_group
+    return await delete(alerting, context, parameters)
+
+
+async def _put_group(
+    alerting: Alerting, context: RequestContext, parameters: PutGroupParameters, *, shares: bool
 ) -> ConfiguredGroupAnswer:
     tenant, name, body = context.reader.tenant, parameters.name, parameters.body
     if body.name != name:
@@ -124,13 +142,13 @@ async def put_group(
     if name in groups and groups[name].simple_rule:
         raise conflict(f"{name!r} is a single rule; change it with PUT /api/v1/alerts/rules/{{name}}")
     check_limits(body, [stored for stored in groups.values() if stored.name != name])
-    document = body.model_dump_json(by_alias=True, exclude_defaults=True, exclude={"paused"})
-    stored = StoredGroup(name=name, document=document, is_paused=body.paused, updated_at=alerting.clock())
+    document = body.model_dump_json(by_alias=True, exclude_defaults=True, exclude={"paused", "shared"})
+    now = alerting.clock()
+    stored = StoredGroup(name=name, document=document, is_paused=body.paused, is_shared=shares, updated_at=now)
     return await _store(alerting, tenant, stored)
 
 
-@edits_configuration
-async def delete_group(
+async def _delete_group(
     alerting: Alerting, context: RequestContext, parameters: GroupParameters
 ) -> ConfiguredGroupAnswer:
     tenant = context.reader.tenant
@@ -181,7 +199,7 @@ def group_states(alerting: Alerting, tenant: str, groups: Mapping[str, RuleGroup
 async def _store(alerting: Alerting, tenant: str, stored: StoredGroup) -> ConfiguredGroupAnswer:
     await alerting.write(tenant, [stored])
     answer = describe_group(alerting, tenant, _key(stored), stored.group, stored)
-    return ConfiguredGroupAnswer(**dict(answer), configured=not stored.is_deleted)
+    return ConfiguredGroupAnswer(**dict(answer), configured=not stored.is_deleted, shared=is_shared(stored))
 
 
 def _key(stored: StoredGroup) -> str:

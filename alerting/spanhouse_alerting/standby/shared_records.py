@@ -16,14 +16,21 @@ from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.standby.member import Changes, RecordKey, Records, SharedRecord
 from spanhouse_alerting.state import TenantState
 
-SHARED_TYPES: tuple[type[RuleOverride | StoredGroup | StoredSlo | StoredReceiver], ...] = (
+_TYPES: tuple[type[RuleOverride | StoredGroup | StoredSlo | StoredReceiver], ...] = (
     RuleOverride,
     StoredGroup,
     StoredSlo,
     StoredReceiver,
 )
-_TYPES_BY_KIND = {record_type.kind: record_type for record_type in SHARED_TYPES}
-_DECODER = RecordDecoder(SHARED_TYPES)
+_TYPES_BY_KIND = {record_type.kind: record_type for record_type in _TYPES}
+_DECODER = RecordDecoder(_TYPES)
+
+
+def is_shared(record: Record | None) -> bool:
+    """Return whether all members have a record. Scripts send a rule group to each member, unless it is marked."""
+    if isinstance(record, StoredGroup):
+        return record.is_shared or bool(record.simple_document)
+    return isinstance(record, _TYPES)
 
 
 def encode_changes(tenant: str, records: Iterable[Record]) -> Changes:
@@ -33,8 +40,8 @@ def encode_changes(tenant: str, records: Iterable[Record]) -> Changes:
 def encode_states(states: Mapping[str, TenantState]) -> Records:
     changes: dict[RecordKey, SharedRecord | None] = {}
     for tenant, state in states.items():
-        for record_type in SHARED_TYPES:
-            changes |= encode_changes(tenant, state[record_type].values())
+        for record_type in _TYPES:
+            changes |= encode_changes(tenant, filter(is_shared, state[record_type].values()))
     return {key: record for key, record in changes.items() if record}
 
 
@@ -43,7 +50,8 @@ def decode_changes(changes: Changes, states: Mapping[str, TenantState], now: int
     records: defaultdict[str, list[Record]] = defaultdict(list)
     for (kind, tenant, name), change in changes.items():
         if change is None:
-            if previous := states.get(tenant, TenantState())[_TYPES_BY_KIND[kind]].get(name):
+            previous = states.get(tenant, TenantState())[_TYPES_BY_KIND[kind]].get(name)
+            if previous and is_shared(previous):
                 records[tenant].append(previous.deleted(now))
         elif record := _DECODER.decode(kind, change.text):
             records[tenant].append(record)

@@ -14,6 +14,7 @@ from spanhouse_alerting.rules.descriptions import DESCRIPTIONS
 from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.rules.threshold import find_threshold
 from spanhouse_alerting.service import RECORD_TYPES
+from spanhouse_alerting.standby.shared_records import encode_states
 from spanhouse_monitors.primary.group import Group
 from spanhouse_monitors.primary.shared_configuration import SharedConfiguration
 from spanhouse_monitors.primary.votes import Request
@@ -200,10 +201,28 @@ def test_every_builtin_rule_has_words_and_its_threshold_can_be_replaced():
         assert changed.count("0.123") == (2 if name in ("HostMemoryHigh", "PeerMessageLarge") else 1), name
 
 
-def test_standby_refuses_each_change_and_its_summary_says_why(api, monkeypatch, tmp_path):
+@pytest.fixture
+def standby_configuration(tmp_path):
     group = Group("b", {"a": "http://127.0.0.1:1", "b": "http://127.0.0.1:2"}, "", tmp_path, CollectorRegistry())
     group.election.answer(Request("renew", "a", 0, epoch=1), group.uptime() + 3600)
-    monkeypatch.setattr(api.alerting, "group_configuration", SharedConfiguration(group))
+    return SharedConfiguration(group)
+
+
+def test_standby_keeps_its_own_rule_groups_unless_they_are_shared(api, monkeypatch, standby_configuration):
+    own, common, body = "/api/v1/alerts/groups/own", "/api/v1/alerts/groups/common", {"rules": []}
+    assert api.request("PUT", common, body | {"shared": True})["shared"]
+    assert api.request("PUT", common, body)["shared"]
+    monkeypatch.setattr(api.alerting, "group_configuration", standby_configuration)
+
+    assert not api.request("PUT", own, body)["shared"]
+    assert {key.name for key in encode_states(api.alerting.journal.states)} & {"own", "common"} == {"common"}
+    assert not api.request("DELETE", own)["configured"]
+    api.request("PUT", common, body, status=409)
+    api.request("DELETE", common, status=409)
+
+
+def test_standby_refuses_each_change_and_its_summary_says_why(api, monkeypatch, standby_configuration):
+    monkeypatch.setattr(api.alerting, "group_configuration", standby_configuration)
     reason = "b is a standby; make changes on the primary, a"
 
     assert api.get("/api/v1/alerts/summary")["read_only_because"] == reason
@@ -211,11 +230,11 @@ def test_standby_refuses_each_change_and_its_summary_says_why(api, monkeypatch, 
     for path, body in (
         (BUILTIN + "ServiceSlow", {"paused": True}),
         (f"{SLOS}/cart", {"service": "cart", "objective": 99}),
-        ("/api/v1/alerts/groups/shop", {"rules": [{"alert": "Up", "expr": "up"}]}),
+        ("/api/v1/alerts/groups/shop", {"rules": [{"alert": "Up", "expr": "up"}], "shared": True}),
         ("/api/v1/receivers/own", {"type": "webhook", "settings": {"url": "http://127.0.0.1:1"}}),
     ):
         assert api.request("PUT", path, body, status=409)["detail"] == reason
-    for kind in ("alerts/rules", "alerts/groups", "slos", "receivers"):
+    for kind in ("alerts/rules", "slos", "receivers"):
         assert api.request("DELETE", f"/api/v1/{kind}/name", status=409)["detail"] == reason
 
 

@@ -224,7 +224,7 @@ async def test_store_keeps_all_kinds_with_their_version_and_encrypts_them(open_s
 
     future = {"name": "x", "updated_at": 2**50}  # as from a clock that is ahead
     receiver = StoredReceiver(type="webhook", settings={"url": "http://127.0.0.1:1/s3cr3t"}, **future)
-    others = StoredGroup(document="{}", **future), StoredSlo(document="{}", **future)
+    others = StoredGroup(document="{}", is_shared=True, **future), StoredSlo(document="{}", **future)
     records = {
         **encode_changes("shop", [receiver, *others, RuleOverride(is_paused=True, **future)]),
         X: SharedRecord('{"http":"http://127.0.0.1:1/?token=s3cr3t"}', has_secrets=True),

@@ -730,6 +730,8 @@ export type ConfiguredGroupAnswer = {
     rules: RuleAnswer[];
     /** True once the group is stored, false once it is deleted. */
     configured: boolean;
+    /** False if the change does not reach the other members of a failover group. */
+    shared: boolean;
 };
 
 export type Consumer = {
@@ -3244,6 +3246,8 @@ export type RuleGroupBody = {
     };
     rules: RuleBody[];
     paused: boolean;
+    /** Share it with all members of a failover group, until it is deleted. */
+    shared: boolean;
 };
 
 export type RuleInForce = {
