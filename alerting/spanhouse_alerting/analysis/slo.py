@@ -130,9 +130,12 @@ class Slo(AlertingAnalysis):
     def rule_group(self) -> RuleGroup:
         # Names are labels of recording rules, which alerts inherit. In labels of alerts they would be templates.
         rules: list[dict[str, Any]] = []
+        # After a restart, the series of a former service of this objective remain for five minutes.
+        service = f", service={_quote(self.service)}"
         for window in _WINDOWS:
             errors, total = self.expressions(window)
-            ratio = f"{self._series('errors', window)} / clamp_min({self._series('requests', window)}, 1)"
+            bad, requests = (self._series(name, window, service) for name in ("errors", "requests"))
+            ratio = f"{bad} / clamp_min({requests}, 1)"
             recorded = {"errors": errors, "requests": total, "burn_rate": f"{ratio} / {self.allowed_ratio!r}"}
             labels = {**self.series_labels, "window": window}
             rules += [{"record": f"slo:{name}", "expr": expr, "labels": labels} for name, expr in recorded.items()]
@@ -163,8 +166,8 @@ class Slo(AlertingAnalysis):
         )
         return Result([finding], [*step_samples("slo:budget_remaining", self.series_labels, step, remaining)])
 
-    def _series(self, name: str, window: str) -> str:
-        return f'slo:{name}{{slo={_quote(self.name)}, window="{window}"}}'
+    def _series(self, name: str, window: str, more_matchers: str = "") -> str:
+        return f'slo:{name}{{slo={_quote(self.name)}, window="{window}"{more_matchers}}}'
 
     def _condition(self, rate: float, long: str, short: str) -> str:
         """Return PromQL for a burn rate that is too high in two windows, and is unlikely to be chance.

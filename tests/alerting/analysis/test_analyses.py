@@ -84,6 +84,13 @@ async def test_burn_rate_alerts_only_if_it_is_significant(tenant, objective, fai
 
 
 @pytest.mark.slow
+async def test_objective_ignores_series_of_its_former_service_that_a_restart_has_not_ended(tenant):
+    await tenant.firing_alerts(Slo(name="api", service="cart", objective=99), END)
+
+    assert await tenant.firing_alerts(Slo(name="api", service="mail", objective=99), END + MINUTE_MS) == []
+
+
+@pytest.mark.slow
 async def test_baseline_learns_for_four_weeks_and_then_reports_drop(tenant):
     baseline = Baseline(name="orders", expr="orders")
     values = np.random.default_rng(1).normal(100, 2, 28 * DAY_MS // STEP + 20)
