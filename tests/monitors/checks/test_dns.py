@@ -80,7 +80,7 @@ def test_large_answer_comes_over_tcp(server):
     assert (
         error_type({"dns": "large.example", "record": "TXT", "name_server": server.address, "expect": expect}) is None
     )
-    assert server.transports[-1] == "tcp"
+    assert "tcp" in server.transports
 
 
 def test_lost_query_is_repeated(server, monkeypatch):

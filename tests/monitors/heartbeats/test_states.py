@@ -4,7 +4,7 @@ import pytest
 from spanhouse_monitors.heartbeats.reports import STARTED, Report, encode_report
 
 from tests.monitors.agreement.checked_site import Site, at
-from tests.monitors.leader.test_reports import Process
+from tests.monitors.leader.process import Process
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
 
