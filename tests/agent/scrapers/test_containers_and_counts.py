@@ -2,6 +2,7 @@ import json
 import socket
 from contextlib import ExitStack
 
+import pytest
 from spanhouse_agent.scrapers.host import HostScrapers
 
 from tests.agent.scrapers.simulated_host import values
@@ -68,6 +69,33 @@ def test_cgroups_of_version_1_are_read(host):
         "container.cpu.time": 2,
         "container.memory.usage": 400,
     }
+
+
+@pytest.mark.parametrize("path", [f"system.slice/containerd.service/kubepods-pod1.slice:cri-containerd:{WEB}", WEB])
+@pytest.mark.parametrize("version", [1, 2])
+def test_cpu_time_is_read_without_the_memory_controller(host, path, version):
+    mount, scrapers = host.root / "sys/fs/cgroup", create(host, "containers")
+    for seconds in (1, 3):
+        if version == 1:
+            for cgroup in ("", path):
+                write(mount / "cpuacct" / cgroup, {"cpuacct.usage": seconds * 10**9})
+        else:
+            write(mount / path, {"cpu.stat": f"usage_usec {seconds * 10**6}"})
+        points = scrapers.scrape(seconds)
+
+    assert [(point.metric.name, point.value) for point in points] == [("container.cpu.time", 2)]
+
+
+def test_names_follow_a_rename_and_a_late_log_file(host):
+    scrapers, docker = create(host, "containers"), host.root / "var/lib/docker/containers" / WEB
+    set_cgroup(host, f"docker/{WEB}", 0, 300)
+    set_cgroup(host, f"kubepods/{CART}", 0, 900)
+    write(docker, {"config.v2.json": json.dumps({"Name": "/upcoming"})})
+    scrapers.scrape(1)
+    write(docker, {"config.v2.json": json.dumps({"Name": "/web"})})
+    write(host.root / "var/log/containers", {f"cart-7d9_shop_cart-{CART}.log": ""})
+
+    assert values(scrapers.scrape(2), "container.memory.usage", "container.name") == {"web": 300, "cart": 900}
 
 
 def test_connections_and_processes_of_this_machine_are_counted():
