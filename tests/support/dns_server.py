@@ -74,4 +74,5 @@ def dns_server(records):
 
 
 def _record_set(name, record_type, values):
-    return dns.rrset.from_text_list(f"{name}.", 60, "IN", record_type, values, origin=dns.name.root, relativize=False)
+    owner = dns.name.from_text(name)
+    return dns.rrset.from_text_list(owner, 60, "IN", record_type, values, origin=dns.name.root, relativize=False)

@@ -17,6 +17,7 @@ from spanhouse_monitors.checks.steps import BODY_CONDITIONS, CheckKeys, Response
 from spanhouse_monitors.checks.targets import (
     is_address,
     parse_address,
+    parse_dns_name,
     parse_host,
     parse_service,
     parse_topic,
@@ -105,7 +106,7 @@ class Definition(Defaults):
     http: Annotated[values.Text, AfterValidator(parse_url)] = ""
     tcp: Annotated[str, AfterValidator(parse_address)] = ""
     tls: values.Tls = False
-    dns: Annotated[str, AfterValidator(parse_host)] = ""
+    dns: Annotated[str, AfterValidator(parse_dns_name)] = ""
     grpc: Annotated[str, AfterValidator(parse_service)] = ""
     ping: Annotated[str, AfterValidator(parse_host)] = ""
     kafka_producer: Annotated[str, AfterValidator(parse_topic)] = ""

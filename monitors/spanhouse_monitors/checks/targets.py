@@ -10,6 +10,7 @@ import re
 from urllib.parse import urlsplit
 
 _HOST_NAME = re.compile(rb"[A-Za-z0-9_][A-Za-z0-9_.-]{0,253}")
+_CLASSLESS_REVERSE_NAME = re.compile(r"[0-9][0-9./]{0,30}\.in-addr\.arpa\.?", re.IGNORECASE)
 _TOPIC = re.compile(r"[A-Za-z0-9._-]{1,249}")
 
 
@@ -70,6 +71,15 @@ def parse_host(text: str) -> str:
     except ValueError:
         pass
     raise ValueError("expected a host name or an IP address, without scheme, port or path")
+
+
+def parse_dns_name(text: str) -> str:
+    """Return a host, or a name that only DNS has: the root, a wildcard, or a classless reverse name (RFC 2317)."""
+    name = text.strip()
+    if name.startswith("*."):
+        parse_host(name.replace("*", "_", 1))
+        return name
+    return name if name == "." or _CLASSLESS_REVERSE_NAME.fullmatch(name) else parse_host(name)
 
 
 def is_address(host: str) -> bool:

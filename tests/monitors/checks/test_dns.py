@@ -22,6 +22,9 @@ RECORDS = {
     ("_sip._tcp.example", "SRV"): ["0 5 5060 sip.example."],
     ("1.2.0.192.in-addr.arpa", "PTR"): ["shop.example."],
     ("xn--strae-oqa.example", "A"): ["192.0.2.3"],
+    ("*.shop.example", "A"): ["192.0.2.4"],
+    ("1.0/25.2.0.192.in-addr.arpa", "PTR"): ["shop.example."],
+    (".", "NS"): ["a.root.example."],
     ("large.example", "TXT"): [f'"{number:0200}"' for number in range(20)],
 }
 
@@ -47,6 +50,9 @@ def server():
         ("_sip._tcp.example", "SRV", "0 5 5060 sip.example", "0 5 5061 sip.example"),
         ("192.0.2.1", None, "shop.example", "www.shop.example"),
         ("straße.example", None, "192.0.2.3", "192.0.2.1"),
+        ("*.shop.example", None, "192.0.2.4", "192.0.2.1"),
+        ("1.0/25.2.0.192.in-addr.arpa", "PTR", "shop.example", "www.shop.example"),
+        (".", "NS", "a.root.example", "b.root.example"),
     ],
 )
 def test_records_must_be_the_expected_ones(server, name, record, met, unmet):
@@ -115,6 +121,8 @@ def test_name_server_must_be_an_allowed_target(server, tmp_path, monkeypatch):
         ("dns: a.example, record: ANY", ".record: Input should be 'A'"),
         ("dns: a.example, expect: {records: b.example}", ".records[0]: expected one record of the type A"),
         ("dns: a.example, record: MX, expect: {records: b.example}", "such as `10 mail.example`"),
+        ("dns: a.example/path", "without scheme, port or path"),
+        ("dns: '*.192.0.2.1:53'", "without scheme, port or path"),
         ("dns: 192.0.2.1, record: A", "an address has only PTR records"),
         ("dns: a.example, proxy: 'http://a:1'", ".proxy: this key is for checks of the type http"),
     ],
