@@ -23,6 +23,8 @@ from spanhouse_agent.checks.route import connect
 _STREAM = 1
 _PREFIX_BYTES = 5  # whether a message is compressed, and its size
 _MAX_RESPONSE_BYTES = 60_000  # less than the first window of HTTP/2
+_FRAME_HEADER_BYTES = 9  # they begin with the size in three bytes, and the type
+_GOAWAY = 7
 _SERVING = 1
 _HEALTH_STATES = {0: "UNKNOWN", 2: "NOT_SERVING", 3: "SERVICE_UNKNOWN"}
 _ERRORS = {
@@ -75,6 +77,7 @@ async def check_grpc(attempt: Attempt) -> None:
 
 async def _call(connection: Connection, attempt: Attempt, headers: dict[str, str], body: bytes) -> _Response:
     session, response, received = h2.connection.H2Connection(), _Response(), 0
+    unread = bytearray()
     session.initiate_connection()
     fields = [(name.encode(), value.encode(errors="surrogateescape")) for name, value in headers.items()]
     session.send_headers(_STREAM, fields)
@@ -86,7 +89,8 @@ async def _call(connection: Connection, attempt: Attempt, headers: dict[str, str
         if not received and data.startswith(b"HTTP/"):
             raise Failure("protocol", f"{attempt.peer} responds with HTTP/1, not with gRPC")
         received += len(data)
-        for event in session.receive_data(data):
+        unread += data
+        for event in session.receive_data(_take_frames(unread)):
             if isinstance(event, h2.events.ResponseReceived | h2.events.TrailersReceived):
                 response.headers |= {name.decode("latin-1"): text.decode("latin-1") for name, text in event.headers}
             elif isinstance(event, h2.events.DataReceived):
@@ -96,6 +100,18 @@ async def _call(connection: Connection, attempt: Attempt, headers: dict[str, str
             elif isinstance(event, h2.events.StreamReset | h2.events.ConnectionTerminated):
                 raise Failure("closed", f"{attempt.peer} ended the call without a response")
     raise Failure("protocol", f"the response of {attempt.peer} is too large for a health check")
+
+
+def _take_frames(unread: bytearray) -> bytes:
+    """Remove and return the complete frames, but for a GOAWAY that lets the call end: h2 accepts nothing after it."""
+    frames = b""
+    while len(unread) >= (size := _FRAME_HEADER_BYTES + int.from_bytes(unread[:3])):
+        frame, payload = unread[:size], unread[_FRAME_HEADER_BYTES:size]
+        del unread[:size]
+        last_stream, error_code = int.from_bytes(payload[:4]), int.from_bytes(payload[4:8])
+        if frame[3] != _GOAWAY or last_stream < _STREAM or error_code:
+            frames += frame
+    return frames
 
 
 def _verify(response: _Response, peer: str, subject: str) -> None:

@@ -1,5 +1,6 @@
 """Checks of a real gRPC server, from the checks file to the result of an agent."""
 
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
@@ -25,6 +26,7 @@ def grpc_server(service, credentials=None):
     with ThreadPoolExecutor(1) as pool:
         server = grpc.server(pool)
         if service:
+            service.server = server
             health_pb2_grpc.add_HealthServicer_to_server(service, server)
         address = "127.0.0.1:0"
         port = server.add_secure_port(address, credentials) if credentials else server.add_insecure_port(address)
@@ -48,6 +50,23 @@ def test_state_of_the_service_decides_the_result():
             ("status", f"127.0.0.1:{port} answers NOT_FOUND: it does not know the service"),
         ]
         assert error_type({"grpc": f"127.0.0.1:{port}"}, targets=["10.0.0.0/8"]) == "not_allowed"
+
+
+def test_call_is_completed_while_the_server_drains_its_connections():
+    class Draining(health.HealthServicer):
+        def Check(self, request, context):
+            self.server.stop(grace=600)
+            time.sleep(0.2)  # so that its GOAWAY comes first
+            return super().Check(request, context)
+
+    with grpc_server(Draining()) as port:
+        assert cause(run({"grpc": f"127.0.0.1:{port}"})) is None
+
+
+def test_call_that_the_server_refuses_is_down():
+    settings, go_away = b"\0\0\0\4" + bytes(5), b"\0\0\x08\7" + bytes(13)
+    with serving(replying(settings + go_away, stays=True)) as port:
+        assert error_type({"grpc": f"127.0.0.1:{port}"}) == "closed"
 
 
 def test_server_without_health_service_is_down():
