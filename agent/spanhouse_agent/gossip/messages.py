@@ -18,7 +18,7 @@ Address: TypeAlias = tuple[str, int]
 
 
 class Record(NamedTuple):
-    """What is known about an agent. Only the agent raises its incarnation, which overrides all earlier records."""
+    """What is known about an agent. While it runs, only it raises its incarnation, which overrides earlier records."""
 
     id: str
     session: str  # random for each start

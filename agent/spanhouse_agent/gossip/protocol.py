@@ -111,6 +111,7 @@ class Protocol:
     def _respond(self, message: Message, sender: Record) -> None:
         records = self.members.records
         if message.kind is Kind.WELCOME:
+            self._retire_predecessors(sender)
             self._ping(sender)
         elif message.kind is Kind.PING:
             self._acknowledge(message, sender)
@@ -125,6 +126,13 @@ class Protocol:
             self._cursor = message.cursor
         elif message.kind is Kind.GOSSIP:
             self._correct(message, sender)
+
+    def _retire_predecessors(self, agent: Record) -> None:
+        """Mark earlier ids of an agent as left. It gets a new one if it loses its data, but its host is not down."""
+        for record in list(self.members.records.values()):
+            is_same_place = (record.name, record.address) == (agent.name, agent.address)
+            if is_same_place and record.id != agent.id and not record.has_left:
+                self._learn(record._replace(incarnation=record.incarnation + 1, witnesses=(), has_left=True), HOP_LIMIT)
 
     def _correct(self, gossip: Message, sender: Record) -> None:
         """Answer suspicions with the objections and the witnesses that their sender has missed."""

@@ -124,6 +124,22 @@ def test_clean_stops_and_quick_restarts_raise_no_alarm():
     assert all(notification == ({SERVER}, set()) for notification in take_notifications(network))
 
 
+@pytest.mark.parametrize(("pause", "name"), [(0, "host-3"), (60, "host-3"), (0, "other")])
+def test_agent_with_a_new_id_replaces_the_one_with_its_name_and_address(pause, name):
+    network = start(6)
+    del network.agents[3]
+    network.run(pause)
+    network.start(3)
+    protocol = network.agents[3].protocol
+    protocol.record = protocol.record._replace(id=f"{99:012}", name=name)
+    network.run(90)
+    expected = {"host-3": set(), "other": {3}}[name]
+    assert all(set(map(int, agent.members.down)) == expected for agent in network.agents.values())
+    assert all(len(agent.members.alive) == 5 for agent in network.agents.values())
+    if pause:
+        assert take_notifications(network)[-1] == ({SERVER}, {3})
+
+
 def test_next_agent_notifies_if_the_webhook_fails_for_the_first():
     network = start(4)
     notifier = notifier_of(network)
