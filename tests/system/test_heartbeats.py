@@ -183,6 +183,12 @@ def test_badges_exist_only_for_public_checks(server):
     assert private == (404, missing[1].replace(b"nobody", b"backup"))
 
 
+@pytest.mark.parametrize("method", ["GET", "HEAD"])
+@pytest.mark.parametrize("path", ["status?fbclid=a&utm_source=b", "badges/silent?1700000000"])
+def test_public_links_work_with_parameters_that_others_add(server, method, path):
+    assert http_request(server.addresses["http"], method, f"/public/{path}", None, {})[0] == 200
+
+
 def test_missed_run_causes_a_notification(server, webhook):
     def descriptions():
         alerts = (alert for request in webhook.requests for alert in request.json["alerts"])

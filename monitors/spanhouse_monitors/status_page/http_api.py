@@ -10,10 +10,11 @@ from typing import Literal
 
 import anyio
 from pydantic import Field
-from spanhouse_query.interface.endpoints import Audience, Endpoint, Parameters, Problem, not_found
+from spanhouse_query.interface.endpoints import Audience, Endpoint, EndpointAdapter, Parameters, Problem, not_found
 from spanhouse_query.interface.tenant_data import Reader, RequestContext
 from spanhouse_runtime.units import DAY_MS, unix_milliseconds
 from spanhouse_storage import StoreError
+from starlette.requests import Request
 from starlette.responses import HTMLResponse, Response
 
 from spanhouse_monitors.agreement import history
@@ -33,6 +34,13 @@ class StatusParameters(Parameters):
 class BadgeParameters(StatusParameters):
     name: str = Field(description="Name of the check.")
     show: Literal["state", "uptime"] = Field("state", description="The current state, or the uptime of 30 days.")
+
+
+class _LinkAdapter(EndpointAdapter):
+    """Ignores unknown parameters: newsletters and social networks add them to links, and pages to defeat caches."""
+
+    async def _parse_parameters(self, request: Request, now: int) -> Parameters:
+        return self._parse_known_parameters(request, request.query_params.multi_items(), now)
 
 
 @dataclass(slots=True)
@@ -111,6 +119,7 @@ ENDPOINTS = [
         "Page with the state and uptime of the public checks",
         Audience.PUBLIC,
         prefix="/public",
+        adapter=_LinkAdapter,
         media_types={"text/html": {"type": "string"}},
         error_statuses=(404,),
         is_query=False,
@@ -122,6 +131,7 @@ ENDPOINTS = [
         "Image with the state or uptime of a public check",
         Audience.PUBLIC,
         prefix="/public",
+        adapter=_LinkAdapter,
         media_types={"image/svg+xml": {"type": "string"}},
         is_query=False,
         signals=(),
