@@ -19,8 +19,10 @@ logger = logging.getLogger(__name__)
 
 TABLE_TTL = "extract(engine_full, ' TTL (.*?)( SETTINGS|$)')"
 """SQL for the TTL clause of a table in `system.tables`, for `TtlRules.parse`."""
+# Without this setting, each change of a TTL downloads and rewrites all cold parts.
+_KEEP_PARTS = "materialize_ttl_recalculate_only = 1"
 _TABLES = f"""
-SELECT name, {TABLE_TTL} AS ttl, storage_policy
+SELECT name, {TABLE_TTL} AS ttl, storage_policy, position(engine_full, '{_KEEP_PARTS}') > 0 AS keeps_parts
 FROM system.tables WHERE database IN (currentDatabase(), {{shard_database:String}})
 AND engine NOT IN ('Distributed', 'View', 'MaterializedView')
 """  # noqa: S608 - a constant
@@ -66,6 +68,8 @@ def _plan_changes(store: Store, ttls: Mapping[str, TtlRules], cold: ColdStorage 
             wanted = with_move_rule(table, wanted, cold)
             if tables[table]["storage_policy"] != cold.policy:
                 changes.append((table, f"MODIFY SETTING storage_policy = {literal(cold.policy)}"))
+            if not tables[table]["keeps_parts"]:
+                changes.append((table, f"MODIFY SETTING {_KEEP_PARTS}"))
         if _without_spaces(current.clause) != _without_spaces(wanted.clause):
             # Waiting until the new limit is applied to all parts would block every other change of a cluster's tables.
             # With a separate MATERIALIZE TTL, a replica that was down could apply the old limit instead.

@@ -119,6 +119,27 @@ def test_cold_data_is_found_and_counted_after_a_change_of_the_retention(start, o
     assert rules in definition
 
 
+def test_shorter_retention_drops_cold_parts_and_does_not_rewrite_the_others(start, old_trace, clickhouse):
+    expired = "SELECT 1 FROM system.parts WHERE active AND table = 'logs' AND rows AND max_time < now() - 5 * 86400"
+    large_objects = "SELECT DISTINCT remote_path FROM system.remote_data_paths WHERE size > 5e6 ORDER BY ALL"
+    with start(*COLD) as server:
+        for _ in range(3):
+            lines = [record(os.urandom(2000).hex(), at=time.time_ns() - 7 * DAY // 2) for _ in range(1000)]
+            server.export(logs_request({"bulk": lines}))
+        send(server, 6 * DAY, "dave")
+    clickhouse.query("OPTIMIZE TABLE logs FINAL")
+    eventually(lambda: clickhouse.query(_DISKS) == [["s3"]])
+    before = clickhouse.query(large_objects)
+    assert before
+    assert clickhouse.query(expired)
+
+    with start(*COLD, "--retention-logs=5d"):
+        eventually(lambda: not clickhouse.query("SELECT 1 FROM system.mutations WHERE NOT is_done"))
+        eventually(lambda: not clickhouse.query(expired))
+
+    assert all(path in before for path in clickhouse.query(large_objects))
+
+
 @pytest.mark.parametrize("kind", ["hangs", "is down"])
 def test_recent_data_does_not_need_s3(start, old_trace, s3, kind):
     with start(*COLD, "--query-timeout=4s") as server:
