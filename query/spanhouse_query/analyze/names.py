@@ -11,7 +11,7 @@ from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.filters.lexer import STRING
 from spanhouse_query.filters.trace_names import Owner, split_owner
-from spanhouse_query.filters.values import has_value
+from spanhouse_query.filters.values import fallbacks_of
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.traces.attributes import parse_name
 
@@ -124,10 +124,7 @@ def _parse_name(text: str, subject: Subject, parameter: str) -> Name:
         if text.startswith("trace.") and text != "trace.id":
             raise invalid_parameter(parameter, f"{text} can only be used in a filter; try root.duration")
         target = parse_name(text, subject, parameter)
-        has_aliases = subject is LOG and target == Attribute("any", text)
-        meanings = subject.other_meanings(text, has_colon=False) if has_aliases else []
-        fallbacks = tuple(other for other in meanings if isinstance(other, Attribute) or has_value(other))
-        return Name(text, target, fallbacks=fallbacks)
+        return Name(text, target, fallbacks=fallbacks_of(text, target, subject))
     owner, rest = parts
     target = parse_name(f"span.{rest}" if rest[0] == '"' else rest, SPAN, parameter)
     if isinstance(target, Attribute) and rest[0] == '"':

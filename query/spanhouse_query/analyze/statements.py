@@ -18,7 +18,7 @@ from spanhouse_query.filters.literals import SEVERITIES
 from spanhouse_query.filters.nested_values import NESTED_TYPES
 from spanhouse_query.filters.related_spans import SPANS_NEAR_RANGE
 from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT
-from spanhouse_query.filters.values import SEVERITY_LEVEL, Bindings, value_of
+from spanhouse_query.filters.values import SEVERITY_LEVEL, Bindings, first_value_of, value_of
 
 ALL = -1
 """The place of the row for all groups, and the step of the values for the whole range."""
@@ -137,9 +137,7 @@ GROUP BY place, step
         """Return the expression for a value after the letter of its type, see `value_of`."""
         if name.owner:
             return self._trace_columns.setdefault(name, f"of_trace{len(self._trace_columns)}")
-        *values, last = (value_of(target, self.bind, self._subject) for target in (name.target, *name.fallbacks))
-        branches = "".join(f"{value} != '', {value}, " for value in values)
-        return f"multiIf({branches}{last})" if values else last
+        return first_value_of((name.target, *name.fallbacks), self.bind, self._subject)
 
     def _number(self, measure: Measure) -> str:
         if measure.argument is None:

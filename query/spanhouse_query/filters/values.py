@@ -6,11 +6,12 @@ b bool, x bytes, a list, k map). If the span lacks the field or attribute, the t
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from spanhouse_query.filters.ast import Attribute, Field, FieldName
 from spanhouse_query.filters.literals import SEVERITIES
+from spanhouse_query.filters.log_keys import LEVEL_KEYS, MESSAGE_KEYS
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
 
 COLUMNS: dict[FieldName, str] = {
@@ -76,10 +77,32 @@ def value_of(name: Field | Attribute, bind: Bind, subject: Subject = SPAN) -> st
     if name.scope == "instrumentation":
         return _attribute_value("scope_attributes", "scope_attribute_types", key)
     own = _attribute_value("attributes", "attribute_types", key)
+    # With an alias such as `level`, all records have the field's value, in one spelling.
+    is_alias = name.scope == "any" and name.key in subject.aliases
+    if subject is LOG and not is_alias and name.key in (*LEVEL_KEYS, *MESSAGE_KEYS):
+        column, key_column = ("severity_text", "level_key") if name.key in LEVEL_KEYS else ("body", "message_key")
+        has_own = f"mapContains(attributes, {key}) OR {key_column} = {key}"
+        own = f"if({key_column} = {key} AND NOT mapContains(attributes, {key}), concat('s', {column}), {own})"
+    else:
+        has_own = f"mapContains(attributes, {key})"
     if name.scope in ("span", "log"):
         return own
     of_resource = _resource_value(key, subject.resources)
-    return of_resource if name.scope == "resource" else f"if(mapContains(attributes, {key}), {own}, {of_resource})"
+    return of_resource if name.scope == "resource" else f"if({has_own}, {own}, {of_resource})"
+
+
+def fallbacks_of(text: str, name: Field | Attribute, subject: Subject) -> tuple[Field | Attribute, ...]:
+    """Return what a name, written as `text`, stands for in rows without it, as `level` does for the severity."""
+    has_aliases = subject is LOG and name == Attribute("any", text)
+    meanings = subject.other_meanings(text, has_colon=False) if has_aliases else []
+    return tuple(other for other in meanings if isinstance(other, Attribute) or has_value(other))
+
+
+def first_value_of(names: Sequence[Field | Attribute], bind: Bind, subject: Subject) -> str:
+    """Return an SQL expression for the value of the first name that a row has."""
+    *values, last = (value_of(name, bind, subject) for name in names)
+    branches = "".join(f"{value} != '', {value}, " for value in values)
+    return f"multiIf({branches}{last})" if values else last
 
 
 def number_of(name: Field | Attribute, bind: Bind) -> str:

@@ -9,7 +9,7 @@ from spanhouse_query.filters import LOG, ast, parse_search
 from spanhouse_query.filters.formatting import format_value, value_type
 from spanhouse_query.filters.log_filter import LOG_MINUTES
 from spanhouse_query.filters.nested_values import NESTED_TYPES, shown_value
-from spanhouse_query.filters.values import Bindings, value_of
+from spanhouse_query.filters.values import Bindings, fallbacks_of, first_value_of
 from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, align_to_step
@@ -76,7 +76,8 @@ async def log_counts(context: RequestContext, parameters: CountsParameters) -> C
     time_range, step = align_to_step(parameters.range, parameters.step)
     where = await select_logs(context.reader, time_range, parameters)
     reads_minutes = step % MINUTE_NS == 0 and name in _COUNTED_FIELDS and _is_counted(parameters)
-    sql = counts_sql(where.sql, value_of(name, bind, LOG), reads_minutes=reads_minutes)
+    group = first_value_of((name, *fallbacks_of(parameters.group_by, name, LOG)), bind, LOG)
+    sql = counts_sql(where.sql, group, reads_minutes=reads_minutes)
     rows = await context.reader.rows(sql, where.parameters | bind.parameters, step=step, limit=parameters.limit + 2)
     times = range(time_range.start, time_range.end, step)
     counts = {row["value"]: dict(zip(*row["steps"], strict=True)) for row in rows}

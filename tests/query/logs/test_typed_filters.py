@@ -236,3 +236,20 @@ def test_hint_is_about_the_latest_records_if_the_range_takes_too_long(search, mo
     monkeypatch.setattr(empty_results, "_is_missing", time_out)
 
     assert search("zz = 1")[1][0]["message"] == "none of the latest log records has the attribute zz"
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("levelname", {"NOTICE": 1, None: 2}),
+        ("level", {"info": 1, "error": 1, "unspecified": 1}),
+        ('log."level"', {"ERROR": 1, None: 2}),
+        ('log."event"', {"invoice.sent": 1, "user_login": 1, None: 1}),
+    ],
+)
+def test_records_are_grouped_by_the_keys_of_their_level_and_message(service, shop, name, expected):
+    parameters = {"service": "billing", "group_by": name}
+    counts = service.get("/api/v1/logs/counts", parameters, tenant=shop)["groups"]
+    assert {group["value"]: group["total"] for group in counts} == expected
+    groups = service.get("/api/v1/analyze", {"signal": "logs", **parameters}, tenant=shop)["groups"]
+    assert {group["keys"][0]: group["n"] for group in groups} == expected
