@@ -5,6 +5,7 @@ from urllib.parse import urlencode
 
 import click
 
+from spanhouse_demo.environment import shop_tenant
 from spanhouse_demo.options import DemoOptions
 from spanhouse_demo.rundir import Tally
 from spanhouse_demo.topology import JOURNEYS, SERVICES, expected_calls
@@ -25,7 +26,9 @@ def print_address(options: DemoOptions) -> None:
     click.echo(f"The shop is open: {options.rate:g} customer journeys per second{limit}. Ctrl-C stops it.")
     if options.fault_after:
         click.echo(f"The fault begins in {options.fault_after:g} s.")
-    click.echo(f"Look at {click.style(options.ui_url, bold=True)}\n")
+    tenant = shop_tenant(options)
+    url = f"{options.ui_url}/?tenant={tenant}" if tenant else options.ui_url
+    click.echo(f"Look at {click.style(url, bold=True)}\n")
 
 
 def print_fault_start(options: DemoOptions, *, opened: float, began: float) -> None:
@@ -85,7 +88,8 @@ def _clear_progress() -> None:
 
 def _explain_url(options: DemoOptions, opened: float, began: float, to: int | str) -> str:
     ranges = {"from": int(began), "to": to, "baseline_from": int(opened), "baseline_to": int(began)}
-    return f"{options.ui_url}/explain?{urlencode(ranges)}"
+    tenant = shop_tenant(options)
+    return f"{options.ui_url}/explain?{urlencode(ranges)}" + (f"&tenant={tenant}" if tenant else "")
 
 
 def _describe(tally: Tally) -> str:

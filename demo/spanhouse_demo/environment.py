@@ -14,6 +14,7 @@ from spanhouse_demo.topology import SERVICES, Instance, Service
 _HAS_OURS = find_spec("spanhouse_instrumentation") is not None
 # Settings of the user's shell for tracing and proxies would change the traces of the shop.
 _NOT_INHERITED = ("OTEL_", "SHOP_")
+_SHARED_RESOURCE = {"service.namespace": "shop", "deployment.environment.name": "demo"}
 
 
 def service_environment(instance: Instance, directory: RunDirectory, options: DemoOptions) -> dict[str, str]:
@@ -34,14 +35,18 @@ def service_environment(instance: Instance, directory: RunDirectory, options: De
     return environment
 
 
+def shop_tenant(options: DemoOptions) -> str | None:
+    """Return the tenant to which the server routes the whole shop by an attribute, if it does."""
+    tenants = _SHARED_RESOURCE | {"deployment.environment": _SHARED_RESOURCE["deployment.environment.name"]}
+    return tenants.get(options.tenant_attribute or "")
+
+
 def _resource(instance: Instance) -> dict[str, str]:
-    return {
-        "service.namespace": "shop",
+    return _SHARED_RESOURCE | {
         "service.version": version("spanhouse") + instance.version_suffix,
         # The process id keeps the metrics of two shops apart.
         "service.instance.id": f"{instance.name}.{os.getpid()}",
         "cloud.availability_zone": instance.zone,
-        "deployment.environment.name": "demo",
     }
 
 

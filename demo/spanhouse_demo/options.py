@@ -12,6 +12,7 @@ class DemoOptions:
     otlp_grpc_url: str = "http://127.0.0.1:4317"
     otlp_http_url: str = "http://127.0.0.1:4318"
     ui_url: str = "http://127.0.0.1:8080"
+    tenant_attribute: str | None = None  # the resource attribute by which the server chooses tenants
     rate: float = 5.0  # simulated shop visits ("journeys") per second, each with one to five requests
     journeys: int | None = None  # number of visits, None to run until stopped
     seed: int = 1  # determines the random visits

@@ -424,7 +424,7 @@ class Server:
             logger.warning("%s", warning)
         logger.info("ready, see %s", self._url("http"), extra=self._addresses)
         if self._role.collects:
-            options = {"tls_cert": self._settings.tls_cert, "public_url": self._settings.public_url}
+            options = {name: getattr(self._settings, name) for name in ("tls_cert", "public_url", "tenant_attribute")}
             texts = {name: str(value) for name, value in options.items() if value}
             runtime_file.write(self._data_directory.runtime, {**self._addresses, **texts}, VERSION)
         if self._role.answers:

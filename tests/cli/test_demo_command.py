@@ -6,6 +6,7 @@ from pathlib import Path
 from socket import create_server
 
 import pytest
+from spanhouse_demo import console
 from spanhouse_demo.fault import FAULTS
 
 from tests.support.command import FREE_PORTS, invoke_command, run_command, running_command
@@ -54,6 +55,19 @@ def test_address_of_a_running_server_has_its_path_prefix(tmp_path, monkeypatch):
     (tmp_path / "spanhouse.json").write_text(json.dumps(content))
     assert invoke_command("demo", f"--data-dir={tmp_path}").stdout == "http://127.0.0.1:1/spanhouse\n"
     assert invoke_command("demo", f"--data-dir={tmp_path}", "--http=127.0.0.1:2").stdout == "http://127.0.0.1:2\n"
+
+
+def test_links_open_the_tenant_of_the_shop(tmp_path, monkeypatch):
+    def print_links(options):
+        console.print_address(options)
+        console.print_fault_end(options, opened=1, began=2, ended=3)
+
+    monkeypatch.setattr("spanhouse_demo.run", print_links)
+    content = {"pid": 1, "http": "127.0.0.1:1", "tenant_attribute": "deployment.environment.name"}
+    (tmp_path / "spanhouse.json").write_text(json.dumps(content))
+    output = invoke_command("demo", f"--data-dir={tmp_path}", "--fault=cart", "--fault-after=1").stdout
+    assert "Look at http://127.0.0.1:1/?tenant=demo\n" in output
+    assert output.endswith("&baseline_to=2&tenant=demo\n")
 
 
 @pytest.mark.slow

@@ -78,6 +78,7 @@ def _run_shop(addresses: Mapping[str, str], **options: Any) -> int:
 
     otlp_grpc, otlp_http, ui = (_format_url(name, addresses[name]) for name in _ADDRESSES)
     ui += urlsplit(addresses.get("public_url", "")).path.rstrip("/")
+    options["tenant_attribute"] = addresses.get("tenant_attribute")
     try:
         demo_options = DemoOptions(otlp_grpc_url=otlp_grpc, otlp_http_url=otlp_http, ui_url=ui, **options)
     except ValueError as error:
@@ -106,6 +107,7 @@ def _running_server(configuration: Configuration) -> Iterator[dict[str, str]]:
         raise not_running(settings.data_dir, "--otlp-grpc")
     addresses = {name: str(getattr(settings, name)) for name in _ADDRESSES}
     addresses["public_url"] = ("http" not in address_flags and content.get("public_url")) or settings.public_url or ""
+    addresses["tenant_attribute"] = content.get("tenant_attribute") or settings.tenant_attribute or ""
     yield addresses | {name: content[name] for name in _ADDRESSES if name in content and name not in address_flags}
 
 
@@ -147,7 +149,7 @@ def _wait_for_addresses(process: subprocess.Popen[bytes], data_dir: Path) -> dic
     while process.poll() is None:
         content = runtime_file.read(data_dir / "spanhouse.json") or {}
         if content.get("pid") == process.pid:
-            return {name: content.get(name, "") for name in (*_ADDRESSES, "public_url")}
+            return {name: content.get(name, "") for name in (*_ADDRESSES, "public_url", "tenant_attribute")}
         now, ticks = time.monotonic(), _cpu_ticks(process.pid)
         if ticks is None or ticks != last_ticks:
             last_progress, last_ticks = now, ticks
