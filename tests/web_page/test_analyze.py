@@ -11,7 +11,7 @@ from typing import NamedTuple
 from urllib.parse import urlencode
 
 import pytest
-from playwright.sync_api import Locator, Page, expect
+from playwright.sync_api import Locator, Page, Route, expect
 
 from tests.support.command import RunningServer
 from tests.support.logs import logs_request, record
@@ -250,3 +250,17 @@ def test_logs_are_grouped_compared_and_exported_on_a_phone(session: BrowserSessi
 
     page.get_by_role("link", name="/cart").click()
     expect(page.get_by_text("30 records", exact=True)).to_be_visible()
+
+
+def test_enter_takes_effect_when_the_choices_have_loaded(session: BrowserSession) -> None:
+    held: list[Route] = []
+    is_holding = True
+    session.page.route("**/api/v1/attributes?*", lambda route: held.append(route) if is_holding else route.continue_())
+    page = open_page(session, view="analyze")
+    page.get_by_role("combobox", name="Group by", exact=True).fill("request.model")
+    page.keyboard.press("Enter")
+
+    is_holding = False
+    for route in held:
+        route.continue_()
+    expect(page.get_by_role("button", name="Remove gen_ai.request.model")).to_be_visible()

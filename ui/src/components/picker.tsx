@@ -1,4 +1,4 @@
-import { useId, useState } from "preact/hooks";
+import { useId, useLayoutEffect, useState } from "preact/hooks";
 
 import { type Option, OptionList, useOptionList } from "./option-list";
 import "./picker.css";
@@ -24,22 +24,29 @@ export function Picker({ label, placeholder, choices, selected, add, onFocus }: 
   const id = useId();
   const [text, setText] = useState("");
   const [isOpen, setOpen] = useState(false);
+  const [isEntered, setEntered] = useState(false);
   const options = isOpen && choices ? matchingChoices(text.trim(), choices, selected) : [];
   const list = useOptionList(options.length, 0);
   const edit = (next: string, opens: boolean) => {
     setText(next);
     setOpen(opens);
+    setEntered(false);
     list.setActiveIndex(0);
   };
-  const select = (index: number) => {
-    const choice = options[index];
+  const accept = (choice: Choice | undefined) => {
     if (!choice) return;
     add(choice.value ?? choice.text);
     edit("", false);
   };
+  const select = (index: number) => accept(options[index]);
+  // Enter takes effect when the choices have loaded.
+  useLayoutEffect(() => {
+    if (isEntered && choices) accept(matchingChoices(text.trim(), choices, selected)[0]);
+  }, [isEntered, !choices]);
   const handleKey = (event: KeyboardEvent) => {
-    if (event.key === "Enter") select(list.activeIndex);
-    else if (event.key === "Escape" && isOpen) setOpen(false);
+    if (event.key === "Enter" && !choices) setEntered(text.trim() !== "");
+    else if (event.key === "Enter") select(list.activeIndex);
+    else if (event.key === "Escape" && isOpen) edit(text, false);
     else if (event.key === "ArrowDown" && !isOpen) setOpen(true);
     else if (!list.handleKey(event)) return;
     event.preventDefault();
