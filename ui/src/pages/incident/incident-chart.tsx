@@ -1,5 +1,7 @@
 import { useMemo } from "preact/hooks";
 
+import { type GaugeParameters, gaugeUnit, parseGauge } from "../../analyze/gauge";
+import { rowLink } from "../../analyze/groups";
 import { useLoad, useQuery } from "../../api/query";
 import { useReleases } from "../../api/releases";
 import type { RulesAnswer } from "../../api/schemas";
@@ -10,7 +12,7 @@ import type { ChartProps, Marker } from "../../components/chart-series";
 import { ErrorNotice } from "../../components/query-content";
 import { MEASURES, measureChart } from "../../components/red-measures";
 import { formatExactPercent, formatFactor, metricFormat } from "../../format";
-import { parameter, setParameters } from "../../state/location";
+import { link, parameter, setParameters } from "../../state/location";
 import { range, selectTimeRange } from "../../state/range";
 import type { Alert, Incident, Rule } from "../alerts/types";
 import { queryRange } from "../dashboards/panels/promql";
@@ -99,7 +101,10 @@ interface RuleProps extends Pick<ChartProps, "markers" | "releases" | "actions" 
 }
 
 /** The series behind the alerts of a rule, with its threshold. */
-function RuleChart({ rule: { id, name, title, query, threshold, unit }, alerts, ...props }: RuleProps) {
+function RuleChart({ rule, alerts, actions, ...props }: RuleProps) {
+  const { id, name, title, query, threshold } = rule;
+  const analysis = parseGauge(query);
+  const unit = rule.unit || (analysis ? gaugeUnit(analysis.measure) : "");
   const preview = useRulePreview({ id });
   const language = preview.result?.language ?? "promql";
   const { data, error } = useLoad(
@@ -121,10 +126,24 @@ function RuleChart({ rule: { id, name, title, query, threshold, unit }, alerts, 
       <Chart
         {...{ title, format, series }}
         {...props}
+        actions={
+          <>
+            {analysis && <AnalysisLink analysis={analysis} />}
+            {actions}
+          </>
+        }
         {...(threshold === null ? {} : { threshold: { value: threshold } })}
         times={data?.times ?? []}
         {...(language === "promql" && { panel: promqlPanel(title, "", { "": query }) })}
       />
     </>
   );
+}
+
+/** A link to the search of an analysis, or to its groups, which lead to their traces or records. */
+function AnalysisLink({ analysis: { measure, ...parameters } }: { analysis: GaugeParameters }) {
+  const { signal, group_by } = parameters;
+  const search = rowLink(parameters);
+  const text = signal === "logs" ? "Show logs" : "Show traces";
+  return group_by ? <a href={link(search, { view: "analyze", group_by, measure })}>{text} by group</a> : <a href={search}>{text}</a>;
 }

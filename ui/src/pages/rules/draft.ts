@@ -1,5 +1,6 @@
 /** A rule while it is edited. */
-import { measureTitle, parseMeasure } from "../../analyze/measures";
+import { gaugeUnit } from "../../analyze/gauge";
+import { measureTitle } from "../../analyze/measures";
 import type { Severity } from "../../api/alert-summary";
 import type { Series } from "../../components/chart-series";
 import type { PanelDraft, PanelOf } from "../dashboards/types";
@@ -134,11 +135,4 @@ export function draftsOfAnalysis(panel: Partial<PanelOf<"analyze">>): Draft[] {
       unit: gaugeUnit(measure),
     };
   });
-}
-
-function gaugeUnit(measure: string): string {
-  const [name, argument] = parseMeasure(measure);
-  if (name === "rate") return "/s";
-  if (name === "error_ratio") return "ratio";
-  return name !== "distinct" && /^(?:(?:root\.)?duration|own_time)$/.test(argument) ? "s" : "";
 }
