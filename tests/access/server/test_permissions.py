@@ -35,6 +35,7 @@ KINDS = {
         "POST /alertmanager/api/v2/silences",
         "DELETE /alertmanager/api/v2/silence/{id}",
         "POST /api/v1/checks/{name}/(pause|resume)",
+        "DELETE /api/v1/nodes/{id}",
         "POST /api/v1/errors/{id}/(resolve|mute|reopen)",
         "(PUT|DELETE) /api/v1/traces/{trace_id}/pin",
         "POST /api/v1/(dashboards|dashboards/import|views)",
