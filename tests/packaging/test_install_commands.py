@@ -29,7 +29,8 @@ PROJECTS = {
 
 def pip_arguments(guide):
     """Return the arguments of each `pip install` of our packages in the code blocks of a guide."""
-    commands = re.findall(r"^    \S*pip install (.*)", (ROOT / guide).read_text().replace("\\\n", ""), re.MULTILINE)
+    text = (ROOT / guide).read_text().replace("\\\n", "")
+    commands = re.findall(r"^    (?:\w+=\w+ )?\S*pip install (.*)", text, re.MULTILINE)
     return [shlex.split(command, comments=True) for command in commands]
 
 
@@ -52,6 +53,10 @@ def resolve(tmp_path_factory):
         shutil.copytree(ROOT / project, checkout / project, ignore=shutil.ignore_patterns("target", "__pycache__"))
         for version in ("0.2.0", "99"):
             write_wheel(index, f"spanhouse_{project}", version)
+    # Without the sources of the web UI, the hook builds nothing.
+    (checkout / "ui").mkdir()
+    for name in ("pyproject.toml", "README.md", "LICENSE", "ui/build_hook.py"):
+        shutil.copy(ROOT / name, checkout / name)
     # pip and maturin look for git and Rust themselves.
     variables = {"PATH": f"{Path(sys.executable).parent}:{MACHINE_PATH}", "HOME": str(Path.home())}
     variables |= {"GIT_CONFIG_GLOBAL": os.devnull, "PIP_CONFIG_FILE": os.devnull, "PYTHONPATH": str(installed)}
@@ -86,6 +91,13 @@ def test_commands_with_paths_and_git_urls_install_only_our_packages(resolve, gui
     assert all("#subdirectory=" in argument for argument in with_urls)
     for arguments in (with_paths, with_urls):
         assert resolve(arguments) == {f"spanhouse-{project}": True for project in PROJECTS[guide]}
+
+
+def test_one_command_installs_the_server_with_its_native_module(resolve):
+    require_program("cargo")
+    with_urls = pip_arguments("docs/operate/deploy.md")[0]
+    assert all(REPOSITORY in argument for argument in with_urls)
+    assert resolve(["--no-deps", *with_urls]) == {"spanhouse": True, "spanhouse-native": True}
 
 
 def test_agent_alone_takes_its_dependency_from_the_index_as_the_guide_warns(resolve):

@@ -1,9 +1,11 @@
-"""Installs the wheel into an empty environment, sends a span and reads it."""
+"""Installs the wheels into an empty environment, sends a span, and reads it, the map and the page."""
 
 import json
+import re
 import shutil
 import signal
 import subprocess
+import sys
 import time
 import urllib.error
 import urllib.request
@@ -12,13 +14,17 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from tests.packaging.conftest import ROOT
 from tests.packaging.environments import BIN, install
+from tests.support.native import require_native
 from tests.support.polling import eventually
 
 pytestmark = pytest.mark.packaging
 
 TRACE_ID = "5b8efff798038103d269b633813fc60c"
 SPAN_ID = "eee19b7ec3c1b174"
+NATIVE_WHEELS = list(Path(sys.prefix).glob("native/*.whl"))  # `make install` builds one if Rust is installed
+UNINSTALL = re.compile(r"pip uninstall --yes ([\w -]+\w)")
 
 # Ignores proxies in the environment.
 open_url = urllib.request.build_opener(urllib.request.ProxyHandler({})).open
@@ -45,7 +51,10 @@ def fetch(url):
 def commands(wheel, tmp_path_factory):
     environment = tmp_path_factory.mktemp("venv")
     commands = install(wheel, "constraints.txt", environment)
-    subprocess.run([BIN / "uv", "pip", "check", "--quiet", "--python", commands / "python"], check=True)
+    (unused_packages,) = UNINSTALL.findall((ROOT / "docs/operate/deploy.md").read_text())
+    steps = [["install", path] for path in NATIVE_WHEELS] + [["check"], ["uninstall", *unused_packages.split()]]
+    for arguments in steps:
+        subprocess.run([BIN / "uv", "pip", *arguments, "--quiet", "--python", commands / "python"], check=True)
     yield commands
     shutil.rmtree(environment)
 
@@ -88,7 +97,7 @@ def export_request(now):
 
 
 @pytest.mark.slow
-def test_installed_server_stores_and_returns_a_span(running):
+def test_installed_server_returns_a_span_and_its_call(running):
     addresses = running.addresses
     eventually(lambda: fetch(f"http://{addresses['http']}/readyz"))
     request = urllib.request.Request(
@@ -102,6 +111,29 @@ def test_installed_server_stores_and_returns_a_span(running):
     trace = json.loads(eventually(lambda: fetch(url)))
     spans = [span for resource in trace["resourceSpans"] for scope in resource["scopeSpans"] for span in scope["spans"]]
     assert [(span["spanId"], span["name"]) for span in spans] == [(SPAN_ID, "first operation")]
+    edges = eventually(lambda: json.loads(fetch(f"http://{addresses['http']}/api/v1/service-map") or "{}").get("edges"))
+    assert [(edge["client"], edge["server"], edge["calls"]) for edge in edges] == [("user", "first-service", 1)]
+
+
+@pytest.mark.slow
+def test_installed_server_serves_the_web_ui(running):
+    url = f"http://{running.addresses['http']}"
+    page = eventually(lambda: fetch(url)).decode()
+    (script,) = re.findall(r'src="[^"]*(assets/[^"]+)"', page)
+    assert fetch(f"{url}/{script}") == (ROOT / "query/spanhouse_query/static" / script).read_bytes()
+
+
+@pytest.mark.slow
+def test_installed_server_uses_the_native_module(running):
+    require_native()
+    status = json.loads(eventually(lambda: fetch(f"http://{running.addresses['http']}/api/v1/status")))
+    assert status["ingest"]["native"] == {"available": True, "problem": None}
+
+
+@pytest.mark.slow
+def test_installation_without_bytecode_takes_less_than_800_megabytes(commands):
+    files = [path for path in (commands.parent / "lib").rglob("*") if "__pycache__" not in path.parts]
+    assert sum(path.stat().st_size for path in files) < 800e6
 
 
 @pytest.mark.slow
