@@ -53,10 +53,15 @@ def test_packages_are_installed_with_hashes(instructions):
         for name, arguments in instructions
         if name == "RUN"
         for command in arguments.split("&&")
-        if "pip" in command and "install" in command
+        if "pip" in command and " install" in command
     ]
     assert len(commands) == 4
     assert [command for command in commands if "--require-hashes" not in command and "--no-deps" not in command] == []
+
+
+def test_image_omits_the_packages_that_the_server_does_not_use():
+    (command,) = re.findall(r"pip (uninstall .*)", (ROOT / "docs/operate/deploy.md").read_text())
+    assert f"/opt/spanhouse/bin/python {command}\n" in (DEPLOY / "Containerfile").read_text()
 
 
 def test_image_and_pods_run_as_the_same_non_root_user(instructions):

@@ -97,7 +97,8 @@ def test_one_command_installs_the_server_with_its_native_module(resolve):
     require_program("cargo")
     with_urls = pip_arguments("docs/operate/deploy.md")[0]
     assert all(REPOSITORY in argument for argument in with_urls)
-    assert resolve(["--no-deps", *with_urls]) == {"spanhouse": True, "spanhouse-native": True}
+    for arguments in (with_urls, [".", "./native"]):
+        assert resolve(["--no-deps", *arguments]) == {"spanhouse": True, "spanhouse-native": True}
 
 
 def test_agent_alone_takes_its_dependency_from_the_index_as_the_guide_warns(resolve):
