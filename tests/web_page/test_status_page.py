@@ -49,7 +49,6 @@ def create_public_check(page, name, check_type, fields):
     dialog = page.get_by_role("dialog")
     page.get_by_role("button", name="New check").click()
     dialog.get_by_label("Type", exact=True).select_option(label=check_type)
-    dialog.get_by_text("Expectations and more").click()
     for label, text in {"Name": name, **fields}.items():
         dialog.get_by_role("textbox", name=label, exact=True).fill(text)
     dialog.get_by_label("Show on the public status page").check()
@@ -77,6 +76,7 @@ def test_heartbeat_and_dns_check_fail_and_recover_in_public(server, admin, visit
 
         expect_states(admin, visitor, "down")
         expect(panel.get_by_role("list", name="Last run")).to_contain_text("failed with exit code 2")
+        expect(panel.locator("dl")).to_contain_text(re.compile(r"Next run\s*due .*\d"))
         assert violations(page) == []
         expect(visitor.page.get_by_role("heading")).to_have_text(["Some systems are down", "Backup", "Database"])
         assert re.findall(r"payroll|example|192\.0|127\.0|local|disk|exit|(?i:dns)", visitor.page.content()) == []
@@ -86,6 +86,7 @@ def test_heartbeat_and_dns_check_fail_and_recover_in_public(server, admin, visit
         name_server.records[RECORD] = ["192.0.2.1"]
         assert visitor.page.request.get(url).ok
         expect_states(admin, visitor, "up")
+    assert visitor.page.request.get(f"{server.url}/public/status").headers["refresh"] == "60"
     assert fits(visitor.page, 390)
     assert violations(visitor.page) == []
     expect(panel.get_by_role("link", name="Status page")).to_have_attribute("href", "/public/status")

@@ -52,6 +52,7 @@ class CheckSummary(Answer):
     public: bool = Field(description="Whether the status page shows the check.")
     grace_ns: int | None = Field(description="How late the job of a heartbeat may report.")
     time_zone: str | None = Field(description="Time zone of a heartbeat's cron expression.")
+    next_due: Time | None = Field(description="When the next run of a heartbeat is due; null after a missed deadline.")
     labels: dict[str, str]
     state: State
     since: Time | None = Field(description="Start of the state; null if the check is paused or has never run.")

@@ -34,13 +34,14 @@ class Vote(NamedTuple):
     """What a location says about a check.
 
     run: the one that decides, if any is fresh. is_faulty: whether it is ignored because the location itself fails.
-    details: of the run, if they need not be read.
+    details: of the run, if they need not be read. next_due: when the next run of a heartbeat's job is due.
     """
 
     state: Outcome
     run: Run | None = None
     is_faulty: bool = False
     details: Details | None = None
+    next_due: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -48,6 +48,7 @@ def _summary(check: Check, state: CheckState, details: Mapping[Run, Details], no
         public=check.effective.public,
         grace_ns=check.schedule.grace * MILLISECOND_NS if check.schedule else None,
         time_zone=str(check.schedule.zone) if check.schedule and check.schedule.cron else None,
+        next_due=next((vote.next_due for vote in state.locations.values()), None),
         labels=dict(check.labels),
         state=state.state,
         since=state.since,

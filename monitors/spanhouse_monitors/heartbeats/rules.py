@@ -14,12 +14,14 @@ MISSED, UNFINISHED, FAILED = "missed", "unfinished", "failed"
 
 def judge(name: str, schedule: Schedule, watched_since: int, reports: Iterable[Report]) -> Timeline[Vote]:
     """Return the votes on a job, including the one that applies if it never reports again."""
-    votes = [(0, Vote("unknown"))]
+    votes = [(0, Vote("unknown", next_due=schedule.next_due(watched_since)))]
     ended_at = 0
     starts: list[int] = []
 
     def add(at: int, details: Details) -> None:
-        votes.append((at, Vote("down" if details.error else "up", Run(name, LOCATION, 0, at), details=details)))
+        next_due = None if details.error in (MISSED, UNFINISHED) else schedule.next_due(max(watched_since, at))
+        run = Run(name, LOCATION, 0, at)
+        votes.append((at, Vote("down" if details.error else "up", run, details=details, next_due=next_due)))
 
     for at, code in [*sorted(reports), Report(FOREVER, 0)]:
         deadline, cause = _find_deadline(schedule, watched_since, ended_at, starts)

@@ -69,7 +69,8 @@ class StatusPage:
         if not checks:
             raise not_found("there is no status page, because no check has `public: true`")
         checks.sort(key=lambda check: check.name.casefold())
-        return HTMLResponse(render_page(await self._describe(context.reader, checks), self.clock()), headers=_HEADERS)
+        page = render_page(await self._describe(context.reader, checks), self.clock())
+        return HTMLResponse(page, headers=_HEADERS | {"Refresh": "60"})
 
     async def show_badge(self, context: RequestContext, parameters: BadgeParameters) -> Response:
         check = self.agreement.catalogue.of(context.reader.tenant).get(parameters.name)

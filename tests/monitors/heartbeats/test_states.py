@@ -79,6 +79,18 @@ async def test_run_is_down_if_it_fails_or_does_not_end(site):
     assert await describe(site, 56) == ("up", 55, None)
 
 
+async def test_state_says_when_the_next_run_is_due(site):
+    async def next_due(seconds):
+        return (await site.state(seconds, "backup")).locations["job"].next_due
+
+    await site.start(BACKUP)
+    await site.step(0)
+    assert await next_due(5) == at(60)
+    report(site, 10)
+    assert await next_due(15) == at(70)
+    assert await next_due(100) is None
+
+
 async def test_report_that_waited_in_another_collector_counts(site):
     await site.start(BACKUP)
     await site.step(0)

@@ -527,6 +527,8 @@ export type CheckAnswer = {
     grace_ns: number | null;
     /** Time zone of a heartbeat's cron expression. */
     time_zone: string | null;
+    /** When the next run of a heartbeat is due; null after a missed deadline. */
+    next_due: string | null;
     labels: {
         [key: string]: string;
     };
@@ -581,6 +583,8 @@ export type CheckSummary = {
     grace_ns: number | null;
     /** Time zone of a heartbeat's cron expression. */
     time_zone: string | null;
+    /** When the next run of a heartbeat is due; null after a missed deadline. */
+    next_due: string | null;
     labels: {
         [key: string]: string;
     };

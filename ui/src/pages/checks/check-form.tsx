@@ -147,7 +147,7 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
         Show on the public status page
       </label>
       <details class="whole-row">
-        <summary>Expectations and more</summary>
+        <summary>{isHeartbeat ? "More" : "Expectations and more"}</summary>
         <div class="fields">{fields.filter(({ key }) => !BASIC_KEYS.includes(key)).map(field)}</div>
       </details>
       {type === "http" && <StepList draft={draft} setDraft={setDraft} field={field} />}

@@ -76,11 +76,12 @@ export function CheckPanel({ name, check, meta }: Props) {
 }
 
 function Facts({ check }: { check: Check }) {
-  const { type, target, interval_ns, uptime, certificate_expires, service, labels, grace_ns, time_zone } = check;
+  const { type, target, interval_ns, uptime, certificate_expires, service, labels, grace_ns, time_zone, next_due } = check;
   const facts = {
     [TYPE_NAMES[type] ?? type]: target && <Name value={target} />,
     Interval: !grace_ns && interval_ns > 0 && formatDuration(interval_ns),
     "Time zone": time_zone,
+    "Next run": next_due && `due ${formatTime(next_due)}`,
     "Grace time": grace_ns !== null && formatDuration(grace_ns),
     Uptime: uptime["30d"] !== null && `${formatUptime(uptime["1d"])} in a day, ${formatUptime(uptime["30d"])} in 30 days`,
     Certificate: certificate_expires && [<Expiry at={certificate_expires} />, `, until ${formatTime(certificate_expires)}`],

@@ -111,7 +111,7 @@ function pendingCheck(name: string, type: string): Check {
   return {
     ...{ name, type, target: "", service: null, source: "api", paused: false, interval_ns: 0, labels: {} },
     ...{ state: "unknown", since: null, locations_total: 0, locations_up: 0, duration_ns: null, locations: [] },
-    ...{ uptime: { "1d": null, "30d": null }, certificate_expires: null, timeline: [], public: false, grace_ns: null, time_zone: null },
+    ...{ uptime: { "1d": null, "30d": null }, certificate_expires: null, timeline: [], public: false, grace_ns: null, time_zone: null, next_due: null },
   };
 }
 

@@ -9,8 +9,8 @@ const SHARED_KEYS = /^(method|headers|body|expect\.(status|headers|body.*))$/;
 export const STEP_FIELDS: readonly Field[] = [
   { key: "name", label: "Name of the step", placeholder: "" },
   { key: "url", label: "Path or URL", placeholder: "such as /orders/${id}" },
-  { key: "extract", label: "Values for later steps", placeholder: "such as id: json order.id" },
   ...FIELDS.filter(({ key }) => SHARED_KEYS.test(key)),
+  { key: "extract", label: "Values for later steps", placeholder: "such as id: json order.id" },
 ];
 
 export const stepIds = (draft: Draft): number[] => (draft["steps"] ? draft["steps"].split(",").map(Number) : []);
