@@ -62,7 +62,9 @@ def _describe_alerts(alerts: Sequence[Alert], nodes: Sequence[str]) -> str:
         return _describe_exception(raising) + _name_others(others)
     if summary and (len(alerts) == 1 or 0 < len(nodes) <= _MAX_SUMMARIZED_NODES):
         return summary + _name_others(others)
-    return enumerate_names(names) + (f" on {enumerate_names(nodes)}" if nodes else "")
+    checks = dict.fromkeys(alert.labels["check_name"] for alert in by_severity if "check_name" in alert.labels)
+    subjects = nodes or list(checks)
+    return enumerate_names(names) + (f" on {enumerate_names(subjects)}" if subjects else "")
 
 
 def _name_others(nodes: Sequence[str]) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import UTC, datetime
+from itertools import islice
 from urllib.parse import urlencode
 
 from spanhouse_query.interface.tenant_data import Reader
@@ -85,8 +86,8 @@ class UnknownChecks:
 
 
 def _unknown(check: Check, state: CheckState, causes: Mapping[str, Details], since: int) -> Condition:
-    errors = [f"{place}: {_describe(cause)}" for place, cause in causes.items()]
-    errors += [f"{place}: no agent reports a result" for place in state.locations if place not in causes]
+    errors = {place: _describe(cause) for place, cause in causes.items()}
+    errors |= {place: "no agent reports a result" for place in state.locations if place not in causes}
     annotations = {
         "summary": f"The state of check {check.name} is unknown",
         "description": f"{check.target} cannot be checked in {_join(errors) or 'any location: there is no agent'}",
@@ -105,7 +106,7 @@ def _is_settling(check: Check, state: CheckState, now: int) -> bool:
 
 def _failure(check: Check, state: CheckState, runs: list[Run], details: Mapping[Run, Details], now: int) -> Condition:
     causes = [details.get(run, Details()) for run in runs]
-    errors = [f"{run.location}: {_describe(cause)}" for run, cause in zip(runs, causes, strict=True)]
+    errors = {run.location: _describe(cause) for run, cause in zip(runs, causes, strict=True)}
     is_down, total = state.state == "down", len(state.locations)
     where = f"{len(runs)} of {total} locations" if total > 1 else runs[0].location
     annotations = {
@@ -118,9 +119,14 @@ def _failure(check: Check, state: CheckState, runs: list[Run], details: Mapping[
     return _condition(check, name, severity, annotations, state.since or now)
 
 
-def _join(errors: list[str]) -> str:
+def _join(errors: Mapping[str, str]) -> str:
+    """Name the errors of locations, and each different one only once."""
+    locations_by_error: dict[str, list[str]] = {}
+    for location, error in islice(errors.items(), _MAX_NAMED_LOCATIONS):
+        locations_by_error.setdefault(error, []).append(location)
+    groups = [f"{', '.join(locations)}: {error}" for error, locations in locations_by_error.items()]
     more = len(errors) - _MAX_NAMED_LOCATIONS
-    return "; ".join(errors[:_MAX_NAMED_LOCATIONS]) + (f"; and {more} more" if more > 0 else "")
+    return "; ".join(groups) + (f"; and {more} more" if more > 0 else "")
 
 
 def _describe(cause: Details) -> str:

@@ -175,3 +175,9 @@ def test_title_without_a_cause_is_the_summary_of_the_most_severe_alert():
     assert write_title([alert("slow", "web"), alert("down", "db", "error")], None) == "db is down; alerts also on web"
     assert write_title([alert("slow", "web"), alert("busy", "web")], None) == "web is slow"
     assert write_title([alert("down", node) for node in "abcde"], None) == "down on a, b and 3 others"
+
+
+def test_title_names_the_checks_of_alerts_without_a_service():
+    alerts = [replace(CHECKOUT, labels={"alertname": "CheckDown", "check_name": name}) for name in ("backup", "sync")]
+
+    assert write_title(alerts, None) == "CheckDown on backup and sync"

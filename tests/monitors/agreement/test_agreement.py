@@ -37,8 +37,7 @@ async def test_stopped_target_raises_one_stable_condition_and_no_other(site):
     }
     assert down.annotations == {
         "summary": "Check shop is down in 2 of 3 locations",
-        "description": "https://shop.example fails in eu: connection refused (connect); "
-        "us: connection refused (connect)",
+        "description": "https://shop.example fails in eu, us: connection refused (connect)",
         "trace_id": trace_id("shop", "eu", 30),
     }
     assert (down.since, down.path) == (at(30), "/checks?check=shop")

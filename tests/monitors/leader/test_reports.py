@@ -78,7 +78,8 @@ async def test_check_that_stays_unknown_raises_an_alert_until_it_has_a_result(si
     assert await process.report() == await process.run_until(seconds - 1) == []
     assert await process.run_until(seconds) == ["CheckUnknown"]
     (alert,) = process.alerts.values()
-    assert f"cannot be checked in eu: {error or 'no agent'}" in alert.annotations["description"]
+    causes = f"eu: {error}; us: no agent" if error else "eu, us: no agent"
+    assert f"cannot be checked in {causes}" in alert.annotations["description"]
     await process.start(seconds + 5, SHOP)
     assert await process.report() == ["CheckUnknown"]
     site.report("eu", {seconds + 10: "down"})
