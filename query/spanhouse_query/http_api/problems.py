@@ -219,6 +219,8 @@ def _unknown_path_hint(path: str, otlp_http: str) -> str:
         return f"this port answers queries, send remote write to /v1/prometheus/write at {receiver}"
     if path == "/loki/api/v1/push":
         return f"this port answers queries, send logs to this path at {receiver}"
+    if path.startswith("/heartbeat/"):
+        return f"this port answers queries, report runs to this path at {receiver}"
     return "see /openapi.json"
 
 

@@ -102,6 +102,7 @@ def test_unknown_path_is_not_found(service):
     [
         ("/v1/traces", "send OTLP/HTTP to"),
         ("/v1/logs", "send OTLP/HTTP to"),
+        ("/heartbeat/backup/0", "report runs to this path at"),
         ("/v1/prometheus/write", "send remote write to /v1/prometheus/write at"),
         ("/prometheus/api/v1/write", "send remote write to /v1/prometheus/write at"),
         ("/api/v1/push", "send remote write to /v1/prometheus/write at"),
