@@ -4,6 +4,7 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
+from spanhouse_cli.api import Api
 
 from tests.support.command import invoke_command, run_command, running_server
 from tests.support.polling import eventually
@@ -65,6 +66,18 @@ def test_missing_agent_is_explained(checks_file, monkeypatch):
 def test_agent_gets_all_arguments():
     result = run_command("agent", "status", "--help")
     assert (result.returncode, result.stdout.startswith("usage: spanhouse-agent")) == (0, True)
+
+
+@pytest.mark.parametrize(
+    ("resource", "hours", "text"), [("disk", 143, "Disk /var full in 6 days"), ("memory", 30, "Memory full in 30 h")]
+)
+def test_list_of_nodes_has_forecasts(monkeypatch, tmp_path, resource, hours, text):
+    forecast = {"resource": resource, "mountpoint": "/var", "remaining_ns": hours * 3600 * 10**9}
+    node = dict.fromkeys(("name", "status", "location", "version"), "x") | dict.fromkeys(("cpu", "memory", "disk"))
+    node |= {"last_report": "0", "reasons": [], "forecasts": [forecast]}
+    monkeypatch.setattr(Api, "request", lambda *_, **__: {"nodes": [node], "meta": {"truncated": False}})
+
+    assert invoke_command("nodes", f"--data-dir={tmp_path}").stdout.endswith(f"  {text}\n")
 
 
 @pytest.mark.slow

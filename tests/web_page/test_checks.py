@@ -207,7 +207,8 @@ def test_host_shows_its_forecast_and_is_removed(session, server):
     uptime = gauge("spanhouse.agent.uptime", number(1.0, at=now - 100 * 10**9))
     labels = {"instance": "db/1", "resource": "disk", "mountpoint": "/data"}
     forecast = gauge("host_seconds_until_full", number(6.2 * 86_400, labels, at=now))
-    metrics = metrics_request({"spanhouse-agent": [uptime, forecast]}, resource={"service.instance.id": "db/1"})
+    usage = gauge("system.filesystem.utilization", number(0.7, {"mountpoint": "/data"}, at=now - 100 * 10**9))
+    metrics = metrics_request({"spanhouse-agent": [uptime, forecast, usage]}, resource={"service.instance.id": "db/1"})
     server.export(metrics, "filling")
     server.export(request({"shop": [span(kind=SERVER, start=now)]}), "filling")
     eventually(lambda: server.get_json("/api/v1/services", "filling")["services"])
@@ -218,6 +219,11 @@ def test_host_shows_its_forecast_and_is_removed(session, server):
     expect(forecasts).to_have_text("db/1: Disk /data full in 6 days")
     forecasts.get_by_role("link").click()
     expect(page.get_by_role("table", name="Hosts")).to_contain_text("Disk /data full in 6 days")
+    with page.expect_response(re.compile("/metrics/query_range")) as growth:
+        page.get_by_role("link", name="Show the growth").click()
+    (series,) = growth.value.json()["series"]
+    assert {point["value"] for point in series["points"]} - {None} == {0.7}
+    page.go_back()
     page.get_by_role("button", name="Remove host").click()
     page.get_by_role("dialog").get_by_role("button", name="Remove", exact=True).click()
     expect(page.get_by_text("No hosts yet")).to_be_visible()

@@ -101,7 +101,7 @@ def nodes(api: Api, as_json: bool) -> None:
             *(_format_share(node[key], digits=0) for key in ("cpu", "memory", "disk")),
             format_age(node["last_report"]),
             node["version"],
-            "; ".join(node["reasons"]),
+            "; ".join([*node["reasons"], *map(_describe_forecast, node.get("forecasts", ()))]),
         )
         for node in answer["nodes"]
     ]
@@ -134,6 +134,12 @@ def _echo_list(header: Sequence[str], rows: Sequence[Sequence[str]], meta: dict[
 
 def _format_share(share: float | None, digits: int) -> str:
     return "" if share is None else f"{share:.{digits}%}"
+
+
+def _describe_forecast(forecast: dict[str, Any]) -> str:
+    space = "Memory" if forecast["resource"] == "memory" else f"Disk {forecast['mountpoint']}"
+    hours = round(forecast["remaining_ns"] / 3600e9)
+    return f"{space} full in " + (f"{round(hours / 24)} days" if hours >= 48 else f"{max(hours, 1)} h")
 
 
 def _describe_problem(result: dict[str, Any]) -> str:

@@ -1,6 +1,7 @@
 /** The forecasts for the disks and the memory of a host, in words. */
 import type { ForecastAnswer } from "../../api/schemas";
 import { plural } from "../../format";
+import { link } from "../../state/location";
 
 const HOUR_NS = 3600e9;
 
@@ -14,4 +15,14 @@ export function describeForecast({ resource, mountpoint, remaining_ns }: Forecas
   const hours = Math.round(remaining_ns / HOUR_NS);
   const time = hours >= 48 ? plural(Math.round(hours / 24), "day") : hours ? plural(hours, "hour") : "less than an hour";
   return `${resource === "memory" ? "Memory" : `Disk ${mountpoint}`} full in ${time}`;
+}
+
+/** Return the address of a chart with the two weeks from which a forecast follows. */
+export function historyLink(agentId: string, { resource, mountpoint }: ForecastAnswer): string {
+  const agent = `resource."service.instance.id" = ${JSON.stringify(agentId)}`;
+  const series =
+    resource === "memory"
+      ? { name: "system.memory.utilization", q: agent }
+      : { name: "system.filesystem.utilization", q: `${agent} and point."mountpoint" = ${JSON.stringify(mountpoint)}` };
+  return link("/metric", { ...series, group_by: "resource.host.name", range: "14d", from: "", to: "" });
 }

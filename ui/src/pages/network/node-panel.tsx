@@ -9,7 +9,7 @@ import { StateLabel } from "../../components/state";
 import { stepCoverage } from "../../components/time-series";
 import { formatExactPercent, formatTime } from "../../format";
 import { linkHere } from "../../state/location";
-import { describeForecast, isSoon } from "./forecast";
+import { describeForecast, historyLink, isSoon } from "./forecast";
 import { RemoveNode } from "./remove-node";
 import { type NodeDetails, RESOURCES } from "./types";
 
@@ -42,7 +42,9 @@ function Details({ node }: { node: NodeDetails }) {
         <StateLabel state={node.status} /> <span class="quiet">{node.reasons.join(", ")}</span>
       </p>
       {node.forecasts.map((forecast) => (
-        <p class={isSoon(forecast) ? "bad" : "quiet"}>{describeForecast(forecast)}</p>
+        <p class={isSoon(forecast) ? "bad" : "quiet"}>
+          {describeForecast(forecast)}. <a href={historyLink(node.id, forecast)}>Show the growth</a>
+        </p>
       ))}
       <RemoveNode node={node} />
       <dl>{Object.entries(facts).map(([term, text]) => text && [<dt>{term}</dt>, <dd>{text}</dd>])}</dl>
