@@ -253,6 +253,15 @@ def test_standby_names_the_primary_and_can_take_over(session, server):
     assert [body for body in requests if body] == [{"to": "b"}]
 
 
+def test_heartbeat_in_a_group_asks_for_reports_to_each_instance(session, server):
+    listed = server.get_json("/api/v1/checks", search="remote")
+    listed["checks"][0]["type"], listed["meta"]["primary"] = "heartbeat", "a"
+    session.page.route(re.compile(r"/v1/checks\?"), lambda route: route.fulfill(json=listed))
+    page = session.open("/checks?check=remote")
+
+    expect(page.get_by_role("complementary")).to_contain_text("Report to each instance of the failover group")
+
+
 def test_network_shows_node_groups_and_missing_primary(session, server):
     eventually(lambda: server.get_json("/api/v1/fleet")["groups"])
     member = {"name": "us-1", "url": "https://us", "role": "unknown", "reachable": False, "error": "timed out"}

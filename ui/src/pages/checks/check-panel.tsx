@@ -51,7 +51,7 @@ export function CheckPanel({ name, check, meta }: Props) {
       <CheckActions check={check} meta={meta} />
       <Facts check={check} />
       {isHeartbeat && !check.paused && <Results results={check.locations.filter(({ at }) => at)} label="Last run" />}
-      {isHeartbeat && <ReportCommands name={name} />}
+      {isHeartbeat && <ReportCommands name={name} isInGroup={meta.primary !== null} />}
       {!isHeartbeat && !check.paused && check.target && (
         <>
           <h3>

@@ -7,7 +7,7 @@ import { quote } from "../network/agent-command";
 import { findDestination } from "../start/snippets";
 
 /** The commands with which a job reports to its heartbeat. */
-export function ReportCommands({ name }: { name: string }) {
+export function ReportCommands({ name, isInGroup }: { name: string; isInGroup: boolean }) {
   const { data } = useQuery<Status>("/api/v1/status", {}, { refetchOnUpdate: false });
   if (!data) return null;
   const destination = findDestination(data.receiving, me.value?.tenant || tenant || DEFAULT_TENANT, location.hostname);
@@ -28,6 +28,12 @@ export function ReportCommands({ name }: { name: string }) {
         Add <code>/start</code>, <code>/fail</code> or the exit code to the URL, or let the agent report all of them:
       </p>
       <Command words={[...agent, "-- COMMAND"]} />
+      {isInGroup && (
+        <p class="notice caution">
+          Report to each instance of the failover group, or the heartbeat is down after a failover. Repeat <code>curl</code> for
+          each, or give the agent <code>--copy URL</code>.
+        </p>
+      )}
     </>
   );
 }
