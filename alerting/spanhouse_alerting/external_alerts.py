@@ -19,6 +19,8 @@ from spanhouse_alerting.evaluation.transitions import begin, calm_down, fire, re
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 
+_RENEWAL_TIME = 7 * 60_000  # after a start, monitors wait for up to five minutes until late data has arrived
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExternalAlert(Record):
@@ -43,21 +45,29 @@ class ExternalAlert(Record):
         return fingerprint(self.labels)
 
     @property
+    def is_resolved(self) -> bool:
+        return self.ends_at <= self.received_at
+
+    @property
     def expires_at(self) -> int:
         return self.ends_at + RESOLVED_RETENTION
 
 
 def merge_external_alerts(
-    state: TenantState, now: int, severities: Mapping[str, Severity] = SEVERITY_ALIASES
+    state: TenantState, now: int, severities: Mapping[str, Severity] = SEVERITY_ALIASES, started_at: int = 0
 ) -> list[Alert]:
     """Return the alerts that change because other programs sent them, or stopped sending them.
 
     While a rule has an active alert with the same labels, the rule decides.
+    started_at: when the leader began. Spanhouse could not renew its own alerts while it was down, so they get time now.
     """
     alerts, externals = state[Alert], state[ExternalAlert]
     merged = {key: alert for key, alert in alerts.items() if alert.ends_at is not None}
     for key, external in externals.items():
         if alert := _merge(external, alerts.get(key), now, severities):
+            awaits_renewal = external.source and not external.is_resolved and external.received_at < started_at
+            if awaits_renewal and external.ends_at < (deadline := started_at + _RENEWAL_TIME):
+                alert = replace(alert, ends_at=deadline)
             merged[key] = alert
     changes = []
     for key, alert in merged.items():

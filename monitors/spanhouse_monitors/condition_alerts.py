@@ -29,7 +29,8 @@ def changed_alerts(
     is_undecided: function that returns whether data is missing for the alert with some labels. Such an alert does not
     resolve, because nothing has recovered. It expires after 10 to 15 minutes.
     """
-    active = {key: alert for key, alert in stored.items() if alert.source == source and alert.ends_at > now}
+    # An alert that has expired during an outage still fires, until it is renewed or ended here.
+    active = {key: alert for key, alert in stored.items() if alert.source == source and not alert.is_resolved}
     changes, url = [], external_url.rstrip("/")
     for condition in conditions:
         trace_id = condition.annotations.get("trace_id")

@@ -50,6 +50,7 @@ class TenantWorker:
         self._runtime = runtime
         self._tenant = tenant
         self._clock = runtime.options.clock
+        self._started_at = self._clock()
         self._queries = runtime.rule_queries(tenant)
         self._new_exceptions = NewExceptionCounter(self._queries)
         self._future_times = FutureTimes(tenant, self._clock)
@@ -115,8 +116,10 @@ class TenantWorker:
                     changes = await self.evaluator.evaluate(groups, self._state, now, config.evaluation)
                 except ShardUnavailable as error:  # notifications and alerts of other programs need no shard
                     changes, shard_error = [], error
+                self._started_at = min(self._started_at, now)  # the clock may have been set back
                 severities = config.evaluation.severities
-                changes += await self._compute(changes, lambda state: merge_external_alerts(state, now, severities))
+                merge = partial(merge_external_alerts, now=now, severities=severities, started_at=self._started_at)
+                changes += await self._compute(changes, merge)
                 changes += await self._correlate(changes, now)
             await self._await_causes(changes, now)
             async with self.outbox.lock:

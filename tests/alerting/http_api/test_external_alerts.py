@@ -8,13 +8,13 @@ from spanhouse_alerting.state import TenantState
 SENT = ExternalAlert(labels={"alertname": "Down", "severity": "page"}, starts_at=1000, ends_at=9000, received_at=2000)
 
 
-def merge(state, now, *records):
+def merge(state, now, *records, started_at=0):
     """Run one round after some records have arrived, and check that a second one changes nothing."""
     state.apply(records)
     state.remove_expired(now)
-    changes = merge_external_alerts(state, now)
+    changes = merge_external_alerts(state, now, started_at=started_at)
     state.apply(changes)
-    assert merge_external_alerts(state, now) == []
+    assert merge_external_alerts(state, now, started_at=started_at) == []
     return changes
 
 
@@ -86,3 +86,24 @@ def test_alert_flaps_after_four_episodes_until_it_is_quiet():
     (quiet,) = merge(state, 40_000 + QUIET_PERIOD)
 
     assert (alert.is_flapping, quiet.is_flapping) == (True, False)
+
+
+def test_alert_of_a_monitor_outlasts_an_outage_of_spanhouse():
+    state, restart, own = TenantState(), 1_800_000, replace(SENT, source="regions")
+    merge(state, 3000, own)
+
+    (waiting,) = merge(state, restart, started_at=restart)
+    assert waiting.state == "firing"
+    assert merge(state, restart + 360_000, started_at=restart) == []
+
+    (expired,) = merge(state, restart + 420_000, started_at=restart)
+    assert (expired.resolved_at, expired.resolution) == (restart + 420_000, "expired")
+
+
+def test_alert_of_another_program_expires_during_an_outage():
+    state = TenantState()
+    merge(state, 3000, SENT)
+
+    (alert,) = merge(state, 1_800_000, started_at=1_800_000)
+
+    assert (alert.resolved_at, alert.resolution) == (9000, "expired")
