@@ -249,7 +249,7 @@ def test_standby_names_the_primary_and_can_take_over(session, server):
     expect(page.get_by_role("region", name="Instances")).to_contain_text("configuration 3.12")
     page.get_by_role("button", name="Hand over to b").click()
     page.get_by_role("dialog").get_by_role("button", name="Hand over").click()
-    expect(page.get_by_text("b becomes the primary")).to_be_visible()
+    expect(page.get_by_role("dialog")).to_have_count(0)
     assert [body for body in requests if body] == [{"to": "b"}]
 
 

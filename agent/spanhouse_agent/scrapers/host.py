@@ -82,7 +82,9 @@ class HostScrapers:
         if processes:
             self._scrapers["processes"] = ProcessScraper(processes, root)
         self._scrapers |= {name: _find_plugin(name) for name in names if name not in SCRAPERS}
-        self._scrapers |= {name: scraper for name, scraper in last.items() if name in names}
+        for name in filter(names.__contains__, last):
+            # Plug-ins had these names first. They run only if the option lists them.
+            self._scrapers[name] = last[name] if names == SCRAPERS else _find_plugin(name, last[name])
         self._calls = IsolatedCalls[list[Point]]("the scraper", timeout)
         self._limited_metrics: set[str] = set()
 
@@ -109,12 +111,14 @@ def _run(scraper: Scraper, now: int) -> list[Point]:
     return list(scraper(now))
 
 
-def _find_plugin(name: str) -> Scraper:
+def _find_plugin(name: str, default: Scraper | None = None) -> Scraper:
     # Most agents have no plug-in, and these imports cost several megabytes.
     from importlib.metadata import entry_points
 
     plugins = entry_points(group=_ENTRY_POINTS)
     if name not in plugins.names:
+        if default:
+            return default
         raise ValueError(f"there is no scraper {name!r}; choose from {', '.join([*SCRAPERS, *sorted(plugins.names)])}")
     from spanhouse_agent.scrapers.plugins import PluginScraper
 

@@ -34,7 +34,7 @@ def installed_plugins(tmp_path, monkeypatch):
     package.mkdir()
     (package / "METADATA").write_text("Name: example\nVersion: 1.0\n")
     entries = "".join(f"{name} = {__name__}:{name}\n" for name in ("queue", "wide", "broken"))
-    (package / "entry_points.txt").write_text(f"[spanhouse_agent_scrapers]\n{entries}")
+    (package / "entry_points.txt").write_text(f"[spanhouse_agent_scrapers]\n{entries}containers = {__name__}:queue\n")
     monkeypatch.syspath_prepend(tmp_path)
 
 
@@ -69,3 +69,9 @@ def test_sdk_is_not_imported_without_a_plugin():
     )
 
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
+
+
+def test_plugin_keeps_the_name_of_a_newer_built_in_scraper():
+    points = HostScrapers(["containers"], timeout=MAX_SECONDS).scrape(1)
+
+    assert values(points, "queue.length") == {"": 3}
