@@ -56,7 +56,7 @@ def _compare(clickhouse: TieredServer, start: int) -> list[list[str | float]]:
         ids = [trace_id for (trace_id,) in clickhouse.query(sql)]
         rows = list(_measure("local", server, clickhouse, start, ids))
     with run_spanhouse(*options, "--cold-storage-policy=tiered") as server:
-        wait_for(lambda: not clickhouse.query(_LOCAL_PARTS), "the move to S3")
+        wait_for(lambda: not clickhouse.query(_LOCAL_PARTS), "the move to S3", interval=0.5)
         return rows + list(_measure("cold", server, clickhouse, start, ids))
 
 
@@ -78,7 +78,7 @@ def _measure(
         "trace by id": lambda number: server.get(f"traces/{ids[number]}"),
         "search by an attribute in an hour": search,
     }
-    wait_for(lambda: not clickhouse.query("SELECT 1 FROM system.merges"), "merges")
+    wait_for(lambda: not clickhouse.query("SELECT 1 FROM system.merges"), "merges", interval=0.5)
     server.wait_until_idle()
     for name, request in cases.items():
         times, reads = [], []
