@@ -51,7 +51,7 @@ def resolve(tmp_path_factory):
     index.mkdir()
     for project in ("agent", "instrumentation", "native"):
         shutil.copytree(ROOT / project, checkout / project, ignore=shutil.ignore_patterns("target", "__pycache__"))
-        for version in ("0.2.0", "99"):
+        for version in ("0.3.0", "99"):
             write_wheel(index, f"spanhouse_{project}", version)
     # Without the sources of the web UI, the hook builds nothing.
     (checkout / "ui").mkdir()
