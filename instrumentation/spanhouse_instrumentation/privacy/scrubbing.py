@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 import re
 
-_URL_PASSWORD = re.compile(r"(?<=://)[^/\s:]{0,256}:[^/\s]{1,256}@")
-# In URLs, forms and connection strings. Before punctuation, a quote ends a string of JSON.
+# Before punctuation, a quote ends a string of JSON.
+_URL_PASSWORD = re.compile(r'(?<=://)[^/\s:"]{0,256}:(?:[^/\s"]|"(?![,:}\]])){1,256}@')
+# In URLs, forms and connection strings.
 _SECRET_PAIR = re.compile(
     r"((?:token|secret|passw(?:or)?d|signature|api[_-]?key)=(?:['\"](?![,:}\]]))?)[^\s&#'\"<>\\]+",
     re.IGNORECASE | re.ASCII,
@@ -28,6 +29,7 @@ _CARD = re.compile(
 _CREDENTIALS = re.compile(r"[^\s/:@'\"]+:(?!//)[^\s@'\"]+@")
 _QUOTED_CREDENTIALS = re.compile(r"(?<=')[^\s/:']+:(?!\d+')[^\s']+(?=')")  # in `requests`' errors about invalid proxies
 _QUERY = re.compile(r"\?[^\s'\"()=]+=[^\s'\"()]*")
+_INTEGER_PART = re.compile(r"(?<![\w.-])-?\d{1,10}\.\Z")
 _JSON_START = re.compile(r'[\s\[{]*[\[{]\s*"')
 _BETWEEN_QUOTES = re.compile(r'(?:[^"\\]+|\\.)+', re.DOTALL)
 _MAX_JSON_DEPTH = 3  # JSON within a string of JSON, such as the result of a tool in a conversation
@@ -96,12 +98,18 @@ def _replace_cards(text: str) -> str:
     parts: list[str] = []
     copy_start = position = 0
     while match := _CARD.search(text, position):
-        if _has_valid_check_digit(match[0]):
+        if _has_valid_check_digit(match[0]) and not _is_fraction(match, copy_start):
             parts += text[copy_start : match.start()], "[card]"
             copy_start = position = match.end()
         else:  # a card number may begin with the next group of digits
             position = match.start() + 1
     return "".join(parts) + text[copy_start:] if parts else text
+
+
+def _is_fraction(number: re.Match[str], earliest_start: int) -> bool:
+    """Return whether digits follow the point of a decimal number. A float has as many of them as a card."""
+    start = max(earliest_start, number.start() - len("-1234567890."))
+    return number[0].isdigit() and bool(_INTEGER_PART.search(number.string, start, number.start()))
 
 
 def _has_valid_check_digit(number: str) -> bool:

@@ -140,3 +140,21 @@
       name: "***"
       tags:
       - a: "***"
+- rules:
+  - scrub: "*"
+  sent:
+    host: "{\"origin\":\"https://shop.example\",\"level\":\"error\",\"@version\":\"1\"}"
+    port: "{\"origin\":\"http://db:5432\",\"status\":500,\"to\":\"al@shop.example\"}"
+    quote: postgres://al:a"b@db/shop
+  stored:
+    host: "{\"origin\":\"https://shop.example\",\"level\":\"error\",\"@version\":\"1\"}"
+    port: "{\"origin\":\"http://db:5432\",\"status\":500,\"to\":\"[mail]\"}"
+    quote: postgres://[password]@db/shop
+- rules:
+  - scrub: "*"
+  sent:
+    fraction: "{\"seconds\":0.4111111111111111}"
+    cards: v1.4111111111111111.4111111111111111 and 2.4111 1111 1111 1111
+  stored:
+    fraction: "{\"seconds\":0.4111111111111111}"
+    cards: v1.[card].[card] and 2.[card]
