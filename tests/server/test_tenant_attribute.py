@@ -172,7 +172,7 @@ def test_logs_and_metrics_are_routed_on_each_transport(gateway, service):
     assert gateway.post("/loki/api/v1/push", push, JSON)[0] == 204
     assert gateway.post(f"/v1/logs?service={service}&{NAME}=production", line, {"content-type": "text/plain"})[0] == 200
 
-    eventually(lambda: len(gateway.read_logs(service, "production")) >= 2)
+    eventually(lambda: all(len(gateway.read_logs(service, name)) >= 2 for name in ("staging", "production")))
     assert len(gateway.read_logs(service, "production")) == 2
     assert sorted(gateway.read_logs(service, "staging")) == ["loki", "staging"]
     tenants = ["staging", "production", "default"]
