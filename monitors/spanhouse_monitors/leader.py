@@ -189,7 +189,7 @@ class Leader:
         now, conditions = self._clock(), []
         if alerting.config(tenant).settings.partition_alerts:
             alerts = alerting.state(tenant)[ExternalAlert].values()
-            firing = [alert for alert in alerts if alert.source == "partitions" and alert.ends_at > now]
+            firing = [alert for alert in alerts if alert.source == "partitions" and not alert.is_resolved]
             with self._monitors.queries(tenant).context(now) as context:
                 conditions = await find_partitions(context, firing, now)
         await self._report(tenant, "partitions", conditions, lambda _: False)

@@ -82,7 +82,8 @@ async def test_regions_have_five_minutes_after_an_outage_of_this_tier(process):
     assert await summaries_at(process, 300) == ["Region eu is not reporting"]
 
 
-async def test_partition_alerts_on_request_until_a_call_connects_its_sides(process, tmp_path):
+@pytest.mark.parametrize("restart", [1200, 600], ids=["long outage", "short outage"])
+async def test_partition_alerts_on_request_until_a_call_connects_its_sides(process, tmp_path, restart):
     web, cart, mail = (Instance(name, f"{name}-1") for name in ("web", "cart", "mail"))
     traffic = Traffic()
     traffic.calls(web, mail, nanoseconds(-200), 12)
@@ -100,6 +101,6 @@ async def test_partition_alerts_on_request_until_a_call_connects_its_sides(proce
     config = process.config(site.tenant)
     process.config = lambda _: replace(config, settings=config.settings.model_copy(update={"partition_alerts": True}))
     assert await summaries_at(process, 180) == await summaries_at(process, 200) == split
-    await process.start(600, "{}")
-    assert await summaries_at(process, 840) == await summaries_at(process, 1400) == split
+    await process.start(restart, "{}")
+    assert await summaries_at(process, restart + 240) == await summaries_at(process, 1440) == split
     assert await summaries_at(process, 1560) == []
