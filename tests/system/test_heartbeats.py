@@ -192,7 +192,9 @@ def test_public_links_work_with_parameters_that_others_add(server, method, path)
 def test_missed_run_causes_a_notification(server, webhook):
     def descriptions():
         alerts = (alert for request in webhook.requests for alert in request.json["alerts"])
-        return [alert["annotations"]["description"] for alert in alerts if alert["labels"]["check_name"] == "silent"]
+        return [
+            alert["annotations"]["description"] for alert in alerts if alert["labels"].get("check_name") == "silent"
+        ]
 
     assert eventually(descriptions)[0].endswith("has not reported, nor has any other")
     assert "local agent" not in server.log
