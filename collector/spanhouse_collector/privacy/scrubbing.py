@@ -33,6 +33,7 @@ _CARD = re.compile(
 _INTEGER_PART = re.compile(r"(?<![\w.-])-?\d{1,10}\.\Z")
 _JSON_START = re.compile(r'[\s\[{]*[\[{]\s*"')
 _BETWEEN_QUOTES = re.compile(r'(?:[^"\\]+|\\.)+', re.DOTALL)
+_STRING_OR_BARE_CARD = re.compile(r'("(?:[^"\\]+|\\.)*"?)|(?<=[:,\[\s])-?\[card\](?:\.\d+)?(?=[,\]}\s])', re.DOTALL)
 _MAX_JSON_DEPTH = 3  # JSON within a string of JSON, such as the result of a tool in a conversation
 _DOUBLE_DIGIT_SUMS = {digit: sum(divmod(2 * int(digit), 10)) for digit in "0123456789"}
 
@@ -55,8 +56,12 @@ def scrub_text(text: str) -> str:
 
 def _scrub(text: str, depth: int) -> str:
     if "\\" in text and depth < _MAX_JSON_DEPTH and _JSON_START.match(text):
-        return _BETWEEN_QUOTES.sub(lambda match: _scrub_json_string(match[0], depth), text)
-    return _replace_secrets(text)
+        result = _BETWEEN_QUOTES.sub(lambda match: _scrub_json_string(match[0], depth), text)
+    else:
+        result = _replace_secrets(text)
+    if result != text and _JSON_START.match(text):  # in place of a number, [card] needs quotes
+        return _STRING_OR_BARE_CARD.sub(lambda match: match[1] or '"[card]"', result)
+    return result
 
 
 def _scrub_json_string(escaped: str, depth: int) -> str:

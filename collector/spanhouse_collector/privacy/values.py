@@ -29,6 +29,7 @@ _VALUE = re.compile(
     r"""'[^'\n]*+'?|(?:\[[^\]\n]*+|\{[^}\n]*+|(?i:bearer|basic) (?=[\w.~+/-]++=*+(?!\S)))?[^ \t\r\n"]*+""",
     re.MULTILINE,
 )
+_PARAMETER_VALUE = re.compile(r"""[^\s"'&]*+(?=&[\w.%-]++=)""")
 _NUMBER = re.compile(r"-?(?:0|[1-9][0-9]{0,18})(?:\.[0-9]{1,18})?")
 
 
@@ -107,12 +108,13 @@ class Censor:
         while pair := _KEY.search(text, position):
             key, position = pair[1] or pair[2], pair.end()
             steps = self.rules.for_attribute(key, True)
-            if not _changes(steps) or not (raw := _read_value(text, position)):
+            is_in_url = bool(pair[1]) and text.endswith(("?", "&"), 0, pair.start())
+            if not _changes(steps) or not (raw := _read_value(text, position, is_in_url=is_in_url)):
                 continue
             position += len(raw)
             if self.drops(steps):
                 parts.append(text[copy_start : pair.start()])
-                copy_start = position + text.startswith(" ", position)
+                copy_start = position + text.startswith("&" if is_in_url else " ", position)
                 continue
             value = _parse_value(raw)
             result = self.value(key, value, steps, "line", depth - _LINE_DEPTH) if depth > 0 else MASK
@@ -127,9 +129,9 @@ def _changes(steps: Steps) -> bool:
     return any(rule.action not in ("scrub", "keep") for rule in steps)
 
 
-def _read_value(text: str, start: int) -> str:
+def _read_value(text: str, start: int, *, is_in_url: bool) -> str:
     """Return the value of a pair, without the punctuation of the sentence around it."""
-    match = _VALUE.match(text, start)
+    match = (is_in_url and _PARAMETER_VALUE.match(text, start)) or _VALUE.match(text, start)
     raw = match[0] if match else ""
     return raw.rstrip(",;" if any(bracket in raw for bracket in "[({") else ",;)]}") or raw
 

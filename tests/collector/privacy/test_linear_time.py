@@ -14,7 +14,8 @@ from spanhouse_instrumentation.privacy import scrubbing as sender_scrubbing
 from tests.support.effort import some
 
 # These are only tried at one position.
-ANCHORED = {"_JSON_START", "_JSON_PREFIX", "_VALUE", "_SCHEME", "_HOST", "_HEXADECIMAL", "_NUMBER", "glob", "condition"}
+ANCHORED = {"_JSON_START", "_JSON_PREFIX", "_VALUE", "_PARAMETER_VALUE", "_SCHEME", "_HOST", "_HEXADECIMAL", "_NUMBER"}
+ANCHORED |= {"glob", "condition"}
 GLOB, CONDITION = parse_rules("[{drop: '*a*a*a*b'}, {drop_spans: '*a*a*a*b'}]", "rules", None)
 PATTERNS = [
     *(item for module in (scrubbing, values) for item in vars(module).items() if isinstance(item[1], re.Pattern)),

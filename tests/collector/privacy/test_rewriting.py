@@ -99,6 +99,8 @@ def test_unknown_and_overwritten_fields_are_removed(span):
         ("done (user.id=7) other.user.id=8\nuser.id='a b'", "done () other.user.id=8\n"),
         (r'msg="for user.id=\"a b\" ok"', 'msg="for ok"'),
         ("\x1b[34muser.id\x1b[0m=7 ok", "ok"),
+        ("GET /a?user.id=7&ip=10.1.2.3&page=2 200", "GET /a?ip=10.1.2.0/24&page=2 200"),
+        ("GET /a?page=2&user.id=a&b 200", "GET /a?page=2& 200"),
         (b"user.id=7 ok", b"ok"),
         ({"user": {"id": 7}, "message": "user.id=7 ok"}, {"user": {}, "message": "ok"}),
         ('{"user": {"id": 7}, "deep": ' + "[" * 5000 + "]" * 5000 + "}", "***"),
@@ -231,6 +233,7 @@ def test_strict_preset_removes_personal_data_and_keeps_the_rest(tmp_path):
 def test_only_the_preset_matches_names_in_any_case(tmp_path):
     personal = ["HTTP_COOKIE", "DB_PASSWORD", "headers.X-API-Key", "headers.X-Auth-Token", "accessToken", "apiKey"]
     personal += ["AUTHORIZATION", "UserId", "userID", "ClientIP", "RemoteAddr", "X-Real-IP", "X-Forwarded-Email"]
+    personal += ["req.user.id", "client_secret", "oauth.clientSecret"]
     harmless = dict.fromkeys(["voicemail", "inputTokens", "NOTE"], "x")
     rewriter = strict(tmp_path, "drop: note")
     assert rewrite_attributes(rewriter, dict.fromkeys(personal, "x") | harmless) == harmless

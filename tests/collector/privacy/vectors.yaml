@@ -158,3 +158,9 @@
   stored:
     fraction: "{\"seconds\":0.4111111111111111}"
     cards: v1.[card].[card] and 2.[card]
+- rules:
+  - scrub: "*"
+  sent:
+    number: "{\"id\":4111111111111111,\"note\":\"paid, 4111111111111111, today\"}"
+  stored:
+    number: "{\"id\":\"[card]\",\"note\":\"paid, [card], today\"}"
