@@ -76,7 +76,7 @@ async def test_rules_without_metrics_need_no_queries_and_a_commit_every_quarter_
     scenario.groups = {"shop": group(*rules, {"alert": "Slow", "expr": "rate(traces_spanmetrics_calls_total[5m]) > 1"})}
     pool, statements = scenario.queries.store.queries, []
     run = pool._run
-    monkeypatch.setattr(pool, "_run", lambda *arguments: statements.append(1) or run(*arguments))
+    monkeypatch.setattr(pool, "_run", lambda *args, **kwargs: statements.append(1) or run(*args, **kwargs))
 
     records = await scenario.evaluate(0, 0.5, 1, 14, 15, 16)
 

@@ -47,7 +47,7 @@ def alert_names(alerting):
 async def test_rules_on_a_server_do_not_use_the_clients_of_users(create_alerting, store, monkeypatch):
     monkeypatch.setattr(leases, "MAX_CLOCK_OFFSET", 10**9)  # ClickHouse has the real time
     alerting, statements, run = create_alerting(is_only_process=False), [], store.queries._run
-    monkeypatch.setattr(store.queries, "_run", lambda *arguments: statements.append(1) or run(*arguments))
+    monkeypatch.setattr(store.queries, "_run", lambda *args, **kwargs: statements.append(1) or run(*args, **kwargs))
 
     await alerting.step()
 

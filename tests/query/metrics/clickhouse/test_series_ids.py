@@ -22,7 +22,9 @@ def test_repeated_query_needs_two_statements_while_points_arrive(service, tenant
     assert query_value(service, tenant, 'level{job="web"}', 60) == 1
     feed(service, tenant, {"web": [level(2, "a", 30), gauge("other", number(1))]})
     statements, run = [], service.store.queries._run
-    monkeypatch.setattr(service.store.queries, "_run", lambda *arguments: statements.append(1) or run(*arguments))
+    monkeypatch.setattr(
+        service.store.queries, "_run", lambda *args, **kwargs: statements.append(1) or run(*args, **kwargs)
+    )
     # Replicated jobs are read again after some seconds.
     monkeypatch.setattr("spanhouse_query.metrics.clickhouse.selection.find_replicated_jobs", no_replicated_jobs)
 
