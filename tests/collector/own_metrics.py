@@ -18,7 +18,8 @@ async def scrape(running):
 
 
 async def scrape_until(running, condition):
-    while not condition(samples := await scrape(running)):
+    """Return samples that were all read after a condition became true. One scrape can overlap with the change."""
+    while not (condition(await scrape(running)) and condition(samples := await scrape(running))):
         await asyncio.sleep(0.05)
     return samples
 
