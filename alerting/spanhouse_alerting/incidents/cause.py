@@ -23,6 +23,7 @@ _LIKELY_LEAD = 3
 _MAX_CALLERS = 200
 _MAX_WINDOW = 15 * MINUTE_NS
 _NEW_FOR = 30 * 60_000
+_TRAFFIC_ALERTS = ("TrafficCollapsed", "ServiceSilent")
 
 
 def guess_cause(alerts: Sequence[Alert], graph: CallGraph) -> Cause | None:
@@ -31,6 +32,7 @@ def guess_cause(alerts: Sequence[Alert], graph: CallGraph) -> Cause | None:
     Alerts with the labels `client` and `server` add to the edges of the service map.
     """
     nodes = set(nodes_of_alerts(alerts))
+    nodes = nodes - _find_uncalled_nodes(alerts, graph) or nodes
     if len(nodes) == 1:
         return replace(_rank(dict.fromkeys(nodes, 1), 1), verdict="unclear")
     named_calls = [(alert.labels.get("client", ""), alert.labels.get("server", "")) for alert in alerts]
@@ -108,6 +110,18 @@ def _select_services(nodes: Set[str], graph: CallGraph, other_nodes: Set[str]) -
     services = (clients | (graph.nodes & nodes)) - graph.peers
     callers = Reachability((server, client) for client, server in graph.calls_with("failing", "slower"))
     return services - callers.called_by(other_nodes - nodes) or services
+
+
+def _find_uncalled_nodes(alerts: Sequence[Alert], graph: CallGraph) -> set[str]:
+    """Return the nodes that alert only because their clients have stopped calling them.
+
+    Calls to a service that is down fail instead, and the map may show them as calls to its address.
+    """
+    failing_calls = graph.calls_with("failing")
+    clients_of_failing_peers = {client for client, server in failing_calls if server in graph.peers}
+    uncalled = {server for client, server in graph.calls_with("quieter") if client not in clients_of_failing_peers}
+    other_alerts = [alert for alert in alerts if alert.name not in _TRAFFIC_ALERTS]
+    return uncalled - {server for _, server in failing_calls} - set(nodes_of_alerts(other_alerts))
 
 
 def _rank(scores: Mapping[str, float], total: float) -> Cause:
