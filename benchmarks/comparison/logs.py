@@ -88,6 +88,8 @@ def _compare(
 
     def measure(server: Spanhouse, _: int) -> tuple[float, Any]:
         milliseconds, answer = timed_request(server, url + "&answer_after=1s" * (is_preview and server is servers[1]))
+        if answer.get("searched_until") and not answer.get("preview"):
+            raise SystemExit(f"{url} reached its time limit; this machine may be too busy")
         return milliseconds, answer.get("counts") or [log["time"] for log in answer.get("preview") or answer["logs"]]
 
     rounds = alternate(servers, _ROUNDS + 1, measure)

@@ -69,14 +69,12 @@ def _post(connection: http.client.HTTPConnection, path: str, body: bytes) -> Non
 
 def _generate_ticks() -> Iterator[list[Export]]:
     spans = small_requests(_SPANS_PER_REQUEST)
-    for tick, logs in enumerate(generate_log_requests(10**7)):
+    for tick, logs in enumerate(generate_log_requests(10**7, batch_size=_RECORDS_PER_REQUEST)):
         has_spans = tick % _TICKS_PER_SPAN_REQUEST == 0
         yield [("/v1/logs", _current_records(logs)), *([("/v1/traces", next(spans))] if has_spans else [])]
 
 
 def _current_records(request: ExportLogsServiceRequest) -> bytes:
-    records = request.resource_logs[0].scope_logs[0].log_records
-    del records[_RECORDS_PER_REQUEST:]
-    for record in records:
+    for record in request.resource_logs[0].scope_logs[0].log_records:
         record.time_unix_nano = record.observed_time_unix_nano = time.time_ns()
     return bytes(request.SerializeToString())

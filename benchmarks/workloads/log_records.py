@@ -30,7 +30,7 @@ _STACK = "Traceback (most recent call last):\n" + '  File "/app/steps.py", line 
 
 
 def generate_log_requests(
-    records: int, seed: int = 1, *, times: range | None = None
+    records: int, seed: int = 1, *, times: range | None = None, batch_size: int = _BATCH
 ) -> Iterator[ExportLogsServiceRequest]:
     """Yield requests of one process each, with at least this many records. times: by default the last minutes."""
     rng, batches = random.Random(seed), defaultdict[tuple[str, int], list[LogRecord]](list)
@@ -40,10 +40,10 @@ def generate_log_requests(
         at += step
         for (service, instance), item in _trace_records(rng, at):
             batches[service, instance].append(item)
-            if len(batch := batches[service, instance]) == _BATCH:
+            if len(batch := batches[service, instance]) == batch_size:
                 resource = {"k8s.pod.name": f"{service}-{instance}", "k8s.namespace.name": "shop"}
                 yield logs_request({service: batch}, version="1.0", scope=f"{service}.app", resource=resource)
-                records -= _BATCH
+                records -= batch_size
                 batch.clear()
 
 
