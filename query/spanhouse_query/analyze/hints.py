@@ -12,13 +12,10 @@ from spanhouse_query.analyze.periods import Analysis, Result
 from spanhouse_query.analyze.statements import ALL
 from spanhouse_query.filters import LOG, SPAN, Subject
 from spanhouse_query.filters.ast import Attribute
-from spanhouse_query.filters.log_filter import build_log_filter
 from spanhouse_query.filters.similar_names import find_similar_names
-from spanhouse_query.filters.span_filter import build_span_filter
 from spanhouse_query.store_access.reader import FilterHint, Reader
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.attribute_sample import query_sample
-from spanhouse_query.traces.attributes import names_sql
+from spanhouse_query.traces.attribute_names import sample_attributes
 
 
 async def explain_names(analysis: Analysis, result: Result) -> None:
@@ -61,9 +58,7 @@ def _names_without_values(analysis: Analysis, result: Result) -> Iterator[tuple[
 
 
 async def _sample_keys(reader: Reader, subject: Subject, time_range: TimeRange) -> list[str]:
-    where = await (build_log_filter if subject is LOG else build_span_filter)(reader, time_range)
-    parameters = {**where.parameters, "prefix": "", "sender": "", "since": time_range.start}
     with suppress(QueryTimeout):
-        rows = await query_sample(reader, time_range, names_sql(where, subject, counts_values=False), parameters)
-        return [row["name"] for row in rows if row["name"]]
+        attributes = await sample_attributes(reader, subject, time_range)
+        return [attribute.key for attribute in attributes if attribute.scope in subject.scopes[:2]]
     return []

@@ -21,7 +21,7 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
 SAMPLE_SIZE = 50_000
-_MIN_SAMPLE = 5_000
+MIN_SAMPLE = 5_000
 _FIRST_WINDOW = 5 * MINUTE_NS
 _GROWTH = 8
 MAX_VALUE_LENGTH = 256
@@ -109,6 +109,6 @@ async def query_sample(
     while True:
         start = max(time_range.start, time_range.end - length)
         rows = await reader.rows(sql, {**parameters, "from": start})
-        if start == time_range.start or (rows and rows[0]["looked_at"] >= _MIN_SAMPLE):
+        if start == time_range.start or (rows and rows[0]["looked_at"] >= MIN_SAMPLE):
             return rows
         length *= _GROWTH

@@ -76,15 +76,9 @@ class ValuesAnswer(BaseModel):
     meta: Meta
 
 
-def names_sql(where: SpanFilter | Condition, subject: Subject = SPAN, *, counts_values: bool = True) -> str:
-    """Build the query that counts the spans with each attribute, and all spans in a row with an empty name.
-
-    counts_values: if false, the column `values` has no meaning, and the query reads much less.
-    """
+def names_sql(where: SpanFilter | Condition, subject: Subject = SPAN) -> str:
+    """Build the query that counts the spans with each attribute, and all spans in a row with an empty name."""
     scope = subject.scopes[0]
-    pairs = "arrayZip(mapKeys(attributes)::Array(String), mapValues(attributes))"
-    if not counts_values:
-        pairs = "arrayMap(key -> (key::String, ''), attributes.keys)"
     return f"""
 SELECT *, sumIf(seen, scope = '{scope}' AND name = '') OVER () AS looked_at
 FROM
@@ -92,7 +86,7 @@ FROM
 SELECT '{scope}' AS scope, pair.1 AS name, count() AS seen, uniq(pair.2)::Int64 AS values
 FROM
 (
-    SELECT arrayConcat([('', '')], {pairs}) AS pairs
+    SELECT arrayConcat([('', '')], arrayZip(mapKeys(attributes)::Array(String), mapValues(attributes))) AS pairs
     FROM {subject.table}
     WHERE {where.sql}
     LIMIT {SAMPLE_SIZE}

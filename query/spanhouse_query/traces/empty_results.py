@@ -40,18 +40,12 @@ from spanhouse_query.filters.trace_grammar import read_traces
 from spanhouse_query.http_api.problems import Problem
 from spanhouse_query.store_access.reader import FilterHint, Reader
 from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.attribute_sample import query_sample
-from spanhouse_query.traces.attributes import names_sql
+from spanhouse_query.traces.attribute_names import sample_attributes
 
 _SECONDS_PER_STEP = 2
 _MAX_CHECKS = 5
 _SERVICE = Field("service")
 _SERVICES_SQL = "SELECT DISTINCT service::String AS name FROM %s WHERE tenant = {tenant:String} LIMIT 10000"
-_OTHER_SCOPES_SQL = """
-SELECT DISTINCT scope, key AS name FROM attribute_keys
-WHERE tenant = {tenant:String} AND scope IN {scopes:Array(String)} AND toInt64(last_seen) >= {second:Int64}
-LIMIT 1000
-"""
 
 
 async def explain_result(
@@ -131,7 +125,8 @@ class _Advisor:
         stored: list[Attribute] = []
         with _time_limit(anyio.current_time() + _SECONDS_PER_STEP):
             if is_certain:
-                stored = await _sample_attributes(self.reader, search.subject, self.time_range, self.scope)
+                services = And(tuple(self.scope)) if self.scope else None
+                stored = await sample_attributes(self.reader, search.subject, self.time_range, services)
         missing = [name for name in is_certain if stored and (is_certain[name] or not self._is_among(name, stored))]
         for name in missing:
             self._describe(name, names[name], stored, is_certain=is_certain[name])
@@ -257,21 +252,6 @@ def _lists_services(term: Term) -> bool:
 
 def _is_on_service(leaf: Node) -> bool:
     return isinstance(leaf, Compare | In) and leaf.left == _SERVICE
-
-
-async def _sample_attributes(
-    reader: Reader, subject: Subject, time_range: TimeRange, scope: list[Node]
-) -> list[Attribute]:
-    """Return the attributes of the latest rows and of resources, the most frequent first, if the range has rows."""
-    where = await (build_log_filter if subject is LOG else build_span_filter)(
-        reader, time_range, And(tuple(scope)) if scope else None
-    )
-    parameters = {**where.parameters, "prefix": "", "sender": "", "since": time_range.start}
-    rows = await query_sample(reader, time_range, names_sql(where, subject, counts_values=False), parameters)
-    if not rows or not rows[0]["looked_at"]:
-        return []
-    rows += await reader.rows(_OTHER_SCOPES_SQL, scopes=list(subject.scopes[2:]), second=time_range.start // 10**9)
-    return [Attribute(row["scope"], row["name"]) for row in rows if row["name"]]
 
 
 async def _is_missing(reader: Reader, subject: Subject, time_range: TimeRange, probe: Node) -> bool:
