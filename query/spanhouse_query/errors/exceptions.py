@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from spanhouse_query.errors.logged_exceptions import STACK_PATTERNS, logged_exceptions_sql
-from spanhouse_query.filters import LOG
+from spanhouse_query.errors.logged_exceptions import STACK_PATTERNS, has_logged_exceptions, logged_exceptions_sql
 from spanhouse_query.filters.related_spans import spans_with
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -99,7 +98,7 @@ async def read_groups(
     where = await build_span_filter(context.reader, time_range, service=service, q=q)
     parameters = {**where.parameters, "variable": _VARIABLE, "python": _PYTHON, "others": _OTHERS, **more}
     logged = None
-    if await context.reader.freshness(LOG.resources):
+    if await has_logged_exceptions(context.reader, time_range, service):
         spans = spans_with(where.sql, "trace_id, span_id") if q and q.strip() else None
         logged = logged_exceptions_sql(of_service=service is not None, spans=spans)
         parameters |= STACK_PATTERNS

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, TRACE_MARGIN
+from spanhouse_query.filters import LOG
+from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, TRACE_MARGIN, build_log_filter
+from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.time_range import TimeRange
 
 _NAME = r"[A-Za-z_][\w.$+`<>\x{80}-\x{10FFFF}]*"
 _EXCEPTION = rf"(?:{_NAME})?(?:Exception|Error|Throwable)"
@@ -39,6 +42,15 @@ _OF_SPANS = f"""
         )
         ARRAY JOIN arrayPushBack(
             arrayMap(n -> toString(intDiv(event.time, 1000000000) + n), [-1, 0, 1]), hex(trace_id)) AS place"""
+
+
+async def has_logged_exceptions(reader: Reader, time_range: TimeRange, service: str | None) -> bool:
+    """Return whether `logged_exceptions_sql` can find anything. ClickHouse takes much longer to plan that query."""
+    if not await reader.freshness(LOG.resources):
+        return False
+    where = await build_log_filter(reader, time_range, service=service)
+    sql = f"SELECT 1 AS found FROM logs WHERE {where.sql} AND {_HAS_EXCEPTION} LIMIT 1"
+    return bool(await reader.rows(sql, where.parameters))
 
 
 def logged_exceptions_sql(*, of_service: bool, spans: str | None = None) -> str:
