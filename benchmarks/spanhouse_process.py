@@ -91,7 +91,8 @@ def run_spanhouse(
 
     source: the PYTHONPATH of another version.
     """
-    variables = {**os.environ, "PYTHONPATH": source} if source else None
+    variables = {**os.environ, "PYTHONDONTWRITEBYTECODE": ""}  # otherwise each start may compile all imports
+    variables |= {"PYTHONPATH": source} if source else {}
     with data_directory(directory) as data:
         command = [sys.executable, "-m", "spanhouse_cli", "up", f"--data-dir={data}", *_OPTIONS, *options]
         process = subprocess.Popen(command, stdout=subprocess.DEVNULL, env=variables)
