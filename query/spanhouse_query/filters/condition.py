@@ -14,6 +14,7 @@ from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, SERVICE_NAME, Condit
 from spanhouse_query.filters.grammar import parse
 from spanhouse_query.filters.lexer import FILTER, tokenize
 from spanhouse_query.filters.literals import PATTERNS, parse_literal
+from spanhouse_query.filters.log_lists import may_have_text_in_lists
 from spanhouse_query.filters.nested_values import NESTED_TYPES
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
@@ -67,13 +68,13 @@ async def node_condition(
     subject: Subject = SPAN,
     *,
     prefix: str = "q",
-    indexed_range: TimeRange | None = None,
+    indexed_records: Condition | None = None,
 ) -> Condition:
     """Translate the syntax tree of a filter or TraceQL query to an SQL condition.
 
     text: the text of the query, to find the position of an error.
     prefix: start of the names of placeholders. Several conditions in an SQL statement need different ones.
-    indexed_range: the time in which the index of words may narrow a search of the table `logs`.
+    indexed_records: the time range and service in which indexes may narrow a search of the table `logs`.
     Raises Problem (400) for an invalid regular expression or a query that is too large.
     """
     if len(list(islice(leaves(node), _MAX_CONDITIONS + 1))) > _MAX_CONDITIONS:
@@ -93,12 +94,15 @@ async def node_condition(
             await _check_pattern(reader, text, str(leaf.value))
     stored = await _stored_attributes(reader, node, subject)
     if subject is LOG:
-        stored = replace(stored, resource_texts=await _resource_texts(reader, node))
+        is_in_lists = indexed_records is None or await may_have_text_in_lists(reader, indexed_records, node)
+        stored = replace(stored, resource_texts=await _resource_texts(reader, node), has_text_in_lists=is_in_lists)
     condition = compile_filter(node, stored, subject, prefix=prefix)
-    if indexed_range is None:
+    if indexed_records is None:
         return condition
     requirements = find_requirements(node, stored.resource_texts)
-    return await narrow_search(reader, condition, indexed_range, requirements, has_rare_token=has_rare_token(node))
+    is_rare = has_rare_token(node) and not stored.has_text_in_lists
+    time_range = TimeRange(indexed_records.parameters["from"], indexed_records.parameters["to"])
+    return await narrow_search(reader, condition, time_range, requirements, has_rare_token=is_rare)
 
 
 async def _resource_texts(reader: Reader, node: Node) -> set[Contains]:

@@ -57,10 +57,14 @@ async def build_log_filter(
     if node is None and q and q.strip():
         node = report_readings(reader, read_search(q, LOG))
     if node is not None:
-        indexed_range = time_range if uses_index else None
-        conditions.append(await node_condition(reader, node, q or "", LOG, indexed_range=indexed_range))
+        records = _all_of(conditions) if uses_index else None
+        conditions.append(await node_condition(reader, node, q or "", LOG, indexed_records=records))
     if traces and traces.strip():
         conditions.append(await _traces_condition(reader, time_range, traces))
+    return _all_of(conditions)
+
+
+def _all_of(conditions: list[Condition]) -> Condition:
     parameters = {name: value for condition in conditions for name, value in condition.parameters.items()}
     return Condition(" AND ".join(condition.sql for condition in conditions), parameters)
 

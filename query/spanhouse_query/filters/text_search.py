@@ -36,6 +36,8 @@ _VALUE = "if(letter IN ('a', 'k'), tryBase64Decode(value), value)"
 _LETTERS = "splitByString('', attribute_types::String)"
 _PERCENT = "%(?:25)*"  # a URL in a URL is encoded again
 _BACKSLASH = rf"(?:\\|{_PERCENT}5c)"
+# These end with a letter or digit that is no part of the next word: escapes of URLs and of JSON, and colour codes.
+_ESCAPE = rf"{_PERCENT}[0-9a-f]{{2}}|{_BACKSLASH}(?:[nrtbf]|u[0-9a-f]{{4}})|(?:\x1b|u001b)\[[0-9;]*m"
 
 
 def contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -> str:
@@ -52,8 +54,11 @@ def contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -> st
     return f"({' OR '.join([*conditions, *_id_conditions(text.rstrip(WILDCARD), bind)])})"
 
 
-def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -> str:
-    """Return the condition for the body, the attribute values, the level as it was sent and the ids of a log record."""
+def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False, is_in_lists: bool = False) -> str:
+    """Return the condition for the body, the attribute values, the level as it was sent and the ids of a log record.
+
+    is_in_lists: whether a list or map may have the text. The Bloom filter cannot tell, because they are in base64.
+    """
     pattern = wildcard_pattern(text) if is_wildcard else text_pattern(text)
     # Text that has only one spelling is found in two thirds of the time without a regular expression.
     is_simple = pattern == f"(?i){re.escape(text)}" and text.isascii()
@@ -65,15 +70,20 @@ def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -
     )
     condition = f"({occurs % 'body'} OR {in_values})"
     is_number = _NUMBER.fullmatch(text)
-    parts = text.split(WILDCARD) if is_wildcard else [text]
-    words = text.split(".") if is_number else [word for part in parts for word in _ENCLOSED_WORD.findall(part)]
     # An alternative would make the index useless. Numbers and UUIDs are rarely ids of traces.
     may_be_id = len(text) in (_SHORT_ID_DIGITS, _TRACE_ID_DIGITS) if is_number else text.count("-") != 4
     if may_be_id and (ids := _id_conditions(text.rstrip(WILDCARD), bind)):
         return f"({' OR '.join([condition, *ids])})"
-    if not words:
+    if not (words := whole_words(text, is_wildcard=is_wildcard)):
         return f"({condition} OR {occurs % 'severity_text'})"
-    return f"({condition} AND {_has_words(words, bind)})"
+    return condition if is_in_lists else f"({condition} AND {_has_words(words, bind)})"
+
+
+def whole_words(text: str, *, is_wildcard: bool) -> list[str]:
+    """Return the parts of a text that are whole words wherever it occurs, so that the Bloom filter finds them."""
+    if _NUMBER.fullmatch(text):
+        return text.split(".")
+    return [word for part in (text.split(WILDCARD) if is_wildcard else [text]) for word in _ENCLOSED_WORD.findall(part)]
 
 
 def log_contains_pair(text: str, bind: Bindings) -> str:
@@ -169,7 +179,7 @@ def encoded_text_pattern(text: str) -> str:
         return "|".join([text_pattern(text), *map(re.escape, in_urls)])
     pattern = "".join(map(_encoded_spellings, text))
     if _NUMBER.fullmatch(text):
-        return f"(?i)(?:^|[^0-9a-z]|{_PERCENT}[0-9a-f]{{2}}){pattern}(?:$|[^0-9a-z])"
+        return f"(?i)(?:^|[^0-9a-z]|{_ESCAPE}){pattern}(?:$|[^0-9a-z])"
     return f"(?i){pattern}"
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -44,6 +45,7 @@ from spanhouse_query.traces.attribute_names import sample_attributes
 
 _SECONDS_PER_STEP = 2
 _MAX_CHECKS = 5
+_NUMBER = re.compile("[0-9]+")
 _SERVICE = Field("service")
 _SERVICES_SQL = "SELECT DISTINCT service::String AS name FROM %s WHERE tenant = {tenant:String} LIMIT 10000"
 
@@ -79,6 +81,16 @@ async def explain_result(
             await advisor.check_value(term, value)
     if is_empty and not advisor.has_hints:
         await advisor.check_rewrites(deadline)
+    if (
+        is_empty
+        and not advisor.has_hints
+        and search.subject is LOG
+        and _NUMBER.fullmatch(number := search.text.strip())
+    ):
+        message = (
+            f"{number} was searched as a whole number; the start of a word or trace id, or a part of a word, needs *"
+        )
+        advisor.add_reading(message, [f"{number}*", f"*{number}*"])
 
 
 @dataclass(slots=True)

@@ -4,7 +4,7 @@ import json
 import random
 
 import pytest
-from spanhouse_query.filters import word_index
+from spanhouse_query.filters import log_lists, word_index
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
@@ -107,6 +107,39 @@ def test_line_filter_finds_the_same(service, mixed, monkeypatch, stages):
     with_index, without_index = answers_with_and_without_index(monkeypatch, ask)
 
     assert with_index == without_index != []
+
+
+@pytest.mark.parametrize("limit", [{}, {"_MAX_RECORDS": 1}, {"_MAX_SECONDS": 0}], ids=["checked", "many", "slow"])
+def test_whole_words_are_found_in_lists_and_maps(service, tenant, monkeypatch, limit):
+    for name, value in ({"_MAX_SECONDS": 600} | limit).items():
+        monkeypatch.setattr(log_lists, name, value)
+    request_id = "7c9e6679-7425-40de-944b-e07fc1f90ae8"
+    values = {"other": ["none"], "list": ["eve@corp.example", request_id], "map": [{"order": "123456789"}]}
+    records = [record(name, at=START + n, attributes={"value": values[name]}) for n, name in enumerate(values)]
+    store_logs(service.store, logs_request({"shop": [*records, record("order 4711", at=START + 9)]}), tenant=tenant)
+    expected = {
+        request_id: ["list"],
+        "*eve@corp.example*": ["list"],
+        "-eve@corp.example": ["order 4711", "map", "other"],
+        "123456789": ["map"],
+        "4711": ["order 4711"],
+    }
+
+    for q, bodies in expected.items():
+        logs = service.get("/api/v1/logs", {"q": q, **RANGE}, tenant=tenant)["logs"]
+        assert [log["body"] for log in logs] == bodies, q
+
+
+def test_hint_for_a_number_leads_to_trace_ids_and_parts_of_words(service, tenant):
+    in_trace = record("traced", at=START, trace_id=bytes.fromhex("12345678" + "ab" * 12))
+    store_logs(service.store, logs_request({"shop": [in_trace, record("a%2012345678", at=START)]}), tenant=tenant)
+
+    def search(q):
+        return service.get("/api/v1/logs", {"q": q, **RANGE}, tenant=tenant)
+
+    (hint,) = search("12345678")["meta"]["hints"]
+
+    assert [[log["body"] for log in search(q)["logs"]] for q in hint["suggestions"]] == [["traced"], ["a%2012345678"]]
 
 
 def test_only_minutes_with_the_word_or_without_an_index_are_read(service, tenant):

@@ -46,6 +46,11 @@ def test_number_must_stand_alone():
     assert not any(search(encoded_text_pattern("90210"), text) for text in (b"190210", b"%3D902101", b"ab90210"))
 
 
+@pytest.mark.parametrize("escape", [rb"\n", rb"\\t", rb"\u003e", b"%5Cn", b"\x1b[1;31m", rb"\u001b[0m"])
+def test_number_is_found_after_an_escape(escape):
+    assert search(encoded_text_pattern("90210"), b"zip" + escape + b"90210")
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("length", [200, 201])
 def test_long_text_is_found_in_a_url(shared_store, length):
