@@ -93,14 +93,15 @@ def test_command_shows_a_whole_id_first_and_prints_each_record_once(run_in_steps
     lines = result.stdout.splitlines()
 
     assert [line.split()[-1] for line in lines] == [ORDER_ID, f"{ORDER_ID}x", f"{ORDER_ID}x"]
-    assert result.stderr.splitlines()[0] == f"Found: {lines[0]}"
+    assert result.stderr.startswith(f"Found: {lines[0]}\nLooked up the whole id, 1 found so far.")
 
 
 def test_long_search_without_records_ends_with_hints(run_in_steps, bursts):
     first, *_, hint, suggestion, end = run_in_steps("atempt > 0").stderr.splitlines()
 
     assert "0 found so far" in first
-    assert (suggestion, end) == ("  Try: 'attempt > 0'", "No records match in the time range.")
+    assert suggestion == "  Try: 'attempt > 0'"
+    assert end == "No records match in the last hour. Use --from for older ones."
     assert bursts.logs(q="atempt > 0", answer_after="0s").meta["hints"][0]["message"] in hint
     assert "Hint" not in run_in_steps("attempt > 2").stderr
 

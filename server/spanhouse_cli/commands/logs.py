@@ -97,7 +97,9 @@ def _search(
         for page in _read_pages(api, path, limit, parameters):
             records += page["logs"]
             preview = (page.get("preview") or preview) if page["searched_until"] else []
-            if page["cursor"]:
+            if page.get("preview"):
+                progress = f"Looked up the whole id, {len(preview):,} found so far"
+            elif page["cursor"]:
                 reached = format_time(page["searched_until"] or records[-1]["time"])
                 count = len({record["id"] for record in (*records, *preview)})
                 progress = f"Searched {'back' if is_descending else 'up'} to {reached}, {count:,} found so far"
@@ -113,7 +115,8 @@ def _search(
         echo_line(f"The search was stopped, and more records may match. {progress}.", err=True)
         raise click.exceptions.Exit(_INTERRUPTED)
     if not records:
-        echo_line("No records match in the time range." if is_descending else "No records match.", err=True)
+        period = "the time range" if parameters.keys() & {"from", "to"} else "the last hour. Use --from for older ones"
+        echo_line(f"No records match in {period}." if is_descending else "No records match.", err=True)
     return records
 
 
