@@ -23,7 +23,6 @@ from tests.support.children import kill_children, let_children_receive_signals, 
 from tests.support.clickhouse import ClickHouse
 from tests.support.cluster_stores import ClusterStores
 from tests.support.effort import IS_BRIEF, IS_FUZZING
-from tests.support.engine_settings import disable_compilation
 from tests.support.native import remove_native, require_native
 from tests.support.programs import reduce_path, require_program
 from tests.support.shard_servers import ShardServers
@@ -37,7 +36,6 @@ settings.load_profile("spanhouse")
 _, max_open_files = resource.getrlimit(resource.RLIMIT_NOFILE)
 resource.setrlimit(resource.RLIMIT_NOFILE, (max_open_files, max_open_files))
 
-disable_compilation()
 # The threads of OpenBLAS spin after they start. This applies to workers and other children.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 

@@ -32,15 +32,17 @@ SNAPSHOT = Path("shadow/backup")
 # `FROM INFILE` takes a glob pattern without escapes, and chDB treats the text after a question mark as options.
 _RESERVED_IN_PATHS = "{}*?"
 
-# By default, a query gets a second thread only if the engine has 2 GiB of free memory, which is above its limit here.
-_SETTINGS: Settings = {**CLIENT_SETTINGS, "max_threads_min_free_memory_per_thread": 0}
-_MEMORY_SAVING_OPTIONS = {"config-file": str(CONFIG_FILE.with_stem("config-small")), "memory_worker_period_ms": "100"}
-_MEMORY_SAVING_SETTINGS: Settings = {
-    "max_block_size": 8192,
+_SETTINGS: Settings = {
+    **CLIENT_SETTINGS,
+    # By default, a query gets a second thread only if the engine has 2 GiB of free memory. It has less here.
+    "max_threads_min_free_memory_per_thread": 0,
+    # The compiler costs CPU time and memory, and large queries are as fast without it.
     "compile_expressions": 0,
     "compile_aggregate_expressions": 0,
     "compile_sort_description": 0,
 }
+_MEMORY_SAVING_OPTIONS = {"config-file": str(CONFIG_FILE.with_stem("config-small")), "memory_worker_period_ms": "100"}
+_MEMORY_SAVING_SETTINGS: Settings = {"max_block_size": 8192}
 
 
 class EmbeddedEngine:

@@ -25,8 +25,6 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import IO, Any
 
-from tests.support.engine_settings import disable_compilation
-
 ROOT = Path(__file__).parents[2]
 # With these, `spanhouse up` has nothing left to import but the engine.
 _PRELOADED = (
@@ -201,5 +199,4 @@ def _run_program(control: socket.socket, files: list[int]) -> None:
 if __name__ == "__main__":
     for name in _PRELOADED:
         importlib.import_module(name)
-    disable_compilation()
     _serve(socket.socket(fileno=int(sys.argv[1])))
