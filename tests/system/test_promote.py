@@ -144,6 +144,9 @@ def test_killed_server_moves_to_shards_and_loses_nothing(tmp_path, shards):
         store = server.get_json("/api/v1/status")["store"]
         assert (store["spans"], store["history_since"]) == (2 * (3 * CALLS + calls), None)
         assert store["logs"] == 3 * CALLS + calls
+        assert (
+            len(server.get_json("/api/v1/logs", q="message", from_=min(history.times), limit=1000)["logs"]) == 3 * CALLS
+        )
         assert " ERROR " not in "".join(each.log for each in servers)
 
     assert stat.S_IMODE((data.promotion / "target.json").stat().st_mode) == 0o600
