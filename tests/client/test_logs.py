@@ -93,7 +93,7 @@ def test_command_shows_a_whole_id_first_and_prints_each_record_once(run_in_steps
     lines = result.stdout.splitlines()
 
     assert [line.split()[-1] for line in lines] == [ORDER_ID, f"{ORDER_ID}x", f"{ORDER_ID}x"]
-    assert result.stderr.startswith(f"Found: {lines[0]}\nLooked up the whole id, 1 found so far.")
+    assert result.stderr.startswith(f"Found: {lines[0]}\nLooked up the id in the index, 1 found so far.")
 
 
 def test_long_search_without_records_ends_with_hints(run_in_steps, bursts):

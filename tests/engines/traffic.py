@@ -57,7 +57,8 @@ def order_logs(spans):
     """Return a request with a log record in JSON for each span of the first service in a request."""
     line = '{"level":"warn","msg":"order 4711 is late","card":{"type":"visa"}}'
     records = [
-        record(line, at=item.start_time_unix_nano, span=item) for item in spans.resource_spans[0].scope_spans[0].spans
+        record(line, at=item.start_time_unix_nano, span=item, attributes={"to": ["eve@shop.example"]})
+        for item in spans.resource_spans[0].scope_spans[0].spans
     ]
     return logs_request({"shop": records}, resource={"host.name": "till"})
 

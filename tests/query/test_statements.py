@@ -78,7 +78,9 @@ def latency(**parameters):
 
 
 STORED = StoredAttributes({"deployment"})
-LOG_FILTER = compile_filter(parse_search("severity >= warn and 4711 timeout", LOG), STORED, LOG).sql
+LOG_FILTER = compile_filter(
+    parse_search("severity >= warn and 4711 timeout", LOG), StoredAttributes(has_lists=False), LOG
+).sql
 FILTERED = SpanFilter(compile_filter(parse(FILTER), STORED).sql, {})
 FILTERED_ENTRIES = SpanFilter(f"{FILTERED.sql} AND {IS_ENTRY_SPAN}", FILTERED.parameters)
 GROUPED = Selection(TimeRange(0, 10**18), "service.namespace", None)

@@ -68,7 +68,7 @@ class StoredAttributes:
     absent_attributes: attributes that no event, link or instrumentation scope has.
     is_service_copied: whether the column `service` repeats SERVICE_NAME of all resources that have a name.
     resource_texts: the plain texts that resources of log records contain.
-    has_text_in_lists: whether lists or maps of log records may contain a plain text.
+    has_lists: whether log records may have lists or maps.
     """
 
     resource_keys: Set[str] = frozenset()
@@ -76,7 +76,7 @@ class StoredAttributes:
     absent_attributes: Set[Attribute] = frozenset()
     is_service_copied: bool = False
     resource_texts: Set[Contains] = frozenset()
-    has_text_in_lists: bool = False
+    has_lists: bool = True
 
 
 def compile_filter(
@@ -163,8 +163,8 @@ class _Compiler:
             return contains_text(node.text, self._bind, is_wildcard=is_wildcard)
         if node.form == "pair":
             return log_contains_pair(node.text, self._bind)
-        is_in_lists = self._attributes.has_text_in_lists
-        in_record = log_contains_text(node.text, self._bind, is_wildcard=is_wildcard, is_in_lists=is_in_lists)
+        has_lists = self._attributes.has_lists
+        in_record = log_contains_text(node.text, self._bind, is_wildcard=is_wildcard, has_lists=has_lists)
         if node not in self._attributes.resource_texts:  # the alternative would make the index of words useless
             return in_record
         pattern = self._bind(resource_pattern(node.text, is_wildcard=is_wildcard))

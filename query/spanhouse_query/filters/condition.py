@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from itertools import compress, islice, pairwise
 
 from spanhouse_storage import QueryCancelled, QueryTimeout, StoreError, StoreUnavailable
@@ -14,7 +15,7 @@ from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, SERVICE_NAME, Condit
 from spanhouse_query.filters.grammar import parse
 from spanhouse_query.filters.lexer import FILTER, tokenize
 from spanhouse_query.filters.literals import PATTERNS, parse_literal
-from spanhouse_query.filters.log_lists import may_have_text_in_lists
+from spanhouse_query.filters.log_lists import in_matching_minutes, may_have_lists, needs_whole_words
 from spanhouse_query.filters.nested_values import NESTED_TYPES
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
@@ -94,15 +95,30 @@ async def node_condition(
             await _check_pattern(reader, text, str(leaf.value))
     stored = await _stored_attributes(reader, node, subject)
     if subject is LOG:
-        is_in_lists = indexed_records is None or await may_have_text_in_lists(reader, indexed_records, node)
-        stored = replace(stored, resource_texts=await _resource_texts(reader, node), has_text_in_lists=is_in_lists)
-    condition = compile_filter(node, stored, subject, prefix=prefix)
+        stored = replace(stored, resource_texts=await _resource_texts(reader, node))
     if indexed_records is None:
-        return condition
+        return compile_filter(node, stored, subject, prefix=prefix)
+    return await _indexed_condition(reader, node, stored, indexed_records, prefix)
+
+
+async def _indexed_condition(
+    reader: Reader, node: Node, stored: StoredAttributes, records: Condition, prefix: str
+) -> Condition:
+    """Return the condition of a filter on logs, with those that let ClickHouse skip records by their words."""
+    time_range = TimeRange(records.parameters["from"], records.parameters["to"])
     requirements = find_requirements(node, stored.resource_texts)
-    is_rare = has_rare_token(node) and not stored.has_text_in_lists
-    time_range = TimeRange(indexed_records.parameters["from"], indexed_records.parameters["to"])
-    return await narrow_search(reader, condition, time_range, requirements, has_rare_token=is_rare)
+    narrow = partial(
+        narrow_search, reader, time_range=time_range, requirements=requirements, has_rare_token=has_rare_token(node)
+    )
+    complete = compile_filter(node, stored, LOG, prefix=prefix)
+    if not needs_whole_words(node):
+        return await narrow(complete)
+    indexed = compile_filter(node, replace(stored, has_lists=False), LOG, prefix=f"{prefix}i")
+    if not await may_have_lists(reader, time_range):
+        return await narrow(indexed)
+    candidates = await narrow(records)
+    sql = f"{in_matching_minutes(candidates.sql, indexed.sql, complete.sql)} AND {complete.sql}"
+    return Condition(sql, candidates.parameters | indexed.parameters | complete.parameters)
 
 
 async def _resource_texts(reader: Reader, node: Node) -> set[Contains]:

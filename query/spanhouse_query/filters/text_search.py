@@ -33,11 +33,14 @@ _PAIR = r"""(?:^|[^\w.-])%s\s*=\s*["']?%s(?:$|[\s"',;&)\]}]|[.:](?:\s|$))"""
 # `error.*timeout` is meant as in grep.
 _ANY_TEXT = re.compile(r"(?<=[A-Za-z])\.\*(?=[A-Za-z0-9])")
 _VALUE = "if(letter IN ('a', 'k'), tryBase64Decode(value), value)"
+# Before each string, protobuf has tags and lengths, which can look like digits or letters.
+_HEADERS = r"(?s)(?:[\\n\\x12].(?:[*2].)?)+\\n."
+_VALUE_WITHOUT_HEADERS = f"if(letter IN ('a', 'k'), replaceRegexpAll(tryBase64Decode(value), '{_HEADERS}', ' '), value)"
 _LETTERS = "splitByString('', attribute_types::String)"
 _PERCENT = "%(?:25)*"  # a URL in a URL is encoded again
 _BACKSLASH = rf"(?:\\|{_PERCENT}5c)"
 # These end with a letter or digit that is no part of the next word: escapes of URLs and of JSON, and colour codes.
-_ESCAPE = rf"{_PERCENT}[0-9a-f]{{2}}|{_BACKSLASH}(?:[nrtbf]|u[0-9a-f]{{4}})|(?:\x1b|u001b)\[[0-9;]*m"
+_ESCAPE = rf"{_PERCENT}[0-9a-f]{{2}}|{_BACKSLASH}(?-i:[nrtbf]|u[0-9a-fA-F]{{4}})|(?:\x1b|u001b)\[[0-9;]*m"
 
 
 def contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -> str:
@@ -54,29 +57,30 @@ def contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -> st
     return f"({' OR '.join([*conditions, *_id_conditions(text.rstrip(WILDCARD), bind)])})"
 
 
-def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False, is_in_lists: bool = False) -> str:
+def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False, has_lists: bool = True) -> str:
     """Return the condition for the body, the attribute values, the level as it was sent and the ids of a log record.
 
-    is_in_lists: whether a list or map may have the text. The Bloom filter cannot tell, because they are in base64.
+    has_lists: if false, the condition uses the Bloom filter, which lacks the words in lists and maps.
     """
     pattern = wildcard_pattern(text) if is_wildcard else text_pattern(text)
     # Text that has only one spelling is found in two thirds of the time without a regular expression.
     is_simple = pattern == f"(?i){re.escape(text)}" and text.isascii()
     occurs = f"positionCaseInsensitive(%s, {bind(text)}) > 0" if is_simple else f"match(%s, {bind(pattern)})"
+    is_number = _NUMBER.fullmatch(text)
+    value = _VALUE_WITHOUT_HEADERS if is_number and has_lists else _VALUE
     in_values = (
         f"if(match(attribute_types, '[ak]'), "
-        f"arrayExists((value, letter) -> {occurs % _VALUE}, mapValues(attributes), {_LETTERS}), "
+        f"arrayExists((value, letter) -> {occurs % value}, mapValues(attributes), {_LETTERS}), "
         f"arrayExists(value -> {occurs % 'value'}, mapValues(attributes)))"
     )
     condition = f"({occurs % 'body'} OR {in_values})"
-    is_number = _NUMBER.fullmatch(text)
     # An alternative would make the index useless. Numbers and UUIDs are rarely ids of traces.
     may_be_id = len(text) in (_SHORT_ID_DIGITS, _TRACE_ID_DIGITS) if is_number else text.count("-") != 4
     if may_be_id and (ids := _id_conditions(text.rstrip(WILDCARD), bind)):
         return f"({' OR '.join([condition, *ids])})"
     if not (words := whole_words(text, is_wildcard=is_wildcard)):
         return f"({condition} OR {occurs % 'severity_text'})"
-    return condition if is_in_lists else f"({condition} AND {_has_words(words, bind)})"
+    return condition if has_lists else f"({condition} AND {_has_words(words, bind)})"
 
 
 def whole_words(text: str, *, is_wildcard: bool) -> list[str]:

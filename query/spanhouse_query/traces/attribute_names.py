@@ -12,7 +12,7 @@ from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.attribute_sample import MIN_SAMPLE, SAMPLE_SIZE, query_sample
 
-# Few rows differ in their names. Those without attributes get one empty name.
+# Most rows have the same attribute names. Those without attributes get one empty name.
 _SAMPLE_SQL = """
 SELECT name, any(total) AS looked_at
 FROM

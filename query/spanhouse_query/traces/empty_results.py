@@ -81,16 +81,10 @@ async def explain_result(
             await advisor.check_value(term, value)
     if is_empty and not advisor.has_hints:
         await advisor.check_rewrites(deadline)
-    if (
-        is_empty
-        and not advisor.has_hints
-        and search.subject is LOG
-        and _NUMBER.fullmatch(number := search.text.strip())
-    ):
-        message = (
-            f"{number} was searched as a whole number; the start of a word or trace id, or a part of a word, needs *"
-        )
-        advisor.add_reading(message, [f"{number}*", f"*{number}*"])
+        number = search.text.strip()
+        if not advisor.has_hints and search.subject is LOG and _NUMBER.fullmatch(number):
+            message = f"{number} only matches where it stands alone; add * to find it in a word or a trace id"
+            advisor.add_reading(message, [f"{number}*", f"*{number}*"])
 
 
 @dataclass(slots=True)

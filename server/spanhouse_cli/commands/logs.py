@@ -98,7 +98,7 @@ def _search(
             records += page["logs"]
             preview = (page.get("preview") or preview) if page["searched_until"] else []
             if page.get("preview"):
-                progress = f"Looked up the whole id, {len(preview):,} found so far"
+                progress = f"Looked up the id in the index, {len(preview):,} found so far"
             elif page["cursor"]:
                 reached = format_time(page["searched_until"] or records[-1]["time"])
                 count = len({record["id"] for record in (*records, *preview)})

@@ -4,7 +4,7 @@ import json
 import random
 
 import pytest
-from spanhouse_query.filters import log_lists, word_index
+from spanhouse_query.filters import word_index
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
@@ -109,25 +109,36 @@ def test_line_filter_finds_the_same(service, mixed, monkeypatch, stages):
     assert with_index == without_index != []
 
 
-@pytest.mark.parametrize("limit", [{}, {"_MAX_RECORDS": 1}, {"_MAX_SECONDS": 0}], ids=["checked", "many", "slow"])
-def test_whole_words_are_found_in_lists_and_maps(service, tenant, monkeypatch, limit):
-    for name, value in ({"_MAX_SECONDS": 600} | limit).items():
-        monkeypatch.setattr(log_lists, name, value)
+def test_whole_words_are_found_in_lists_and_maps(service, tenant):
     request_id = "7c9e6679-7425-40de-944b-e07fc1f90ae8"
-    values = {"other": ["none"], "list": ["eve@corp.example", request_id], "map": [{"order": "123456789"}]}
-    records = [record(name, at=START + n, attributes={"value": values[name]}) for n, name in enumerate(values)]
-    store_logs(service.store, logs_request({"shop": [*records, record("order 4711", at=START + 9)]}), tenant=tenant)
+    values = {
+        "other": [815, "77 ".ljust(48, "-")],
+        "list": ["eve@corp.example", request_id],
+        "map": [{"order": "123456789"}],
+    }
+    records = [record(name, at=START + n * MINUTE, attributes={"value": values[name]}) for n, name in enumerate(values)]
+    store_logs(
+        service.store, logs_request({"shop": [*records, record("order 4711", at=START + 9 * MINUTE)]}), tenant=tenant
+    )
     expected = {
         request_id: ["list"],
         "*eve@corp.example*": ["list"],
         "-eve@corp.example": ["order 4711", "map", "other"],
         "123456789": ["map"],
         "4711": ["order 4711"],
+        "4711 or 77": ["order 4711", "other"],
+        "value = 815": ["other"],
+        "2": [],  # protobuf has this character as a tag and as a length
     }
 
     for q, bodies in expected.items():
         logs = service.get("/api/v1/logs", {"q": q, **RANGE}, tenant=tenant)["logs"]
         assert [log["body"] for log in logs] == bodies, q
+        assert service.get("/api/v1/logs/counts", {"q": q, **RANGE}, tenant=tenant)["total"] == len(bodies), q
+    for path in ("logs/patterns", "analyze"):
+        parameters = {"q": request_id, **RANGE} | ({"signal": "logs", "group_by": "body"} if path == "analyze" else {})
+        answer = json.dumps(service.get(f"/api/v1/{path}", parameters, tenant=tenant))
+        assert ('"list"' in answer, '"map"' in answer) == (True, False), answer
 
 
 def test_hint_for_a_number_leads_to_trace_ids_and_parts_of_words(service, tenant):

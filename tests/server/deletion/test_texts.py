@@ -43,7 +43,8 @@ def test_pattern_matches_each_spelling_and_no_other_text(text, spelling):
 
 
 def test_number_must_stand_alone():
-    assert not any(search(encoded_text_pattern("90210"), text) for text in (b"190210", b"%3D902101", b"ab90210"))
+    texts = (b"190210", b"%3D902101", b"ab90210", rb"CORP\T90210")
+    assert not any(search(encoded_text_pattern("90210"), text) for text in texts)
 
 
 @pytest.mark.parametrize("escape", [rb"\n", rb"\\t", rb"\u003e", b"%5Cn", b"\x1b[1;31m", rb"\u001b[0m"])
