@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import logging
 import os
+import re
 import resource
 import secrets
 import subprocess
@@ -43,6 +44,7 @@ collect_ignore = ["cluster", "engines"]  # `make test-cluster` and `make test-en
 
 SLOWEST_FILE = Path(__file__).parent / "system/test_rollup_restart.py"
 SLOWEST_DIRECTORIES = {Path(__file__).with_name(name) for name in ("system", "web_page")}
+SLOW_MODULE = re.compile(r"^pytestmark = .*pytest\.mark\.slow\b", re.MULTILINE)
 CLUSTER = os.environ.get("TEST_CLUSTER", "")
 # These have make targets of their own, which name the programs that they need.
 SEPARATE_SUITES = [
@@ -62,6 +64,12 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_unconfigure() -> None:
     kill_children()
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Do not import the modules that have only slow tests, if these would be deselected."""
+    may_ignore = config.option.markexpr == "not slow" and collection_path.match("test_*.py")
+    return True if may_ignore and SLOW_MODULE.search(collection_path.read_text("utf-8")) else None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
