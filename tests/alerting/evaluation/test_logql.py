@@ -36,6 +36,7 @@ async def test_rules_fire_recover_and_record(scenario, store, tenant):
 
 
 @pytest.mark.anyio
+@pytest.mark.slow
 async def test_expression_of_both_languages_reads_metrics_if_any_match(scenario, store, tenant):
     for job in ("both", "logs"):
         lines = [record("line", at=at(minute) * 10**6) for minute in range(5)]

@@ -50,6 +50,7 @@ async def test_counter_is_sent_as_increases_across_a_gap_and_a_restart(region, t
 
 
 @pytest.mark.parametrize("seed", range(2))
+@pytest.mark.slow
 async def test_points_count_once_in_whatever_order_they_arrive(region, top, to_top, seed):
     generator = random.Random(seed)
     await region.start(to_top.url, **SELECTED).step(after(0))
@@ -63,6 +64,7 @@ async def test_points_count_once_in_whatever_order_they_arrive(region, top, to_t
     assert total(top) == {"cart": 3 * 64}
 
 
+@pytest.mark.slow
 async def test_new_primary_leaves_out_what_the_former_one_may_have_sent(region, top, to_top):
     epoch = 1
     upstream = region.start(to_top.url, epoch=lambda: epoch, **SELECTED)
@@ -105,6 +107,7 @@ async def test_histogram_of_the_sdk_keeps_count_sum_and_percentiles(region, top,
     assert [sent.quantile(q) for q in (0.2, 0.5, 0.95)] == pytest.approx([200, 500, 950], rel=0.03)
 
 
+@pytest.mark.slow
 async def test_histograms_with_open_or_missing_buckets_are_sent(region, top, to_top):
     times = {"start_time_unix_nano": nanoseconds(-0.5), "time_unix_nano": nanoseconds(0)}
     bounds = {"explicit_bounds": [-1, 1, float("inf")], "bucket_counts": [1, 0, 2, 0]}
@@ -117,6 +120,7 @@ async def test_histograms_with_open_or_missing_buckets_are_sent(region, top, to_
     assert (top.totals("shop.open"), top.totals("shop.plain")) == ({"cart": (3, 900)}, {"cart": (4, 10)})
 
 
+@pytest.mark.slow
 async def test_increase_of_too_few_hosts_is_withheld(region, top, to_top):
     upstream = region.start(to_top.url, min_nodes=2, withholds=True, **SELECTED)
     region.insert(orders(0, 1, host="a"), orders(0, 2, host="b"))
