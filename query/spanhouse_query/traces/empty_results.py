@@ -81,10 +81,10 @@ async def explain_result(
             await advisor.check_value(term, value)
     if is_empty and not advisor.has_hints:
         await advisor.check_rewrites(deadline)
-        number = search.text.strip()
-        if not advisor.has_hints and search.subject is LOG and _NUMBER.fullmatch(number):
-            message = f"{number} only matches where it stands alone; add * to find it in a word or a trace id"
-            advisor.add_reading(message, [f"{number}*", f"*{number}*"])
+    number = search.text.strip()
+    if is_empty and not advisor.has_hints and search.subject is LOG and _NUMBER.fullmatch(number):
+        message = f"{number} only matches where it stands alone; add * to find it in a word or a trace id"
+        advisor.add_reading(message, [f"{number}*", f"*{number}*"])
 
 
 @dataclass(slots=True)
