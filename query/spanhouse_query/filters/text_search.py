@@ -34,7 +34,7 @@ _PAIR = r"""(?:^|[^\w.-])%s\s*=\s*["']?%s(?:$|[\s"',;&)\]}]|[.:](?:\s|$))"""
 _ANY_TEXT = re.compile(r"(?<=[A-Za-z])\.\*(?=[A-Za-z0-9])")
 _VALUE = "if(letter IN ('a', 'k'), tryBase64Decode(value), value)"
 # Before each string, protobuf has tags and lengths, which can look like digits or letters.
-_HEADERS = r"(?s)(?:[\\n\\x12].(?:[*2].)?)+\\n."
+_HEADERS = r"(?s)[\\n\\x12].(?:[*2].\\n.)*\\n."
 _VALUE_WITHOUT_HEADERS = f"if(letter IN ('a', 'k'), replaceRegexpAll(tryBase64Decode(value), '{_HEADERS}', ' '), value)"
 _LETTERS = "splitByString('', attribute_types::String)"
 _PERCENT = "%(?:25)*"  # a URL in a URL is encoded again
