@@ -88,8 +88,8 @@ async def test_five_times_the_limit_leaves_the_newest_data_and_all_rollups(servi
     assert service.times() == service.times("logs") == [start for start in starts if start >= cutoff]
     for table in LIMITED_TABLES:
         assert not service.store.rows(f"SELECT 1 FROM {table} WHERE {TTLS[table].time} < {cutoff // SECOND}"), table
-    found = service.get("/api/v1/logs", {"q": "message", "from": starts[0], "sort": "oldest"})["logs"]
-    assert [int(log["time"]) for log in found] == service.times("logs")
+    logs = service.get("/api/v1/logs", {"q": "message", "from": starts[0], "sort": "oldest"})["logs"]
+    assert [int(log["time"]) for log in logs] == service.times("logs")
     assert service.calls() == 100
     assert service.store.rows("SELECT sum(spans) AS spans FROM red_1m") == [{"spans": 200}]
     for path in ("traces", "logs"):
