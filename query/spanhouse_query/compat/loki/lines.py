@@ -33,6 +33,9 @@ _WORDS = f"""arrayStringConcat(arrayConcat(
     if(match(attribute_types, '[ak]'),
         arrayMap((text, letter) -> if(letter IN ('a', 'k'), tryBase64Decode(text), text), {_VALUES}, {_LETTERS}),
         {_VALUES})), '\\n')"""
+# A body that is a list is stored as an attribute.
+_IS_LIST = "(body = '' AND substring(attribute_types::String, indexOf(mapKeys(attributes), 'body'), 1) = 'a')"
+_LIST = "tryBase64Decode(attributes['body'])"
 _JSON_VALUE = r"""multiIf(
     letter = 'n', 'null',
     letter IN ('i', 'd', 'b') OR (substring(text, 1, 1) IN ('[', '{') AND isValidJSON(text)), text,
@@ -113,7 +116,7 @@ class Line:
             words = [word for word in re.findall(r"\w+", text, re.ASCII) if word not in unstored]
             if words and not is_regex and "\\" not in text:
                 in_members = f"position({_WORDS}, {bind(words[-1])}) > 0 AND {in_members}"
-        conditions = [occurs % self.text, f"({_IS_REBUILT} AND {in_members})"]
+        conditions = [occurs % self.text, f"({_IS_REBUILT} AND {in_members})", f"({_IS_LIST} AND {occurs % _LIST})"]
         if re.fullmatch("[0-9a-f]{16}|[0-9a-f]{32}", text) and text.strip("0"):
             conditions.append(f"{'trace_id' if len(text) == 32 else 'span_id'} = unhex({bind(text)})")
         return any_of(*conditions)

@@ -67,10 +67,12 @@ async def read_streams(
                 stream = of_resources[log.resource_id] | {SERVICE: log.service}
                 hidden = pipeline.captured | (stream.keys() & {"level", "detected_level"})
                 record = {name: text for name, text in record_labels(log).items() if name not in hidden}
+                # A body without text, such as a list, is stored as an attribute.
+                line = output.line or (record.get("body", "") if pipeline.line.is_stored else "")
                 if not pipeline.has_stored_labels:
                     stream, record = {}, {}
                 labels = merge_labels(stream, record | dict(reversed(output.parsed)), dict(output.assigned))
-                streams.setdefault(identity(labels), []).append((str(log.ts), output.line))
+                streams.setdefault(identity(labels), []).append((str(log.ts), line))
         return [{"stream": dict(labels), "values": values} for labels, values in streams.items()]
 
     return await to_thread.run_sync(group), page.is_late

@@ -320,3 +320,17 @@ def test_template_with_functions_is_limited_only_where_it_decides_the_result(lok
     assert loki.vector(f"sum(count_over_time({query} [1m]))") == {"": 3}
     response = loki.get(query=query + ' |= "get"')
     assert (response.status_code, "exceed 2 values" in response.text) == (400, True)
+
+
+@pytest.mark.slow
+def test_body_that_is_a_list_is_the_line(service, tenant):
+    loki = Loki(service, tenant)
+    loki.store({"shop": [["declined", 402], "paid", ""]})
+
+    for stages, lines in {
+        "": ['["declined",402]', "paid", ""],
+        '|= "declined" | drop body': ['["declined",402]'],
+        '!~ "decl.ned"': ["paid", ""],
+        '| body=~".*402.*" | line_format ""': [""],
+    }.items():
+        assert [line for _, line, _ in loki.entries(select("shop") + stages)] == lines, stages
