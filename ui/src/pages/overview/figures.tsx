@@ -40,7 +40,7 @@ export function Figures({ total, checks, isFailing }: Props) {
 }
 
 function describe(change: Change | undefined): string {
-  return change ? `${change.text} vs. ${previousPeriod()}` : `No requests in the ${previousPeriod()}`;
+  return change ? `${change.text} vs. ${previousPeriod()}` : `No comparison with the ${previousPeriod()}`;
 }
 
 function ChecksTile({ counts }: { counts: CheckCounts | undefined }) {
