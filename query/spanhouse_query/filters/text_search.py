@@ -6,11 +6,13 @@ import json
 import re
 from urllib.parse import quote, quote_plus
 
+from spanhouse_query.filters.nested_values import encodings, has_value_equal
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.trace_ids import parse_trace_id, shorten_trace_id
 
 WILDCARD = "*"
 _NUMBER = re.compile(r"[0-9]+(?:\.[0-9]+)*")
+_SHORTEST_NUMBER = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]*[1-9])?")
 _ID_PREFIX = re.compile(r"[0-9a-fA-F]{8,32}")
 _SHORT_ID_DIGITS, _TRACE_ID_DIGITS = 16, 32
 # Besides those that JSON requires, Go, .NET and Gson escape the signs of HTML.
@@ -46,7 +48,7 @@ _ESCAPE = rf"{_PERCENT}[0-9a-f]{{2}}|{_BACKSLASH}(?-i:[nrtbf]|u[0-9a-fA-F]{{4}})
 def contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -> str:
     """Return the condition for the names, attributes, events, resource and ids of a span."""
     pattern = bind(wildcard_pattern(text) if is_wildcard else text_pattern(text))
-    in_attributes = in_attributes_sql(pattern)
+    in_attributes = in_attributes_sql(text, pattern, bind)
     conditions = [
         *(f"match({column}, {pattern})" for column in ("name", "service", "status_message")),
         f"resource_id IN (SELECT id FROM resources WHERE tenant = {{tenant:String}} AND ({in_attributes}))",
@@ -68,9 +70,10 @@ def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False, h
     occurs = f"positionCaseInsensitive(%s, {bind(text)}) > 0" if is_simple else f"match(%s, {bind(pattern)})"
     is_number = _NUMBER.fullmatch(text)
     value = _VALUE_WITHOUT_HEADERS if is_number and has_lists else _VALUE
+    in_value = occurs % value + (_or_number_in_list(text, bind) if has_lists else "")
     in_values = (
         f"if(match(attribute_types, '[ak]'), "
-        f"arrayExists((value, letter) -> {occurs % value}, mapValues(attributes), {_LETTERS}), "
+        f"arrayExists((value, letter) -> {in_value}, mapValues(attributes), {_LETTERS}), "
         f"arrayExists(value -> {occurs % 'value'}, mapValues(attributes)))"
     )
     condition = f"({occurs % 'body'} OR {in_values})"
@@ -211,10 +214,20 @@ def _unicode_escape(character: str) -> str:
     return "u" + character.encode("utf-16-be", "surrogatepass").hex(" ", 2).replace(" ", r"\\+u")
 
 
-def in_attributes_sql(pattern: str, *, with_bytes: bool = False) -> str:
-    """Return the condition for the keys and values of the map `attributes`. Lists, maps and bytes are in base64."""
+def in_attributes_sql(text: str, pattern: str, bind: Bindings, *, with_bytes: bool = False) -> str:
+    """Return the condition for the keys and values of the map `attributes`. Lists, maps and bytes are in base64.
+
+    pattern: SQL for the regular expression of the text.
+    """
     in_bytes = f" OR (letter = 'x' AND match(tryBase64Decode(value), {pattern}))" if with_bytes else ""
     return (
-        f"arrayExists((key, value, letter) -> match(key, {pattern}) OR match({_VALUE}, {pattern}){in_bytes}, "
-        f"mapKeys(attributes), mapValues(attributes), {_LETTERS})"
+        f"arrayExists((key, value, letter) -> match(key, {pattern}) OR match({_VALUE}, {pattern}){in_bytes}"
+        f"{_or_number_in_list(text, bind)}, mapKeys(attributes), mapValues(attributes), {_LETTERS})"
     )
+
+
+def _or_number_in_list(text: str, bind: Bindings) -> str:
+    """Return an alternative for the numbers in lists and maps, which protobuf stores without their digits."""
+    if not _SHORTEST_NUMBER.fullmatch(text):
+        return ""
+    return f" OR (letter IN ('a', 'k') AND {has_value_equal('value', bind(encodings(text), 'Array(String)'))})"

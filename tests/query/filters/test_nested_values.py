@@ -96,6 +96,12 @@ def test_traceql_applies_to_values_inside_lists(service, tenant, query, names):
     assert sorted(trace["rootTraceName"] for trace in answer["traces"]) == sorted(names.split())
 
 
+@pytest.mark.slow
+def test_plain_number_is_found_in_lists(service, tenant):
+    for text, names in {"97": ["long"], "2.5": ["numbers"], '"-70000"': ["numbers"], "097": [], "99": []}.items():
+        assert search(service, tenant, text) == names, text
+
+
 def test_jaeger_finds_tags_in_lists(service, tenant):
     answer = service.get("/api/traces", {"service": "cafe", "tag": "v:green"}, tenant=tenant)
     assert [span["operationName"] for trace in answer["data"] for span in trace["spans"]] == ["map"]

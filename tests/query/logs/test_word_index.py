@@ -128,6 +128,8 @@ def test_whole_words_are_found_in_lists_and_maps(service, tenant):
         "4711": ["order 4711"],
         "4711 or 77": ["order 4711", "other"],
         "22": ["other"],
+        "815": ["other"],
+        "0815": [],
         "value = 815": ["other"],
         "2": [],  # protobuf has this character as a tag and as a length
     }

@@ -13,7 +13,7 @@ from spanhouse_storage import engine
 from tests.server.deletion.personal_data import MARKER, files_with, read_rows, rows_with
 from tests.server.deletion.test_quarantined_data import add, count_items
 from tests.support.command import FAST_SPAN_EXPORT, run_command, running_server
-from tests.support.logs import logs_request, logs_segment, record
+from tests.support.logs import logs_request, logs_segment, record, store_logs
 from tests.support.polling import eventually
 from tests.support.spans import frame, key_values, request, span
 
@@ -111,6 +111,21 @@ def test_text_leaves_every_place_in_tables_and_quarantine(tenant, tmp_path, wher
     assert files_with(tmp_path / "quarantine", "zelda") == []
     if where == MARKER:  # rollups stay unless the filter selects them by name alone
         assert rows_with(rows_with(read_rows(tenant.store), tenant.name), "zelda") == {}
+
+
+@pytest.mark.slow
+def test_number_is_deleted_from_lists(tenant, tmp_path):
+    records = [record("login", attributes={"users": ids}) for ids in ([7, 90210], [{"id": 90210}], [190210, 9021])]
+    spans = request({"web": [span() for _ in records]})
+    for item, log in zip(spans.resource_spans[0].scope_spans[0].spans, records, strict=True):
+        item.attributes.extend(log.attributes)
+    (path := tmp_path / uuid.uuid4().hex).write_bytes(frame(spans.SerializeToString(), tenant=tenant.name))
+    tenant.store.insert_segment(path, path.name, engine.TRACES)
+    store_logs(tenant.store, logs_request({"web": records}), tenant=tenant.name)
+
+    answers = [tenant.send("/deletions", {"where": where}) for where in ("090210", "90210", "9021")]
+
+    assert [(answer["spans"], answer["log_records"]) for answer in answers] == [(0, 0), (2, 2), (1, 1)]
 
 
 @pytest.mark.slow

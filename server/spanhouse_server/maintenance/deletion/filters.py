@@ -138,8 +138,9 @@ def _contains_anywhere(subject: Subject, text: str, bind: Bindings) -> str:
     """Return the condition for a text in any stored place and spelling. A search leaves some out, to be faster."""
     pattern = bind(encoded_text_pattern(text))
     texts, maps = (_LOG_TEXTS, _LOG_MAPS) if subject is LOG else (_SPAN_TEXTS, _SPAN_MAPS)
-    in_attributes = in_attributes_sql(pattern, with_bytes=True)
-    resources = f"SELECT id FROM {subject.resources} WHERE tenant = {{tenant:String}} AND {_text_in_resource(pattern)}"
+    in_attributes = in_attributes_sql(text, pattern, bind, with_bytes=True)
+    in_resource = _text_in_resource(text, pattern, bind)
+    resources = f"SELECT id FROM {subject.resources} WHERE tenant = {{tenant:String}} AND {in_resource}"
     conditions = [
         f"resource_id IN ({resources})",
         f"arrayExists(x -> match(x, {pattern}), {texts})",
@@ -151,8 +152,8 @@ def _contains_anywhere(subject: Subject, text: str, bind: Bindings) -> str:
     return f"({' OR '.join(conditions)})"
 
 
-def _text_in_resource(pattern: str) -> str:
-    return f"({in_attributes_sql(pattern, with_bytes=True)} OR match(schema_url, {pattern}))"
+def _text_in_resource(text: str, pattern: str, bind: Bindings) -> str:
+    return f"({in_attributes_sql(text, pattern, bind, with_bytes=True)} OR match(schema_url, {pattern}))"
 
 
 def _implied(node: Node, translate: Callable[[Node], str]) -> str:
@@ -181,7 +182,7 @@ def _in_resource(bind: Bindings, node: Node) -> str:
     # A resource has the columns `attributes` and `attribute_types`, as a log record does.
     match node:
         case Contains(text):
-            return _text_in_resource(bind(encoded_text_pattern(text)))
+            return _text_in_resource(text, bind(encoded_text_pattern(text)), bind)
         case Compare(Attribute("any" | "resource", key)) | In(Attribute("any" | "resource", key)):
             return _compile(replace(node, left=Attribute("log", key)), LOG, bind)
         case Exists(Attribute("any" | "resource", key)):
