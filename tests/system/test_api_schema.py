@@ -14,8 +14,8 @@ EXCLUDED_PATHS = "/stream|/mcp|/prometheus/|/tempo/"
 
 
 def test_generated_requests_get_documented_responses(tmp_path):
-    # Generated requests create checks of arbitrary hosts, which no agent must run.
-    with running_server("up", tmp_path / "data", "--no-local-agent") as server:
+    # Generated requests create checks and receivers for arbitrary hosts, which the server must not call.
+    with running_server("up", tmp_path / "data", "--no-local-agent", "--receiver-targets=nothing.invalid") as server:
         command = [sys.executable, "-m", "schemathesis.cli", "run", f"{server.url}/openapi.json", "--no-color"]
         command += ["--checks", CHECKS, "--exclude-path-regex", EXCLUDED_PATHS, "--phases", "examples,fuzzing"]
         command += ["--max-examples", str(examples(12)), "--generation-deterministic"]
