@@ -37,6 +37,7 @@ _ERRORS = {
     406: "None of the accepted media types is available.",
     409: "The current state does not allow this.",
     413: "The body is too large.",
+    414: "The URL is too long.",
     415: "The body is not JSON.",
     422: "The query exceeded its limit of memory or rows.",
     429: "Too many wrong passwords came from this address.",
@@ -131,7 +132,7 @@ def _operation(endpoint: Endpoint, response_schema: Any, *, is_open: bool) -> di
     is_public = endpoint.permission in (Audience.PUBLIC, Audience.ANYBODY) or (
         is_open and endpoint.permission in READING
     )
-    shared_errors = (400, *(_QUERY_ERRORS if endpoint.is_query else ()), *(() if is_public else _ACCESS_ERRORS))
+    shared_errors = (400, 414, *(_QUERY_ERRORS if endpoint.is_query else ()), *(() if is_public else _ACCESS_ERRORS))
     for status in sorted({*shared_errors, *_own_errors(endpoint)}):
         responses[str(status)] = _error(status, endpoint.error_model)
     return {
@@ -165,6 +166,8 @@ def _security(permission: Permission, *, is_open: bool) -> dict[str, Any]:
 
 
 def _error(status: int, model: type[BaseModel] | None) -> dict[str, Any]:
+    if status == 414:  # the HTTP server answers before it knows the endpoint
+        return {"description": _ERRORS[status], "content": {"text/plain": {"schema": {"type": "string"}}}}
     if status == 413:  # the middleware answers, which knows no other format
         model = None
     schema = {"$ref": _REF.format(model=(model or ProblemDetails).__name__)}

@@ -19,7 +19,10 @@ ENDPOINTS = [
     _read_records("GET /logs", search_logs, "Search log records"),
     _read("GET /logs/counts", log_counts, "Numbers of log records over time, by severity, service or an attribute"),
     _with_spans(
-        "GET /logs/patterns", log_patterns, "Patterns of log records, also those of a release or of failed traces"
+        "GET /logs/patterns",
+        log_patterns,
+        "Patterns of log records, also those of a release or of failed traces",
+        error_statuses=(404,),
     ),
     _read_records("GET /logs/tail", tail_logs, "Log records that were stored since the previous request"),
     _read_records("GET /logs/{id}/context", log_context, "The log records before and after one, from the same source"),

@@ -26,7 +26,12 @@ ENDPOINTS = [
     ),
     _read("GET /service-map/diff", service_map_diff, "What is new, gone and changed between two windows of time"),
     _read("GET /service-map/slowdowns", slowdowns, "Which nodes and edges are failing or slower than usual"),
-    _read("GET /service-map/operations", edge_operations, "The operations of a service that one caller uses"),
+    _read(
+        "GET /service-map/operations",
+        edge_operations,
+        "The operations of a service that one caller uses",
+        error_statuses=(404,),
+    ),
     _read("GET /edges/{client:path}/{server:path}", edge, "Calls from one node to another over time"),
     _read(
         "GET /topology",

@@ -187,10 +187,11 @@ def test_document_has_possible_errors(document):
     def errors(path):
         return [status for status in document["paths"][path]["get"]["responses"] if status != "200"]
 
-    assert errors("/api/v1/services") == ["400", "422", "503", "504"]
-    assert errors("/api/v1/traces/{trace_id}") == ["400", "404", "406", "422", "503", "504"]
-    assert errors("/readyz") == ["400", "503"]
-    assert errors("/healthz") == errors("/metrics") == errors("/openapi.json") == ["400"]
+    assert errors("/api/v1/services") == ["400", "414", "422", "503", "504"]
+    assert errors("/api/v1/traces/{trace_id}") == ["400", "404", "406", "414", "422", "503", "504"]
+    assert all("404" in errors(f"/api/v1/{path}") for path in ("service-map/operations", "logs/patterns"))
+    assert errors("/readyz") == ["400", "414", "503"]
+    assert errors("/healthz") == errors("/metrics") == errors("/openapi.json") == ["400", "414"]
 
 
 def test_document_has_span_kinds(document):
