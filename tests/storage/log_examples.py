@@ -162,6 +162,14 @@ EXAMPLES = {
         record(line({"log": line({"msg": "time=3ms", "stream": "orders"}), "stream": "stdout", "time": "t"})),
         {"attributes": {"wrapper.stream": "stdout", "wrapper.time": "t", "stream": "orders", "time": "3ms"}},
     ),
+    "member of a wrapper whose key is the prefix": (
+        record(line({"log": "ready", "stream": "stdout", "wrapper.": "a"})),
+        {"attributes": {"stream": "stdout", "wrapper.": "a"}},
+    ),
+    "pair whose key is the prefix for wrappers": (
+        record(line({"log": "ready wrapper.=a", "stream": "stdout"})),
+        {"attributes": {"stream": "stdout", "wrapper.": "a"}},
+    ),
     "log of an application": (
         record(line({"level": "error", "log": "late", "user": "u1"})),
         {"body": "late", "first_member": 0, "marks": DERIVED_SEVERITY | STRUCTURED},
