@@ -39,20 +39,22 @@ class Reference:
     answers: dict[str, set[tuple[str, str]]] = field(default_factory=dict)  # services and connections, by address
 
 
-def reference(spans, lookback=15, traces=None):
+def reference(spans, lookback=15, traces=None, sampled_ids=()):
     """Return the calls of pairs of service and span.
 
     The spans must be short, and arrive together. So all spans that refer to each other are matched.
     lookback: minutes. traces: return only calls whose callee, or without one whose caller, is in one of these.
+    sampled_ids: the ids of sampled spans. Such a batch adds no calls for messages that have no span of their own.
     """
-    return _Matching(with_nested_failures(list(spans)), lookback, traces).result()
+    return _Matching(with_nested_failures(list(spans)), lookback, traces, sampled_ids).result()
 
 
 class _Matching:
-    def __init__(self, spans, lookback, traces):
+    def __init__(self, spans, lookback, traces, sampled_ids):
         self._spans = spans
         self._lookback = lookback
         self._traces = traces
+        self._sampled_ids = sampled_ids
         self._by_id = {(span.trace_id, span.span_id): (service, span) for service, span in spans}
         self._out = Reference(Counter(), Counter(), defaultdict(list), defaultdict(list), defaultdict(list))
         self._answered = set()  # client spans with a callee
@@ -190,7 +192,8 @@ class _Matching:
                 and (inner or (message not in repeated and _stands_for(other, span, message)))
             }
             if covered:
-                self._replaced[_id(span)] = dict.fromkeys(sent - covered, "call")
+                remainder = () if span.span_id in self._sampled_ids else sent - covered
+                self._replaced[_id(span)] = dict.fromkeys(remainder, "call")
             elif any(map(queue, inner)):
                 has_waits = queue(span) and span.end_time_unix_nano // MINUTE == _minute(span)
                 self._replaced[_id(span)] = dict.fromkeys(sent if has_waits else (), "wait")

@@ -18,7 +18,7 @@ def sampled_graph(rnd):
     """
     spans = [item for item in call_graph(rnd) if operation(item[1]) != "receive"]
     states = ("", "ot=th:0", "ot=th:8", "vendor=1", "vendor=1,ot=th:c;rv:ffffffffffffff", "ot=rv:f0f0f0f0f0f0f0;th:e")
-    states_by_trace = {trace: rnd.choice(states) for trace in sorted({span.trace_id for _, span in spans})}
+    states_by_trace = {trace: rnd.choice(states) for trace in dict.fromkeys(span.trace_id for _, span in spans)}
     calling = {
         (span.trace_id, span.span_id)
         for _, span in spans
@@ -62,7 +62,9 @@ def check_calls(spans, service_map, *, traces=None):
         if traces is None
         else {copy for _, span in spans if span.trace_id in traces for copy in copy_ids(span.trace_id, 8)}
     )
-    full, sampled = reference(list(expand(spans)), traces=copies), reference(spans, traces=traces)
+    sampled_ids = {span.span_id for _, span in spans if adjusted_count(span.trace_state) > 1}
+    full = reference(list(expand(spans)), traces=copies, sampled_ids=sampled_ids)
+    sampled = reference(spans, traces=traces, sampled_ids=sampled_ids)
     edges = {ends_of(edge): edge for edge in service_map["edges"]}
     originals = defaultdict(list)
     for ends in +full.calls:
