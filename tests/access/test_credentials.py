@@ -93,6 +93,7 @@ async def test_session_ends_after_a_week_without_use_or_at_its_lifetime(start, c
     assert known == [True, True, False]
 
 
+@pytest.mark.slow
 async def test_sessions_do_not_return_with_their_user(start):
     process = start()
     disabled, deleted = await process.add_signed_in_user("bob"), await process.add_signed_in_user("carol")

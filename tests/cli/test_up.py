@@ -170,6 +170,7 @@ def test_signal_during_the_start_stops_the_server(tmp_path):
     assert "Traceback" not in log.read_text()
 
 
+@pytest.mark.slow
 def test_second_ctrl_c_ends_the_server_at_once(tmp_path):
     with running_server("up", tmp_path / "data") as server:
         with incomplete_request(server):

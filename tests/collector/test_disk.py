@@ -96,6 +96,7 @@ async def test_requests_are_refused_while_the_log_directory_is_missing(start, da
         assert running.count_new_spans() == 1
 
 
+@pytest.mark.slow
 async def test_removed_segment_is_replaced_by_a_new_one(start, data):
     async with start(segment_age=3600, disk_reserve=0) as running:
         assert (await running.post(request_body())).status_code == 200

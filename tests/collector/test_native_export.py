@@ -100,6 +100,7 @@ async def test_segment_that_views_stored_is_recognized_with_the_module(
     assert assert_same_rows(store, tenant, reference)["all_spans"] == 2
 
 
+@pytest.mark.slow
 async def test_partly_stored_block_is_quarantined_without_the_module(start, store, data, tmp_path, monkeypatch):
     content, tenant, _ = create_frames(store, tmp_path, time.time_ns(), time.time_ns() - 3 * DAY)
     insert_until(store, monkeypatch, write_segment(data, content), "spans_v2")

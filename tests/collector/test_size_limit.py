@@ -194,6 +194,7 @@ async def test_late_calls_count_if_the_limit_leaves_only_minutes(service):
         assert service.calls() == calls
 
 
+@pytest.mark.slow
 async def test_whole_days_are_deleted_without_space_for_a_rewrite(service, monkeypatch):
     monkeypatch.setattr("spanhouse_storage.size_limit.oldest_rows._SPACE_FACTOR", 1e15)
     midnight = minutes_ago(DAY) // (DAY * MINUTE) * DAY * MINUTE

@@ -43,6 +43,7 @@ def describe(failure, slowdown):
     return " ".join(filter(None, words)) or "healthy"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("minutes", "changed_minutes"),
     [([-200, -100, *range(-8, 0)], 3), (range(-8, 0), 6), (range(-20, 0), 2)],

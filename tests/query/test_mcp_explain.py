@@ -66,6 +66,7 @@ def test_start_is_found_without_from(explain):
     assert [int(link[name]) for name in ("baseline_from", "baseline_to", "from")] == [START - 60 * MINUTE, START, START]
 
 
+@pytest.mark.slow
 def test_overview_names_the_environment_of_a_release(explain):
     assert '"cart" in "production" from "1.0" to "2.0"' in explain({}, "overview")
 

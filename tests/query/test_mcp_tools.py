@@ -150,6 +150,7 @@ def test_names_show_their_scope_and_whether_they_are_cut(call, service, tenant, 
     assert f'"{"x" * 256}"… string' in call("list_names", key="cart")
 
 
+@pytest.mark.slow
 def test_log_patterns_are_those_of_the_selected_operation(call, service, tenant, start):
     cases = [("pay", True, "declined"), ("pay", False, "paid"), ("ship", True, "lost"), ("ship", False, "shipped")] * 40
     spans = [span(name, kind=SERVER, start=start, error=error) for name, error, _ in cases]
@@ -260,6 +261,7 @@ def test_failure_has_its_reason_and_only_a_known_effect(call, service, tenant, s
     assert f"1 ms FAILED {details}\n" in text
 
 
+@pytest.mark.slow
 def test_services_and_operations_have_their_earlier_requests(call, service, tenant, start):
     surge = [span("buy", kind=SERVER, start=start) for _ in range(20)]
     usual = [span("buy", kind=SERVER, start=start - 900 * SECOND) for _ in range(2)]
@@ -275,6 +277,7 @@ def test_services_and_operations_have_their_earlier_requests(call, service, tena
     assert '\n"1" 20 requests, ' in details
 
 
+@pytest.mark.slow
 def test_overview_puts_the_change_first_and_usual_errors_last(service, tenant, call, start):
     def requests(seconds, milliseconds=10, failed=0, status=200):
         options = {"kind": SERVER, "start": start - seconds * SECOND, "duration": milliseconds * MILLISECOND}

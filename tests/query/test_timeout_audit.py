@@ -146,6 +146,7 @@ def test_similar_traces_have_no_finding(findings_by_scenario, name):
     assert findings_by_scenario[name] == []
 
 
+@pytest.mark.slow
 def test_timeout_findings_have_figures_and_an_example_for_both_services(audit, service, tenant):
     findings = audit(lambda t: (failure(t), successes(t, 100)), service="cart")
 

@@ -1,7 +1,11 @@
+import pytest
 from spanhouse_access.config import AccessConfig
 from spanhouse_access.control import AccessControl
 
 from tests.support.tracked_queries import serve_with_tracking
+
+ENGINES = ["embedded", pytest.param("server", marks=pytest.mark.slow)]
+pytestmark = pytest.mark.parametrize("store_config", ENGINES, indirect=True)
 
 EVENTS = {
     "/api/v1/services": ["traces"],

@@ -28,6 +28,7 @@ def test_only_tables_with_state_are_read_from_a_current_replica():
     assert from_current_replica("SELECT 1 FROM spans", cluster) == ("SELECT 1 FROM spans", {})
 
 
+@pytest.mark.slow
 async def test_revision_that_is_not_visible_yet_is_neither_confirmed_nor_a_conflict(store):
     replica = Replica(store, store.queries)
     documents = Documents(replica, "dashboard")

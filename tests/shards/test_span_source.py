@@ -18,6 +18,7 @@ async def services(store, tenant="default"):
     return [row["service"] for row in result.rows]
 
 
+@pytest.mark.slow
 async def test_merge_table_is_only_read_if_it_is_needed(store, tmp_path):
     async def table():
         plan = (await store.queries.rows("EXPLAIN SYNTAX SELECT service FROM all_spans")).rows

@@ -75,6 +75,7 @@ def test_watch_reports_a_change_until_a_step_has_seen_all_writes(open_shared_sto
         assert not watch.has_changed()
 
 
+@pytest.mark.slow
 def test_watch_always_reports_a_change_without_counts():
     watch = TableWatch(SimpleNamespace(write_count=lambda *_: None), "arrivals")
 

@@ -143,6 +143,7 @@ async def test_definitions_are_short_flat_and_read_only(installation):
     assert [tool.annotations.read_only_hint for tool in tools.tools] == [True] * 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tenant", "shop", "cause"), [("slow", Shop(zone_b=150), "catalog"), ("failing", Shop(bad_release=True), "cart")]
 )

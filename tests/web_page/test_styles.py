@@ -14,6 +14,7 @@ _SOURCE = Path(__file__).parents[2] / "ui/src"
 _CHART_LIBRARY_PREFIX = "u-"
 
 
+@pytest.mark.slow
 def test_every_css_class_is_used() -> None:
     code = "\n".join(path.read_text("utf-8") for path in _SOURCE.rglob("*.ts*") if ".test." not in path.name)
     words = set(re.findall(r"[\w-]+", code))

@@ -215,6 +215,7 @@ def test_unknown_type_missing_extra_and_invalid_target_are_unknown(monkeypatch):
     assert "pip install 'aiokafka" in results[1].failure.message
 
 
+@pytest.mark.slow
 def test_kafka_check_of_another_protocol_is_down():
     with serving(GREETING) as port:
         assert attempt("kafka_producer", f"127.0.0.1:{port}/topic").failure.type == "protocol"

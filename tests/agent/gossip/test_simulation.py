@@ -124,6 +124,7 @@ def test_clean_stops_and_quick_restarts_raise_no_alarm():
     assert all(notification == ({SERVER}, set()) for notification in take_notifications(network))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("pause", "name"), [(0, "host-3"), (60, "host-3"), (0, "other")])
 def test_agent_with_a_new_id_replaces_the_one_with_its_name_and_address(pause, name):
     network = start(6)
@@ -150,6 +151,7 @@ def test_next_agent_notifies_if_the_webhook_fails_for_the_first():
     assert take_notifications(network) == [({SERVER, victim}, set())]
 
 
+@pytest.mark.slow
 def test_agent_that_was_paused_suspects_nobody():
     network = start(5)
     agent = network.agents[2]
@@ -172,6 +174,7 @@ def test_peer_that_is_down_for_a_day_is_forgotten():
     assert [len(agent.members.records) for agent in network.agents.values()] == [1, 1]
 
 
+@pytest.mark.slow
 def test_change_of_health_goes_to_three_peers_for_five_hops_and_reaches_all():
     network = start(20, name='"' * 61 + "{}")  # the longest records
     network.capture = []

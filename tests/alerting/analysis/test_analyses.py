@@ -303,6 +303,7 @@ def install(tmp_path, monkeypatch):
     installed_analyses.cache_clear()
 
 
+@pytest.mark.slow
 async def test_custom_analyses_wait_for_requirements_and_fail_separately(tenant, install):
     install("Double", "Report", "Exit", "Invalid", "Disabled", "Missing")
     while await tenant.analyse(NOW - HOUR_MS):

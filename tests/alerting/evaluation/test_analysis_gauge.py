@@ -58,6 +58,7 @@ async def test_alert_resolves_when_its_group_disappears_also_in_a_replay(scenari
     assert [alert.labels["exported_severity"] for alert in scenario.alerts("Logs")] == ["error"]
 
 
+@pytest.mark.slow
 async def test_range_query_has_sliding_windows(scenario):
     threshold = find_threshold(f"({TIME}) > 1")  # the chart of an incident uses this text
 

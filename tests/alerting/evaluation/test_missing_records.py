@@ -77,6 +77,7 @@ async def test_series_recorded_from_alerts_ends_with_them(rooms):
     assert await replayed(rooms, record, ALERT, groups_in_use=[warm]) == ENDS | {"unplugged": (7, "recovered")}
 
 
+@pytest.mark.slow
 async def test_series_of_a_failing_rule_is_missing(rooms):
     await rooms.store(series("kelvin", "_ _ 300 300 300 300 300 300", room="cooled"))
     rooms.groups = {"shop": group(HOT | {"expr": '{__name__=~"celsius|kelvin"}'}, ALERT)}

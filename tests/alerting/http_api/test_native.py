@@ -81,6 +81,7 @@ def test_time_range_has_each_episode_of_the_alerts_of_a_node(api):
     assert api.get("/api/v1/alerts", {"node": "cart"})["alerts"] == []
 
 
+@pytest.mark.slow
 def test_alert_is_acknowledged_and_its_earlier_states_are_kept(api):
     start, alert = api.now, api.alert("Down")
     path = f"/api/v1/alerts/{alert.key}/acknowledge"
@@ -166,6 +167,7 @@ def test_incident_has_its_cause_and_history_also_after_its_end(api):
     replace(api, tenant="other").get("/api/v1/incidents/a1", status=404)
 
 
+@pytest.mark.slow
 def test_history_has_the_times_of_firing_and_of_delivery(api):
     start, pending = api.now, api.alert("Down", state="pending", incident="a1")
     api.store(pending, opened := incident(api, "a1", alerts=(pending.key,), recovered_at=start))
@@ -226,6 +228,7 @@ def test_test_message_reports_the_outcome_without_secrets(api):
     assert unknown["allowed"] == ["team", "on-call", "hook"]
 
 
+@pytest.mark.slow
 def test_incident_is_handled_while_it_is_acknowledged_or_all_its_alerts_are_silenced(api):
     def silence(name, value, duration):
         matchers = (Matcher(name=name, operator="=", value=value),)

@@ -105,6 +105,7 @@ def test_few_slow_requests_count_only_where_they_cannot_be_chance(system):
     assert {service for name, service in alerts if name == "ServiceSlow"} == {"quiet", "busy"}
 
 
+@pytest.mark.slow
 def test_rejections_fire_unless_they_are_usual_or_come_from_a_crawler(system):
     def half(code):
         return lambda number: code if number % 2 else 200
@@ -170,6 +171,7 @@ def test_messages_are_late_if_they_wait_much_longer_than_usual(system):
     assert set(fired(system, spans, "services-changed")) == {("MessagesLate", "late")}
 
 
+@pytest.mark.slow
 def test_only_steady_traffic_collapses(system):
     spans = traffic("running", (LONG_BEFORE[0], END)) + traffic("vanished", LONG_BEFORE)
     spans += traffic("collapsed", LONG_BEFORE) + traffic("collapsed", AFTER, per_minute=3)

@@ -132,6 +132,7 @@ def test_late_alert_of_the_objective_of_a_caller_joins_the_incident_of_the_cause
     ]
 
 
+@pytest.mark.slow
 def test_evidence_is_stored_with_the_compared_ranges(system):
     system.correlate(CATALOG)
     (incident,) = system.incidents

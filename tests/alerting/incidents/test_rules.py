@@ -158,6 +158,7 @@ def raising(service, at, count, exception_type, message=""):
     return spans
 
 
+@pytest.mark.slow
 def test_muted_error_is_no_new_exception(system):
     system.send(requests("web", AT - 2 * HOUR, 100), AT - 2 * HOUR)
     errors = [("KeyError", "muted"), ("OSError", "muted"), ("OSError", "other")]

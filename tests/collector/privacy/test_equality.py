@@ -49,6 +49,7 @@ def test_vectors(vector, implementation):
     assert repr(send_with_spanhouse_run(rules, vector["sent"])) == repr(vector["stored"])
 
 
+@pytest.mark.slow
 def test_server_equals_spanhouse_run_for_random_rules_and_values(implementation):
     for seed in range(random_requests.SEEDS):
         generator = random.Random(seed)
@@ -83,6 +84,7 @@ def test_native_module_equals_python_for_random_requests(signal, monkeypatch):
         assert native_result == python_result, seed
 
 
+@pytest.mark.slow
 def test_native_module_equals_python_for_random_json_lines(monkeypatch, tmp_path):
     require_native()
     path, cases = tmp_path / "privacy.yaml", []
@@ -111,6 +113,7 @@ def test_native_module_changes_members_of_a_json_line_without_python(monkeypatch
     assert rewrite_body(rules, line) == stored.replace("HASH", digest)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("action", ["scrub", "url", "ip_prefix", "bucket", "hash"])
 def test_native_actions_equal_those_of_spanhouse_run(action):
     require_native()
@@ -127,6 +130,7 @@ def test_native_module_returns_an_unchanged_request_as_it_is():
     assert create_rewriter("[{drop: user.id}, {url: url.*}, {scrub: '*'}]").rewrite(TRACES, body).body is body
 
 
+@pytest.mark.slow
 def test_ingest_finds_no_member_in_a_line_that_a_rule_has_dropped():
     require_native()
     generator = random.Random(1)

@@ -35,6 +35,7 @@ async def test_dropped_spans_are_acknowledged_and_repeated_requests_recognized(s
         assert ("***" in stored, "marker" in stored) == (True, False)
 
 
+@pytest.mark.slow
 async def test_errors_do_not_quote_the_request(start, policy, monkeypatch, caplog):
     async with start(privacy=policy) as running:
         invalid_text = create_body("shop", "order").replace(b"marker", b"mark\xffr")

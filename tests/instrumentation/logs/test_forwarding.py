@@ -149,6 +149,7 @@ def test_forked_child_has_its_own_resource(logs):
     assert logs["child"].resource["process.pid"] != logs["parent"].resource["process.pid"]
 
 
+@pytest.mark.slow
 def test_variables_and_rules_select_what_is_sent_also_with_gevent(tmp_path):
     program = """
 from gevent import monkey

@@ -100,6 +100,7 @@ print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), sampler.strategies.def
 """
 
 
+@pytest.mark.slow
 def test_sampler_and_its_fork_poll_for_their_service(collector):
     collector.set_probability(0.5)
     process = subprocess.Popen(

@@ -99,6 +99,7 @@ def test_unknown_check_is_not_found(api):
     assert api.get("/api/v1/checks/shpo", status=404)["allowed"][0] == "shop"
 
 
+@pytest.mark.slow
 def test_details_have_history_phases_and_failures(api, site):
     site.report("eu", {1: "up", 16: "down", 31: "down", 46: "unknown"}, "blog", duration=0.5)
     site.report(
@@ -145,6 +146,7 @@ def calls(client, server, *, error=False, is_received=True):
             yield server, span(kind=Span.SPAN_KIND_SERVER, parent=call, **options)
 
 
+@pytest.mark.slow
 def test_health_of_a_service_has_its_checks_and_dependencies_worst_first(api, site, tmp_path):
     spans = [*calls("web", "team/shop"), *calls("team/shop", "cart"), *calls("cart", "stock", error=True)]
     spans += calls("team/shop", "mail", error=True, is_received=False)

@@ -279,6 +279,7 @@ def test_locations_with_coordinates_are_listed_worst_first(network, get):
     assert get("/api/v1/locations", limit=1).json()["meta"] == {"total": 2, "truncated": True}
 
 
+@pytest.mark.slow
 def test_nodes_are_listed_worst_first_and_filtered(network, get):
     def ids(**parameters):
         return [node["id"] for node in get("/api/v1/nodes", **parameters).json()["nodes"]]

@@ -103,6 +103,7 @@ class EditedSimulation(Simulation):
                 self.work(name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("names", "witnesses"), [("abc", ""), ("abc", "c"), ("abcde", "e")])
 def test_primary_that_accepts_changes_has_all_confirmed_ones(names, witnesses):
     for seed in range(examples(16)):

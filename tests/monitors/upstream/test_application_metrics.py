@@ -82,6 +82,7 @@ async def test_new_primary_leaves_out_what_the_former_one_may_have_sent(region, 
     assert total(top) == {"cart": 10 + 5}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporality", [AggregationTemporality.CUMULATIVE, AggregationTemporality.DELTA])
 @pytest.mark.parametrize("aggregation", [ExplicitBucketHistogramAggregation, ExponentialBucketHistogramAggregation])
 async def test_histogram_of_the_sdk_keeps_count_sum_and_percentiles(region, top, to_top, temporality, aggregation):

@@ -54,6 +54,7 @@ async def test_sending_continues_after_the_clock_is_set_back(region, top, to_top
     assert "the clock was set back" in caplog.text
 
 
+@pytest.mark.slow
 async def test_zone_stays_in_its_region_when_late_nodes_make_it_large_enough(region, top, to_top):
     upstream = region.start(to_top.url, min_nodes=2)
     region.insert(

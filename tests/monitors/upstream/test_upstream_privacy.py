@@ -76,6 +76,7 @@ async def test_exact_histograms_from_below_are_not_forwarded(store, region, top,
     assert (top.totals("users"), top.totals("rooms")) == ({}, {"a eu": (1, 2)})
 
 
+@pytest.mark.slow
 async def test_group_is_sent_once_when_it_has_enough_hosts(region, top, to_top):
     upstream = region.start(to_top.url, min_nodes=3, withholds=True)
     rare = report("a0", "eu", "a", *(point("system.rare", 1.0, START - n) for n in range(5)))

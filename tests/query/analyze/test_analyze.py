@@ -138,6 +138,7 @@ def test_groups_other_and_total_have_the_values_of_their_spans(service, shop, or
                 assert list(values) == measure(members, start + minute * MINUTE, MINUTE)
 
 
+@pytest.mark.slow
 def test_analysis_that_needs_too_much_memory_keeps_its_groups_and_says_what_it_estimates(service, shop, monkeypatch):
     parameters = {"group_by": "root.tenant.id", "measure": list(MEASURES), "limit": 2, "compare": "true"}
     exact = analyze(service, shop[0], service="orders", **parameters)
@@ -153,6 +154,7 @@ def test_analysis_that_needs_too_much_memory_keeps_its_groups_and_says_what_it_e
         assert row["previous"] == pytest.approx(expected["previous"], rel=0.05)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "group_by",
     ["root.tenant.id,status", 'trace."tenant.id"', "root.service,root.operation,kind", "service.version,rows"],
@@ -165,6 +167,7 @@ def test_filter_of_a_row_selects_its_spans(service, shop, group_by):
         assert analyze(service, shop[0], q=row["q"])["total"]["values"] == row["values"], row["q"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "q", ["root.tenant.id = acme", 'root."tenant.id"="acme"', "trace.tenant.id:acme", "root.tenant.id in (acme, x)"]
 )
@@ -177,6 +180,7 @@ def test_filter_names_an_attribute_of_the_root_also_if_that_began_before_the_ran
     assert len(service.get("/api/v1/traces", instant, tenant=tenant)["traces"]) == 1
 
 
+@pytest.mark.slow
 def test_attribute_whose_key_begins_with_root_is_still_found(service, tenant):
     spans = [span(start=START, attributes={"root.cause": "disk", "trace.id": "a1"}), span(start=START)]
     service.feed([request({"web": spans})], tenant=tenant)
@@ -211,6 +215,7 @@ def test_own_time_leaves_out_the_time_in_which_a_child_runs(service, tenant):
     assert [measure["unit"] for measure in answer["measures"]] == ["ns", "ns", "/s"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "q", ["rows exists or user.id exists", "root.service = web", "{service = web} >> {rows < 100}"]
 )
@@ -271,6 +276,7 @@ def test_steps_that_the_range_cuts_have_the_rate_of_their_part(service, tenant):
     assert (answer["total"]["series"], answer["total"]["n"]) == ([[1, 1]], 25)
 
 
+@pytest.mark.slow
 def test_log_records_are_grouped_also_by_their_trace(service, tenant):
     root = span(start=START, attributes={"tenant.id": "acme"})
     service.feed([request({"web": [root]})], tenant=tenant)
@@ -291,6 +297,7 @@ def test_log_records_are_grouped_also_by_their_trace(service, tenant):
     assert analyze(service, tenant, signal="logs", q=first["q"], traces=first["traces"])["total"]["n"] == 2
 
 
+@pytest.mark.slow
 def test_filter_of_a_row_selects_the_spans_whose_root_is_missing(service, tenant):
     spans = [span(start=START), span(start=START), span("orphan", parent=b"12345678", start=START)]
     service.feed([request({"web": spans})], tenant=tenant)

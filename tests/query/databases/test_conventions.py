@@ -50,6 +50,7 @@ def test_database_is_one_node(service, stored):
     assert {edge["server"]: edge["calls"] for edge in edges} == live
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DATABASES)
 def test_pages_and_filters_of_a_database_have_both_conventions(service, stored, name):
     tenant, _ = stored

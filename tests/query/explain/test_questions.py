@@ -131,6 +131,7 @@ def test_time_stays_with_the_slow_service(service, tenant, explain, add_spans, s
     assert answer["latency"]["self_ns"] == pytest.approx(100 * MILLISECOND, rel=0.01)
 
 
+@pytest.mark.slow
 def test_range_of_decades_is_cheap_before_the_first_rollup(service, tenant):
     service.feed([Shop().export(WINDOW, 30)], tenant=tenant)
 

@@ -197,6 +197,7 @@ def test_copy_of_a_huge_trace_stops_growing_until_it_is_pinned(service, tenant, 
     assert service.response(f"/api/v1/traces/{root.trace_id.hex()}", tenant=tenant).text.count('"spanId"') == 5102
 
 
+@pytest.mark.slow
 def test_examples_of_errors_and_incidents_are_kept(service, tenant, keep):
     thrown, logged, example, baseline = (span(start=START) for _ in range(4))
     thrown.events.append(Span.Event(name="exception", attributes=key_values({"exception.type": "KeyError"})))

@@ -50,6 +50,7 @@ def test_filter_finds_members_and_pairs(service, lines, q, expected):
     assert sorted(log["service"] for log in search(service, lines, q)) == expected.split()
 
 
+@pytest.mark.slow
 def test_context_has_only_the_same_source(service, tenant):
     writers = {
         "file": lambda text: record(text, at=START, attributes={"log.file.name": text[0]}),

@@ -97,6 +97,7 @@ def test_search_finds_the_same(service, mixed, monkeypatch, q):
     assert bool(with_index) == (q != "absent")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stages", LINE_FILTERS)
 def test_line_filter_finds_the_same(service, mixed, monkeypatch, stages):
     parameters = {"query": f'{{service_name=~".+"}} {stages}', "limit": 1000, "start": START, "end": RANGE["to"]}
@@ -109,6 +110,7 @@ def test_line_filter_finds_the_same(service, mixed, monkeypatch, stages):
     assert with_index == without_index != []
 
 
+@pytest.mark.slow
 def test_whole_words_are_found_in_lists_and_maps(service, tenant):
     request_id = "7c9e6679-7425-40de-944b-e07fc1f90ae8"
     values = {
@@ -156,6 +158,7 @@ def test_hint_for_a_number_leads_to_trace_ids_and_parts_of_words(service, tenant
     assert [[log["body"] for log in search(q)["logs"]] for q in hint["suggestions"]] == [["traced"], ["a%2012345678"]]
 
 
+@pytest.mark.slow
 def test_only_minutes_with_the_word_or_without_an_index_are_read(service, tenant):
     require_native()
     generator = random.Random(1)
@@ -180,6 +183,7 @@ def test_only_minutes_with_the_word_or_without_an_index_are_read(service, tenant
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sort", ["recent", "oldest"])
 @pytest.mark.parametrize("digits", [16, 24, 32])
 def test_whole_ids_are_shown_first_and_the_search_then_finds_all(service, tenant, sort, digits):

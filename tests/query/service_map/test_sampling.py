@@ -230,6 +230,7 @@ def test_trace_search_counts_stored_spans(service, tenant):
     assert answer["meta"]["sampling"] is None
 
 
+@pytest.mark.slow
 def test_drawings_and_plain_page_mark_estimates(service, tenant):
     def draw(path, form):
         return service.response(f"/api/v1/{path}", {"format": form}, tenant=tenant).text

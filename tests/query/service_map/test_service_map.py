@@ -312,6 +312,7 @@ def test_group_by_resource_attribute(service, tenant):
     assert service_map["meta"]["tier"] == "raw"
 
 
+@pytest.mark.slow
 def test_group_by_service_name_equals_the_default_map(service, tenant):
     spans = call_graph(random.Random(7), traces=20)
     for bodies in segments(random.Random(8), spans):

@@ -315,6 +315,7 @@ def test_queue_connects_senders_and_receivers(service, tenant):
     assert [(call["client"], call["server"], call["calls"]) for call in partition["lost"]] == [("jobs", "m", 20)]
 
 
+@pytest.mark.slow
 def test_queue_without_receivers_connects_nobody(service, tenant):
     traffic = Traffic()
     traffic.calls(WEB, CART, BEFORE, 10)

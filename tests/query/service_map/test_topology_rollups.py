@@ -82,6 +82,7 @@ def read_from_spans(service, tenant, **parameters):
     return topology
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("use_views", [False, True], ids=["blocks", "views"])
 def test_busy_minutes_come_from_rollups_and_others_from_spans(service, use_views):
     tenant = send_traffic(service, use_views=use_views)

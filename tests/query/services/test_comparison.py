@@ -139,6 +139,7 @@ def test_list_without_comparison_has_only_services_with_spans(service, tenant):
     assert rows.keys().isdisjoint({"absent", "retired"})
 
 
+@pytest.mark.slow
 def test_environment_counts_only_its_own_spans(service, tenant):
     staging = service.get("/api/v1/services", {**COMPARED, "environment": "staging"}, tenant=tenant)
     (production,) = list_services(service, tenant, {**COMPARED, "environment": "production"}).values()
@@ -178,6 +179,7 @@ def test_range_from_1970_has_no_previous_period(service, tenant):
     assert (rows["batch"]["requests"], rows["batch"]["previous"]) == (80, None)
 
 
+@pytest.mark.slow
 def test_4xx_responses_are_counted_but_are_no_errors(service):
     def responses(minute, *statuses):
         attributes = [{"http.response.status_code": status} for status in statuses]

@@ -39,6 +39,7 @@ def test_entry_has_route_and_status_code_of_first_server_span(service, tenant, u
     assert entries(service, tenant, entry="false") == [None] * len(REQUESTS)
 
 
+@pytest.mark.slow
 def test_entry_changes_when_the_root_arrives_even_if_its_clock_is_ahead(service, tenant):
     root = span("GET /", kind=SERVER, start=START + MILLISECOND, duration=20 * 3600 * SECOND)
     child = span("GET /cart", kind=SERVER, parent=root, start=START)

@@ -59,6 +59,7 @@ async def test_token_whose_revocation_is_lost_never_works_again(store):
     assert (await tokens.get(token_hash)).revoked_at
 
 
+@pytest.mark.slow
 @on_server
 async def test_deletion_names_a_detached_part_and_only_discarding_removes_it(store):
     store.command("INSERT INTO logs (ts, body) VALUES (now(), 'text')")

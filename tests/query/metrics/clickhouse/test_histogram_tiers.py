@@ -191,6 +191,7 @@ def test_late_point_at_end_of_window_counts_once(service, tenant):
         assert row["points"] == 60
 
 
+@pytest.mark.slow
 def test_duplicate_points_count_once_in_each_tier(service, tenant):
     minutes = range(1, 121)
     counts = [1, 2]

@@ -92,6 +92,7 @@ def test_sums_from_rollups_equal_sums_of_points(service, tenant, monkeypatch):
     assert query_range(service, tenant, *in_batches) == (approx(expected_in_batches), True)
 
 
+@pytest.mark.slow
 def test_instants_from_rollups_equal_points_until_a_late_point_arrives(service, tenant):
     def instant(window, at):
         return query(service, tenant, "query", query=f"rate(hits_total[{window}s])", time=BEGIN + at)

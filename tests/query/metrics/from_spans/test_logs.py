@@ -31,6 +31,7 @@ def test_bytes_are_those_of_bodies_and_attributes(service, with_logs):
     assert query_number(service, with_logs, 'sum(increase(logs_bytes_total{service="db"}[1m]))', 1) == 10
 
 
+@pytest.mark.slow
 def test_metrics_exist_only_for_tenant_with_logs(service, with_logs, tenant):
     async def is_known_to_rules(name):
         with TenantQueries(service.store, name).context(START // 10**6) as context:

@@ -238,6 +238,7 @@ def test_histograms_of_range_selector_are_decoded_in_worker_thread(service, tena
     assert on_loop == [False] * 3
 
 
+@pytest.mark.slow
 def test_resets_and_changes_compare_histograms(service, tenant):
     points = [point(0, [6]), point(30, [8]), point(60, [8]), point(90, [3], total=1.0), point(120, [3, 1])]
     feed(service, tenant, {"web": [latency_metric(*points)]})
