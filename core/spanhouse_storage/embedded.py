@@ -18,7 +18,7 @@ from clickhouse_connect.driver.exceptions import ClickHouseError
 from spanhouse_storage.cluster.layout import SINGLE_SERVER
 from spanhouse_storage.config import EmbeddedConfig
 from spanhouse_storage.deduplication import forget_missing_parts, sync_logs
-from spanhouse_storage.engine import CLIENT_SETTINGS, LOAD_SETTINGS, OTLP_PROTO, Settings, Signal
+from spanhouse_storage.engine import CLIENT_SETTINGS, COMBINED_INDEXES, LOAD_SETTINGS, OTLP_PROTO, Settings, Signal
 from spanhouse_storage.engine_import import CONFIG_FILE, import_chdb, neutral_directory
 from spanhouse_storage.errors import StoreError, StoreUnavailable
 from spanhouse_storage.spare_space import SpareSpace
@@ -34,6 +34,7 @@ _RESERVED_IN_PATHS = "{}*?"
 
 _SETTINGS: Settings = {
     **CLIENT_SETTINGS,
+    COMBINED_INDEXES: 0,
     # By default, a query gets a second thread only if the engine has 2 GiB of free memory. It has less here.
     "max_threads_min_free_memory_per_thread": 0,
     # The compiler costs CPU time and memory, and large queries are as fast without it.

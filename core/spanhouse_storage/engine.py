@@ -44,6 +44,8 @@ CLIENT_SETTINGS: Settings = {
     # After a query with two filters, the cache can make other queries skip granules that match the first filter.
     "use_query_condition_cache": 0,
 }
+# Clients turn this off if their engine has it (25.12 and newer). For some conditions with OR, it skips matching rows.
+COMBINED_INDEXES = "use_skip_indexes_for_disjunctions"
 
 # For clients that insert segments. Do not change them: deduplication compares inserts block by block (docs/adr/0001),
 # so a repeated insert must create the same blocks, and a segment must always be a single block.

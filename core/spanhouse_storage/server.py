@@ -21,7 +21,7 @@ from urllib3 import PoolManager
 from spanhouse_storage.cluster.layout import RESPONDING_SERVERS, Layout, read_layout
 from spanhouse_storage.cluster.watchdog import Watchdog
 from spanhouse_storage.config import QueryLimits, ServerConfig
-from spanhouse_storage.engine import CLIENT_SETTINGS, OTLP_PROTO, Settings, Signal
+from spanhouse_storage.engine import CLIENT_SETTINGS, COMBINED_INDEXES, OTLP_PROTO, Settings, Signal
 from spanhouse_storage.errors import SchemaError, StoreError, is_unknown_database, open_error
 from spanhouse_storage.prewhere import fall_back_to_where
 from spanhouse_storage.sql import identifier, settings_clause
@@ -113,6 +113,8 @@ class ServerEngine:
         except ClickHouseError as error:
             raise open_error(error, self._config.url) from error
         fall_back_to_where(client)
+        if COMBINED_INDEXES in client.server_settings:
+            client.set_client_setting(COMBINED_INDEXES, 0)
         version = _parse_version(str(client.server_version))
         if version < _LAZY_REPLICATION_VERSION:
             client.set_client_setting("enable_lazy_columns_replication", 0)
