@@ -51,6 +51,7 @@ def test_methods_return_lists(spanhouse, trace_id):
     assert spanhouse.get("/healthz")["status"] == "ok"
 
 
+@pytest.mark.slow
 def test_lists_become_data_frames(spanhouse, trace_id):
     services = spanhouse.services().frame().set_index("service")
     latency = spanhouse.latency(group_by="service", spans="all").frame()

@@ -82,6 +82,7 @@ async def test_startup_fails_on_a_read_only_disk(data, store, mount):
         await collector.start()
 
 
+@pytest.mark.slow
 async def test_requests_are_refused_while_the_log_directory_is_missing(start, data):
     async with start(segment_age=3600, disk_reserve=0) as running:
         assert (await running.post(request_body())).status_code == 200

@@ -217,6 +217,7 @@ def test_sample_has_rare_services_and_finds_roots_outside_of_it(examine, monkeyp
     assert types(answer) == ["missing_service_name", "broken_propagation"]
 
 
+@pytest.mark.slow
 def test_large_range_is_read_in_periods(examine, monkeypatch):
     monkeypatch.setattr(plan, "MAX_ROWS", 200)
 

@@ -88,6 +88,7 @@ def test_too_many_series_are_rejected(call, service, tenant, start, monkeypatch)
     assert call("query_metrics", promql='size{name!="a"}').startswith("2 series")
 
 
+@pytest.mark.slow
 def test_service_says_that_sampled_calls_are_estimates(call, service, tenant, start):
     root = span(kind=SERVER, start=start)
     sampled = span(parent=root, kind=CLIENT, start=start, attributes={"server.address": "bank"})
@@ -164,6 +165,7 @@ def test_log_patterns_are_those_of_the_selected_operation(call, service, tenant,
     assert "lost" not in text
 
 
+@pytest.mark.slow
 def test_empty_results_do_not_mislead(call, service, tenant, start):
     service.feed([request({"web": [span(kind=SERVER, start=start)]})], tenant=tenant)
 

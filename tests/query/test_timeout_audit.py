@@ -171,6 +171,7 @@ def test_retries_name_their_path_and_factors(audit):
     )
 
 
+@pytest.mark.slow
 def test_sample_finds_rare_timeouts_and_does_not_take_them_for_the_p99(audit, monkeypatch):
     monkeypatch.setattr(sample, "MAX_TRACES", 10)
 

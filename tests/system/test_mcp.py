@@ -231,6 +231,7 @@ def test_explain_points_out_failures_that_the_baseline_has_too(installation):
     assert is_rarer == sorted(is_rarer)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tool", "arguments", "pattern"),
     [

@@ -40,6 +40,7 @@ async def query(scenario, expr, steps):
     return {labels.get("root_tenant_id"): row for labels, row in zip(matrix.labels, values, strict=True)}
 
 
+@pytest.mark.slow
 async def test_alert_resolves_when_its_group_disappears_also_in_a_replay(scenario):
     scenario.groups["shop"] = rules = group(
         {"alert": "Slow", "expr": f"{TIME} > 0.35"},

@@ -56,6 +56,7 @@ def test_cause_is_outdated_from_a_new_alert_until_an_analysis_succeeds(system):
     assert last.cause.determined_at == LATER + 15 * SECOND
 
 
+@pytest.mark.slow
 def test_second_alert_of_a_service_is_not_called_its_onset(system):
     system.correlate(CHECKOUT)
 

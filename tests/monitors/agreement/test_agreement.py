@@ -163,6 +163,7 @@ async def test_paused_check_has_no_condition_and_no_minutes(site):
     assert await site.recorded("check.state", "unknown") == []
 
 
+@pytest.mark.slow
 async def test_certificate_warns_until_the_reporting_locations_see_a_new_one(site):
     def certificate(days):
         return [("probe.ssl.earliest_cert_expiry", at(days * 86400) / 1000, {})]

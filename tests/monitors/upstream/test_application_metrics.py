@@ -36,6 +36,7 @@ def total(tier, metric="shop.orders"):
     return {group: amount for group, (_, amount) in tier.totals(metric).items()}
 
 
+@pytest.mark.slow
 async def test_counter_is_sent_as_increases_across_a_gap_and_a_restart(region, top, to_top):
     region.insert(orders(0, 5), orders(0, 1000, started=-60, host="old"))
     await region.start(to_top.url, **SELECTED).step(after(0))

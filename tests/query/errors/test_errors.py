@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
 from tests.support.clock import NOW
@@ -155,6 +156,7 @@ def test_first_occurrence_does_not_depend_on_range(service, tenant):
     assert (len(first), web_groups) == (2, [{"id": group["id"], "first_seen": first[group["id"]]}])
 
 
+@pytest.mark.slow
 def test_first_occurrence_reads_old_hours_once_and_notices_late_spans(service, tenant):
     day = -24 * 60
     others = [span(start=START + 2 * day * 60 * 10**9) for _ in range(2000)]

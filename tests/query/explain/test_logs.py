@@ -78,6 +78,7 @@ def test_new_wording_hides_no_later_error(explain_logs):
     assert [cause["service"] for cause in explain_logs(lines)["causes"]] == ["cart", "catalog"]
 
 
+@pytest.mark.slow
 def test_logged_failure_describes_the_cause_and_counts_once(explain_logs):
     def lines(service, span, is_window):
         yield (ERROR, f"{service} has no column sku") if span.status.code else (INFO, "request served")

@@ -70,6 +70,7 @@ def test_cause_is_found(compare, write, cause):
     assert (answer["verdict"], answer["causes"][0]["service"]) == ("likely", cause)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [CLIENT, SERVER])
 def test_lost_spans_are_no_likely_cause(compare, kind):
     def write(trace):

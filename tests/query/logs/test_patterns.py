@@ -140,6 +140,7 @@ def test_merging_repeats_and_keeps_two_words():
     assert {merged[own] for own in short} == short
 
 
+@pytest.mark.slow
 def test_release_shows_its_new_patterns_first(service, tenant):
     def send(version, at, *texts):
         records = [record(text, at=at) for text in texts]
@@ -217,6 +218,7 @@ def test_random_halves_do_not_differ(service, traces):
     assert significant(patterns(service, traces[0], compare="half = true")) == []
 
 
+@pytest.mark.slow
 def test_many_traces_are_sampled(service, traces, monkeypatch):
     monkeypatch.setattr(pattern_comparisons, "SAMPLE_SIZE", 30)
     monkeypatch.setattr(pattern_comparisons, "_CANDIDATES", 300)

@@ -143,6 +143,7 @@ def test_short_range_without_minutes_has_services(service, tenant, age, unit):
     assert web["sparkline"] == {"start": str(start // unit * unit), "step_ns": unit, "requests": [1]}
 
 
+@pytest.mark.slow
 def test_first_step_at_the_end_of_retention_is_complete(service, tenant):
     border = retention_start(MINUTE_TIER, RETENTION, time.time_ns())
     minutes = next(minutes for minutes in range(7, 60) if border % (minutes * MINUTE_NS))

@@ -90,6 +90,7 @@ def test_metrics_and_logs_with_another_version_are_no_release(service, tenant):
     assert service.get("/api/v1/releases", {"from": at(-10)}, tenant=tenant)["versions"] == {"web": ["1.0", "1.1"]}
 
 
+@pytest.mark.slow
 def test_service_without_spans_has_the_releases_of_its_metrics(service, tenant):
     send(service, tenant, "1.0", [0])
     send_metric(service, tenant, "cart", "2.0", 10)

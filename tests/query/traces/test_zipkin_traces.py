@@ -130,6 +130,7 @@ def test_analysis_does_not_depend_on_the_requests(service, tenants, order):
     assert service.get(f"{PATH}/analysis", tenant=tenants[order]) | {"meta": None} == expected
 
 
+@pytest.mark.slow
 def test_part_that_arrives_between_its_parent_and_its_span_is_merged(service):
     tenant = send(service, [[ROOT], [record("b2", "a1", "edge", None, tags={"early": "yes"})], [CLIENT]])
 

@@ -75,6 +75,7 @@ def test_metadata_has_types_and_units(service, tenant):
     }
 
 
+@pytest.mark.slow
 def test_exemplars_of_calls_are_traces_of_each_minute(service, tenant):
     bucket = "traces_service_graph_request_server_seconds_bucket"
     query = f"histogram_quantile(0.9, sum(rate({bucket}[5m])) by (le, server))"
