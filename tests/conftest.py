@@ -26,6 +26,7 @@ from tests.support.cluster_stores import ClusterStores
 from tests.support.effort import IS_BRIEF, IS_FUZZING
 from tests.support.native import remove_native, require_native
 from tests.support.programs import reduce_path, require_program
+from tests.support.schema import copy_schema
 from tests.support.shard_servers import ShardServers
 from tests.support.stores import EmbeddedStores, SharedEngine, truncate_tables
 
@@ -120,6 +121,14 @@ def clickhouse(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClickHouse]
         yield ClickHouse.parse(url)
         return
     with running_front(tmp_path_factory.mktemp("clickhouse")) as url:
+        yield ClickHouse(url)
+
+
+@pytest.fixture
+def migrated_clickhouse(tmp_path: Path) -> Iterator[ClickHouse]:
+    """Start a server whose database `default` has the schema. This is faster than a migration on `clickhouse`."""
+    copy_schema(tmp_path / "clickhouse/engine", retention=True)
+    with running_front(tmp_path / "clickhouse") as url:
         yield ClickHouse(url)
 
 

@@ -87,7 +87,8 @@ def test_query_service_returns_spans_of_a_collector(store_flags, tmp_path, free_
 
 
 @pytest.mark.slow
-def test_collector_serves_only_probes_metrics_and_status(store_flags, tmp_path):
+def test_collector_serves_only_probes_metrics_and_status(migrated_clickhouse, tmp_path):
+    store_flags = migrated_clickhouse.flags("default", tmp_path)
     with running_server("collector", tmp_path / "data", *store_flags) as collector:
         assert [collector.get(path)[0] for path in ("/healthz", "/readyz", "/metrics", "/api/v1/status")] == [200] * 4
         assert collector.get("/api/v1/services")[0] == 404
@@ -97,7 +98,8 @@ def test_collector_serves_only_probes_metrics_and_status(store_flags, tmp_path):
 
 
 @pytest.mark.slow
-def test_deletion_reaches_the_cache_of_a_query_service(store_flags, tmp_path, free_address):
+def test_deletion_reaches_the_cache_of_a_query_service(migrated_clickhouse, tmp_path, free_address):
+    store_flags = migrated_clickhouse.flags("default", tmp_path)
     first = span("private")
     second, trace_id = span("public", trace_id=first.trace_id, start=first.start_time_unix_nano), first.trace_id.hex()
     with (

@@ -1,7 +1,6 @@
 """Segments that ClickHouse may no longer recognize are not stored twice, and retries use the same segments."""
 
 import json
-import secrets
 from contextlib import closing
 
 import pytest
@@ -9,7 +8,7 @@ from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS,
 from spanhouse_collector.exporter.partial_inserts import may_have_forgotten
 from spanhouse_collector.signals import TRACES
 from spanhouse_collector.write_ahead_log import Segment
-from spanhouse_storage import StoreConfig, StoreUnavailable, migrate, open_store
+from spanhouse_storage import StoreConfig, StoreUnavailable, open_store
 
 from tests.collector.fault_injection import record_inserts
 from tests.collector.traces import request_body, write_segment
@@ -164,10 +163,8 @@ async def test_restart_with_another_configuration_retries_the_same_segments(star
 
 
 @pytest.mark.slow
-def test_single_server_may_have_forgotten_a_token_after_many_segments_of_others(clickhouse):
-    config = StoreConfig(engine=clickhouse.config(f"test_{secrets.token_hex(6)}"))
-    with closing(open_store(config, create_database=True)) as store:
-        migrate(store)
+def test_single_server_may_have_forgotten_a_token_after_many_segments_of_others(migrated_clickhouse):
+    with closing(open_store(StoreConfig(engine=migrated_clickhouse.config()))) as store:
         assert not may_have_forgotten(TRACES, store, 3600, None)
         store.command("INSERT INTO arrivals (minute, arrived) SELECT now(), toDateTime64(number, 9) FROM numbers(9999)")
         assert [may_have_forgotten(TRACES, store, age, None) for age in (1, 3600)] == [False, True]

@@ -13,13 +13,14 @@ from spanhouse_collector import Collector, CollectorConfig
 from spanhouse_collector.receiver import Request
 from spanhouse_collector.signals import TRACES
 from spanhouse_collector.write_ahead_log import Segment
-from spanhouse_storage import ServerConfig, StoreConfig, migrate, open_store
+from spanhouse_storage import ServerConfig, StoreConfig, open_store
 
 from tests.clickhouse_front.process import running_front
 from tests.collector.conftest import wait_until
 from tests.collector.fault_injection import fail_calls
 from tests.collector.traces import request_body
 from tests.support.ports import free_port
+from tests.support.schema import copy_schema
 from tests.support.spans import SECOND, request, span
 
 pytestmark = [pytest.mark.slow, pytest.mark.anyio]
@@ -111,9 +112,9 @@ async def test_failed_startup_leaves_no_thread(store, data):
 
 async def test_data_waits_in_the_log_while_clickhouse_is_down(tmp_path, data):
     directory, port = tmp_path / "clickhouse", free_port()
+    copy_schema(directory / "engine")
     with running_front(directory, port=port) as url:
         store = open_store(StoreConfig(engine=ServerConfig(url=url)))
-        migrate(store)
         collector = Collector(CollectorConfig(otlp_grpc="127.0.0.1:0"), store, data, CollectorRegistry())
         await collector.start()
     try:

@@ -6,10 +6,11 @@ from contextlib import ExitStack
 
 import pytest
 from anyio import to_thread
-from spanhouse_storage import ServerConfig, StoreConfig, migrate, open_store
+from spanhouse_storage import ServerConfig, StoreConfig, open_store
 
 from tests.clickhouse_front.process import running_front
 from tests.support.ports import free_port
+from tests.support.schema import copy_schema
 from tests.support.spans import request, span
 
 pytestmark = pytest.mark.anyio
@@ -22,6 +23,7 @@ class Server:
     """A ClickHouse server that can be restarted under the same URL."""
 
     def __init__(self, directory):
+        copy_schema(directory / "engine")
         self._directory = directory
         self._port = free_port()
         self._process = ExitStack()
@@ -43,7 +45,6 @@ def server(tmp_path_factory):
 @pytest.fixture(scope="module")
 def store(server):
     store = open_store(StoreConfig(engine=ServerConfig(url=server.start())))
-    migrate(store)
     yield store
     store.close()
 

@@ -7,6 +7,7 @@ from tests.clickhouse_front.process import running_front
 from tests.support.command import run_command, running_command
 from tests.support.polling import eventually
 from tests.support.ports import free_port, free_ports
+from tests.support.schema import copy_schema
 
 pytestmark = pytest.mark.slow
 
@@ -48,6 +49,7 @@ def test_only_one_of_two_servers_starts_on_the_same_addresses(tmp_path, ports):
 
 
 def test_port_taken_during_the_start_ends_the_server(tmp_path, ports):
+    copy_schema(tmp_path / "clickhouse/engine", retention=True)
     clickhouse_port = free_port()
     log = tmp_path / "log"
     arguments = [f"--data-dir={tmp_path}/data", f"--store=http://127.0.0.1:{clickhouse_port}", *address_flags(*ports)]

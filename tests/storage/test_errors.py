@@ -13,12 +13,12 @@ from spanhouse_storage import (
     StoreConfig,
     StoreError,
     StoreUnavailable,
-    migrate,
     open_store,
 )
 from spanhouse_storage.errors import insert_error, open_error, query_error
 
 from tests.clickhouse_front.process import running_front
+from tests.support.schema import copy_schema
 from tests.support.spans import frame, request, span
 
 SERVER_LIMIT = "Code: 241. DB::Exception: (total) memory limit exceeded: would use 1.00 GiB"
@@ -128,9 +128,9 @@ def test_data_that_only_the_engine_rejects_is_refused(store, tmp_path, original,
 def test_vanished_server_is_reported_briefly(tmp_path):
     segment = tmp_path / "segment"
     segment.write_bytes(frame(request({"web": [span()]}).SerializeToString()))
+    copy_schema(tmp_path / "front/engine")
     with running_front(tmp_path / "front") as url:
         store = open_store(StoreConfig(engine=ServerConfig(url=url)))
-        migrate(store)
         store.insert_segment(segment, "first")
     for call in (lambda: store.rows("SELECT 1"), lambda: store.insert_segment(segment, "segment")):
         with pytest.raises(StoreUnavailable, match=r"^the store cannot be reached: Connection refused$"):

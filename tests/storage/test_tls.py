@@ -4,10 +4,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from spanhouse_storage import ServerConfig, StoreConfig, StoreError, StoreUnavailable, migrate, open_store
+from spanhouse_storage import ServerConfig, StoreConfig, StoreError, StoreUnavailable, open_store
 
 from tests.clickhouse_front.process import running_front
 from tests.support.programs import require_program
+from tests.support.schema import copy_schema
 from tests.support.spans import request, segment, span
 
 pytestmark = pytest.mark.slow
@@ -34,6 +35,7 @@ def create_certificate(directory):
 def server(tmp_path_factory):
     directory = tmp_path_factory.mktemp("tls")
     certificate, key = create_certificate(directory)
+    copy_schema(directory / "clickhouse/engine")
     with running_front(directory / "clickhouse", certificate=(certificate, key)) as url:
         assert url.startswith("https://")
         yield Server(url, certificate)
@@ -47,7 +49,6 @@ def open_server(config):
 def test_certificate_of_a_configured_authority_is_accepted(server, tmp_path, host):
     url = server.url.replace("127.0.0.1", host)
     with closing(open_server(ServerConfig(url=url, ca_cert=server.certificate))) as store:
-        migrate(store)
         previous_count = store.rows("SELECT count() AS n FROM all_spans")[0]["n"]
         path = tmp_path / "segment"
         path.write_bytes(segment([request({"web": [span()]}).SerializeToString()]))

@@ -146,8 +146,8 @@ def test_saved_rules_cannot_undo_the_preset_and_survive_a_restart_with_a_damaged
         assert stored_attributes(server) == {"user.id": "4711", "plan": "***"}
 
 
-def test_separate_collector_follows_the_rules_and_starts_with_them(clickhouse, tmp_path):
-    flags = clickhouse.flags(f"test_{secrets.token_hex(6)}", tmp_path)
+def test_separate_collector_follows_the_rules_and_starts_with_them(migrated_clickhouse, tmp_path):
+    flags = migrated_clickhouse.flags("default", tmp_path)
 
     def is_masked(collector):
         service = secrets.token_hex(4)
