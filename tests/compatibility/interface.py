@@ -48,7 +48,10 @@ PARENT_PACKAGES = ("spanhouse_alerting", "spanhouse_collector", "spanhouse_query
 
 def interface():
     """Return the names of the public interface by category."""
-    with tempfile.TemporaryDirectory() as folder, running_server("up", Path(folder) / "data") as running:
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        running_server("up", Path(folder) / "data", needs_builtin_rules=True) as running,
+    ):
         described = json.loads(running.get("/openapi.json")[1])
         metrics = running.get("/metrics")[1].decode()
     return {
