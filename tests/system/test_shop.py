@@ -15,7 +15,7 @@ from tests.demo.shop_process import shop
 from tests.instrumentation.running import environment, run
 from tests.support.command import running_server
 from tests.support.polling import eventually
-from tests.support.spans import request, span
+from tests.support.spans import MILLISECOND, request, span
 from tests.system.api import get_spans, is_log_empty, list_traces, query_promql
 
 pytestmark = pytest.mark.slow
@@ -24,6 +24,7 @@ JOURNEYS = 20
 SEED = 11
 RELATIVE_ERROR = 0.011
 MIB = 1 << 20
+MIN_SEARCH_PAUSE = 350 * MILLISECOND
 HTTP_SERVICES = {"storefront", "catalog", "cart", "checkout"}
 
 
@@ -46,7 +47,7 @@ def test_telemetry_of_the_shop_is_complete_and_accurate(server, tmp_path):
     check_service_map(wait_for_final_map(server))
     check_percentiles(server, spans)
     check_metrics(server, spans)
-    check_analysis(server)
+    check_analysis(server, spans)
 
 
 def check_service_map(service_map):
@@ -97,11 +98,17 @@ def check_metrics(server, spans):
     assert memory > MIB
 
 
-def check_analysis(server):
+def check_analysis(server, spans):
     """Check that the analysis finds the services that cause slow and failed requests."""
     slow_searches = {"q": '{service = "catalog" and operation = "GET /search"}', "min_duration": "300ms"}
     operations = server.get_json("/api/v1/select/critical-path", **slow_searches)["operations"]
-    assert (operations[0]["service"], operations[0]["operation"]) == ("catalog", "GET /search")
+    # On a busy machine, other operations can take even longer than the pauses of the search.
+    (search,) = (row for row in operations if (row["service"], row["operation"]) == ("catalog", "GET /search"))
+    pauses = kinds_of(SEED, JOURNEYS).count("deep_search") * MIN_SEARCH_PAUSE
+    searches = [item for service, item in spans if (service, item.name) == ("catalog", "GET /search")]
+    duration = sum(item.end_time_unix_nano - item.start_time_unix_nano for item in searches)
+    assert 0 < pauses <= search["critical_ns"] <= duration
+    assert operations == sorted(operations, key=lambda row: -row["critical_ns"])
     traces = server.get_json("/api/v1/traces", q='{service = "payment" and status = error}')["traces"]
     assert traces
     for trace in traces:

@@ -8,7 +8,7 @@ import pytest
 from tests.support.command import SEGMENT_AGE, run_command, running_server
 from tests.support.polling import eventually
 from tests.support.spans import request
-from tests.system.api import get_spans, query_promql, wait_for_spans
+from tests.system.api import get_spans, query_promql, wait_for_rollup, wait_for_spans
 from tests.system.upgrade_data import CALLS, METRIC_TOTALS, calls_on_map, create_calls, create_metrics
 
 pytestmark = pytest.mark.slow
@@ -52,6 +52,7 @@ def test_services_of_earlier_version_keep_working_during_an_upgrade(tmp_path, ea
         assert run_command("migrate", *flags).returncode == 0
         earlier_server.export(request(calls[1]))
         wait_for_spans(earlier_server, 4 * CALLS)
+        wait_for_rollup(earlier_server)  # after a slow migration, these spans are too old for the live part of the map
         assert calls_on_map(earlier_server) == [("shop", "stock", 2 * CALLS)]
         # The earlier map cannot read the rollups of a new collector, so query services are upgraded first.
         with running_server("up", tmp_path / "data", *flags) as server:
