@@ -130,11 +130,12 @@ class Soak:
             yield server
 
     def kill(self, seconds):
-        """Send spans for some time, and kill the server."""
+        """Send spans, and kill the server some time after it has acknowledged two batches of each sender."""
         with self._running_server() as server:
             senders = [Sender(server, tenant) for tenant in TENANTS for _ in range(SENDERS_PER_TENANT)]
             for sender in senders:
                 sender.start()
+            eventually(lambda: all(len(sender.acknowledged) > 1 or not sender.is_alive() for sender in senders))
             time.sleep(seconds)  # until the crash
             server.process.kill()
             for sender in senders:
@@ -201,7 +202,7 @@ def run_soak(directory, rounds, max_seconds):
 def main():
     parser = argparse.ArgumentParser(prog="tests.system.soak_kill", description=__doc__)
     parser.add_argument("--rounds", type=int, default=200)
-    parser.add_argument("--longest", type=float, default=2.0, help="maximum time between start and kill in seconds")
+    parser.add_argument("--longest", type=float, default=2.0, help="maximum seconds of traffic before a kill")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory:
         results = run_soak(Path(directory), arguments.rounds, arguments.longest)
