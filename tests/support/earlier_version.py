@@ -47,6 +47,9 @@ def build_earlier_native(directory: Path, cache: Path, *, is_optimized: bool = F
     variables = {"PYO3_BUILD_EXTENSION_MODULE": "1", "PYO3_PYTHON": sys.executable}
     command = [require_program("cargo"), "rustc", "--quiet", "--release", "--locked", f"--target-dir={cache}", "--"]
     _copy_built_dependencies(cache)
+    # With another configuration than that of `make install`, cargo would build PyO3 again.
+    if config := next(ROOT.glob("native/target/maturin/pyo3-config-*-abi3.txt"), None):
+        variables["PYO3_CONFIG_FILE"] = str(config)
     if not is_optimized:  # the build then takes a fraction of the time
         command.append("-Copt-level=0")
     if is_macos := sys.platform == "darwin":

@@ -5,12 +5,14 @@
 
 from __future__ import annotations
 
+import fcntl
 import functools
 import hashlib
 import shutil
 import sys
 import tempfile
-from contextlib import closing, suppress
+from collections.abc import Callable
+from contextlib import closing
 from importlib.metadata import version
 from pathlib import Path
 
@@ -25,28 +27,34 @@ _SOURCE = (".py", ".sql", ".proto")
 
 def copy_schema(engine: Path, *, retention: bool = False) -> None:
     """Create the engine's directory with empty tables, which have the default retention if asked for."""
-    template = _templates() / ("retention" if retention else "tables")
+    template = cached_schema("embedded", _create_in_new_process) / ("retention" if retention else "tables")
     shutil.copytree(template, engine, symlinks=True, dirs_exist_ok=True)
     # An old template would look like a long downtime, after which no data expires.
     (engine / "clock").unlink()
     next(engine.glob("store/*/*")).touch()
 
 
-@functools.cache
-def _templates() -> Path:
-    """Return the directory with the schema. Later sessions reuse it, because it takes five seconds to create."""
-    directory = _CACHE / _hash_source()
-    if not directory.exists():
-        _CACHE.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=_CACHE) as scratch:
-            assert start_program("tests.support.schema", f"{scratch}/new").wait() == 0
-            with suppress(OSError):  # another process was faster
+def cached_schema(name: str, create: Callable[[Path], None]) -> Path:
+    """Return a directory that `create` makes once. Other processes and later sessions reuse it."""
+    directory = _CACHE / f"{name}-{_hash_source()}"
+    _CACHE.mkdir(parents=True, exist_ok=True)
+    with (_CACHE / f"{name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not directory.exists():
+            with tempfile.TemporaryDirectory(dir=_CACHE) as scratch:
+                create(Path(scratch, "new"))
                 Path(scratch, "new").rename(directory)
     return directory
 
 
+def _create_in_new_process(directory: Path) -> None:
+    assert start_program("tests.support.schema", str(directory)).wait() == 0
+
+
+@functools.cache
 def _hash_source() -> str:
     files = sorted(file for file in Path(spanhouse_storage.__file__).parent.rglob("*") if file.suffix in _SOURCE)
+    files += [Path(__file__), Path(__file__).with_name("shard_servers.py")]
     return hashlib.sha256(b"".join([version("chdb-core").encode(), *map(Path.read_bytes, files)])).hexdigest()[:16]
 
 

@@ -21,6 +21,7 @@ from spanhouse_storage.tables import PLACEMENTS, Placement
 from tests.support.engine_settings import NO_COMPILATION
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
+from tests.support.schema import cached_schema
 
 DATABASE, SHARD_DATABASE = "spanhouse", "spanhouse_shard"
 
@@ -64,8 +65,9 @@ class ShardServers:
 
     def __enter__(self) -> ShardServers:
         try:
-            self._create_schema()
+            schema = cached_schema(f"{self._used}-of-{len(self.numbers)}-shards", self._create_schema)
             for number in self.numbers:
+                shutil.copytree(schema, self._directories[number] / "data", symlinks=True)
                 self.start(number)
             for number in self.numbers[1:]:
                 self._read_shared_tables_from_first(number)
@@ -134,8 +136,8 @@ class ShardServers:
                 if row not in self._tables_with_ttl:
                     self.query(number, f"ALTER TABLE {row[0]} REMOVE TTL")
 
-    def _create_schema(self) -> None:
-        """Migrate the first server while it stands for all shards, and copy its files."""
+    def _create_schema(self, target: Path) -> None:
+        """Migrate the first server while it stands for all shards, and move its files to `target`."""
         self.start(0, [self._tcp_ports[0]] * len(self.numbers))
         names = [f"{number + 1:02}" for number in range(self._used)]
         self.query(0, f"CREATE DATABASE {DATABASE}")
@@ -147,8 +149,7 @@ class ShardServers:
             store.command = lambda sql, *values: command(_REPLICATED.sub(r"\1(", sql), *values)
             migrate(store)
         self.kill(0)
-        for directory in self._directories[1:]:
-            shutil.copytree(self._directories[0] / "data", directory / "data", symlinks=True)
+        shutil.move(self._directories[0] / "data", target)
 
     def _read_shared_tables_from_first(self, number: int) -> None:
         tables = f"SELECT name FROM system.tables WHERE database = '{DATABASE}' AND engine LIKE '%MergeTree'"
