@@ -7,6 +7,7 @@ from spanhouse_storage.frame import encode_frame
 
 from tests.support.command import invoke_command, running_server
 from tests.support.polling import eventually
+from tests.support.schema import copy_schema
 from tests.support.spans import frame, request, span
 
 VALID, INVALID = "00000000000000000001-aaaaaaaa", "00000000000000000002-bbbbbbbb"
@@ -120,6 +121,7 @@ def test_retried_entry_is_stored_by_the_next_server(data_dir):
     assert "when Spanhouse starts" in quarantine(data_dir, "retry", VALID)
     assert "retry pending" in quarantine(data_dir, "list")
     quarantine(data_dir, "retry", VALID)
+    copy_schema(data_dir / "engine", retention=True)
     with running_server("up", data_dir, "--no-self-tracing") as server:
         eventually(lambda: VALID not in list_ids(data_dir))
         eventually(lambda: count_spans(server) == 1)
@@ -129,6 +131,7 @@ def test_retried_entry_is_stored_by_the_next_server(data_dir):
 
 @pytest.mark.slow
 def test_running_server_stores_a_retried_entry_once(data_dir):
+    copy_schema(data_dir / "engine", retention=True)
     with running_server("up", data_dir, "--no-self-tracing") as server:
         headers = {"content-type": "application/x-protobuf", "x-scope-orgid": "acme"}
         assert server.post("/v1/traces", request({"web": [span()]}).SerializeToString(), headers)[0] == 200

@@ -101,8 +101,8 @@ async def test_repeated_request_is_acknowledged_and_stored_once_per_tenant(start
         (BODY, {"content_encoding": "zstd"}, 400, "not zstd"),
         (BODY, {"x_scope_orgid": "no/slash"}, 400, "X-Scope-OrgID"),
         (bytes(MIB + 1), {}, 413, "larger than 1048576 bytes"),
-        (gzip.compress(bytes(300 * MIB)), {"content_encoding": "gzip"}, 413, "after decompression"),
-        (zstd.compress(bytes(300 * MIB)), {"content_encoding": "zstd"}, 413, "after decompression"),
+        (gzip.compress(bytes(30 * MIB)), {"content_encoding": "gzip"}, 413, "after decompression"),
+        (zstd.compress(bytes(30 * MIB)), {"content_encoding": "zstd"}, 413, "after decompression"),
     ],
 )
 async def test_http_error_has_status_and_message(start, body, headers, status, message):

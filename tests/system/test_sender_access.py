@@ -13,6 +13,7 @@ from spanhouse_collector.admission.api_keys import add_key
 from benchmarks.access import store_outage
 from tests.support.command import running_server
 from tests.support.polling import MAX_SECONDS, eventually
+from tests.support.schema import copy_schema
 from tests.support.spans import request, span
 
 pytestmark = pytest.mark.slow
@@ -27,6 +28,7 @@ def directory(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def database(directory):
+    copy_schema(directory / "clickhouse/engine", retention=True)
     with closing(store_outage.Database(directory / "clickhouse")) as database:
         yield database
 

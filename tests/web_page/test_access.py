@@ -14,6 +14,7 @@ from tests.support.ports import free_port
 from tests.support.spans import CLIENT, SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.page_checks import choose, fits, open_status, share, violations
+from tests.web_page.servers import NO_SELF_TELEMETRY
 
 pytestmark = pytest.mark.slow
 
@@ -39,7 +40,7 @@ def secured(tmp_path_factory, provider, built_page):
         "--group-roles=shop-team=viewer@shop",
         f"--alerting-file={write_files(directory, provider.url, rules=rules, route={'group_wait': '1h'})}",
     ]
-    with running_server("up", directory / "data", *options) as server:
+    with running_server("up", directory / "data", *options, *NO_SELF_TELEMETRY) as server:
         for tenant, trace_id in TRACE_IDS.items():
             root = span(f"GET /{tenant}", trace_id=trace_id, kind=SERVER)
             call = span("GET", kind=CLIENT, parent=root)

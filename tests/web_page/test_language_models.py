@@ -14,6 +14,7 @@ from tests.support.logs import logs_request, record
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, request, span
 from tests.web_page.page_checks import violations
+from tests.web_page.servers import NO_SELF_TELEMETRY
 
 pytestmark = pytest.mark.slow
 
@@ -70,7 +71,10 @@ def send_previous_conventions(server):
 @pytest.fixture(scope="module")
 def server(tmp_path_factory, built_page):
     directory = tmp_path_factory.mktemp("models")
-    with running_server("up", directory / "data", "--no-local-agent") as server, http_recipient() as model:
+    with (
+        running_server("up", directory / "data", "--no-local-agent", *NO_SELF_TELEMETRY) as server,
+        http_recipient() as model,
+    ):
         model.respond = lambda _: (200, json.dumps(ANSWER), ("Content-Type", "application/json"))
         for mode in MODES:
             run_client(server, model.url, mode, directory)

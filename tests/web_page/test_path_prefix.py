@@ -20,6 +20,7 @@ from tests.support.ports import free_port
 from tests.support.spans import SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.page_checks import choose, share
+from tests.web_page.servers import NO_SELF_TELEMETRY
 
 pytestmark = pytest.mark.slow
 
@@ -52,7 +53,7 @@ def site(proxy, tmp_path_factory, provider, built_page):
         f"--oidc-client-secret-file={directory / 'secret'}",
     ]
     with ExitStack() as stack:
-        server = stack.enter_context(running_server("up", directory / "data", *options))
+        server = stack.enter_context(running_server("up", directory / "data", *options, *NO_SELF_TELEMETRY))
         block = SERVER_BLOCK.format(port=port, prefix=prefix, upstream=server.url + slash)
         stack.enter_context(nginx_with(directory, block, port))
         server.export(request({"cart": [root]}))
