@@ -16,11 +16,11 @@ from spanhouse_storage import leases
 
 from tests.alerting.clock import NOON
 from tests.alerting.service.files import write_files
-from tests.support.effort import IS_BRIEF, IS_FUZZING
+from tests.support.effort import IS_FUZZING
 
 pytestmark = [pytest.mark.anyio, pytest.mark.slow]
 
-KILLS, ALERTS = (200, 1000) if IS_FUZZING else (6 if IS_BRIEF else 12, 60)
+KILLS, ALERTS = (200, 1000) if IS_FUZZING else (12, 60)
 GROUPS = 20
 
 
