@@ -1,6 +1,6 @@
 """What users of a release rely on: commands, options, routes, metrics and Python names, as one JSON document.
 
-To record that of a checkout: `python -m tests.compatibility.interface > tests/compatibility/COMMIT.json`.
+`python -m tests.compatibility.interface` prints that of the checkout, and `make release` records it as TAG.json.
 """
 
 import inspect

@@ -16,6 +16,7 @@ import pytest
 
 from tests.packaging.conftest import ROOT
 from tests.support.programs import MACHINE_PATH, require_program
+from tools.release import read_version
 
 pytestmark = pytest.mark.slow
 
@@ -51,7 +52,7 @@ def resolve(tmp_path_factory):
     index.mkdir()
     for project in ("agent", "instrumentation", "native"):
         shutil.copytree(ROOT / project, checkout / project, ignore=shutil.ignore_patterns("target", "__pycache__"))
-        for version in ("0.3.0", "99"):
+        for version in (read_version(ROOT), "99"):
             write_wheel(index, f"spanhouse_{project}", version)
     # Without the sources of the web UI, the hook builds nothing.
     (checkout / "ui").mkdir()
