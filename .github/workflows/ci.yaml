@@ -1,0 +1,77 @@
+# This workflow has never run. Only actionlint and yamllint have checked it.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+  - cron: 17 2 * * *
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+env:
+  PYTHON: python3
+
+jobs:
+  change:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    container:
+      image: python:3.11-bookworm  # Debian, because Ubuntu lacks chromium-headless-shell
+      options: --init --shm-size=2g  # init reaps the children of servers that tests kill
+    steps:
+    - uses: actions/checkout@v5
+      with:
+        fetch-depth: 0  # the order of tests and the upgrade tests need the history
+    - uses: mamba-org/setup-micromamba@v2
+    - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+    - run: .ci/run
+
+  nightly-linux:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.12", "3.13"]
+        part: [1, 2, 3, 4]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: python:${{ matrix.python }}-bookworm
+      options: --init --shm-size=2g
+    steps:
+    - uses: actions/checkout@v5
+      with:
+        fetch-depth: 0
+    - uses: mamba-org/setup-micromamba@v2
+    - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+    - run: .ci/run test-release PART=${{ matrix.part }}/4
+
+  nightly-macos:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4]
+    runs-on: macos-15
+    timeout-minutes: 90
+    env:
+      NATIVE_BUILD: required
+      UI_BUILD: required
+    steps:
+    - uses: actions/checkout@v5
+      with:
+        fetch-depth: 0
+    - uses: actions/setup-python@v6
+      with:
+        python-version: "3.13"
+    # .ci/install needs Debian, so tests whose programs are missing are skipped.
+    - run: make test-release PART=${{ matrix.part }}/4
