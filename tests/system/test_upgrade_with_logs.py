@@ -32,15 +32,11 @@ RECEIVER = {"type": "webhook", "settings": {"url": "http://127.0.0.1:9/hook"}}
 RULE = {"measure": "latency", "service": "stock", "threshold": 30, "for": "2m", "receivers": ["on-call"]}
 SLO = {"service": "stock", "operation": "GET /stock", "objective": 99.5, "window": "7d", "faster_than": "250ms"}
 SLO_KEYS = ("service", "operation", "objective", "window_ns", "faster_than_ns")
-# 0.2.0 has no limit for this text.
-LONG_SERVICE = "warehouse-" * 500
 DEFINITIONS = {
     "receivers/on-call": RECEIVER,
     "alerts/rules/Slow stock": RULE,
-    "alerts/rules/Long": {"measure": "errors", "service": LONG_SERVICE, "threshold": 1},
     "alerts/builtin/HostCpuHigh": {"threshold": 0.37},
     "slos/Stock": SLO,
-    "slos/Long": {"service": LONG_SERVICE, "objective": 90},
 }
 # The exception of each batch of data, and its state. The last batch is only in the log.
 ERROR_STATES = {"ViewsError": "resolved", "BlocksError": "muted", "WaitingError": "open"}
@@ -48,9 +44,15 @@ ERROR_STATES = {"ViewsError": "resolved", "BlocksError": "muted", "WaitingError"
 
 @dataclass
 class Release(Upgrade):
-    """What 0.2.0 has received and answered. directory: has its data directory and its backups."""
+    """What a release has received and answered.
+
+    directory: has its data directory and its backups.
+    flags: for the earlier and the current server.
+    """
 
     directory: Path = Path()
+    flags: tuple = QUIET
+    long_service: str = "warehouse-" * 500  # 0.2.0 has no limit for this text
     definitions: dict = field(default_factory=dict)
     logs: list = field(default_factory=list)
 
@@ -71,6 +73,20 @@ class Release(Upgrade):
         with client_of(server) as client:
             client.put(f"/api/v1/traces/{self.calls[-1]['stock'][0].trace_id.hex()}/pin", json={}).raise_for_status()
             client.post(f"/api/v1/errors/{error['id']}/{action}", json={}).raise_for_status()
+
+    def store_settings(self, server):
+        store_state(server, self)
+        definitions = DEFINITIONS | {
+            "alerts/rules/Long": {"measure": "errors", "service": self.long_service, "threshold": 1},
+            "slos/Long": {"service": self.long_service, "objective": 90},
+        }
+        with owner_of(server) as owner:
+            for path, body in definitions.items():
+                assert (response := owner.put(f"/api/v1/{path}", json=body)).is_success, response.text
+
+    def record_answers(self, server):
+        self.definitions = read_definitions(server)
+        self.logs = server.get_json("/api/v1/logs", sort="oldest")["logs"]
 
 
 def read_definitions(server):
@@ -106,27 +122,23 @@ def restore(backup, data, *flags):
     assert result.returncode == 0, result.stderr
 
 
-@pytest.fixture(scope="module")
-def release(tmp_path_factory, pytestconfig):
-    """Let 0.2.0 write through views, as native blocks and only to its log, and then back up its data."""
-    directory = tmp_path_factory.mktemp("release")
-    data, release = directory / "data", Release(directory=directory)
-    earlier = {"cold": True, "PYTHONPATH": extract_earlier_source(directory / "source", THIRD_COMMIT)}
-    with running_server("up", data, *QUIET, **earlier) as server, owner_of(server) as owner:
-        assert "created the database schema (version 27)" in server.log
+def write_data(release, commit, schema, native_cache):
+    """Let a commit write through views, as native blocks and only to its log, and then back up its data."""
+    directory = release.directory
+    data = directory / "data"
+    earlier = {"cold": True, "PYTHONPATH": extract_earlier_source(directory / "source", commit)}
+    with running_server("up", data, *release.flags, **earlier) as server:
+        assert f"created the database schema (version {schema})" in server.log
         assert not uses_native(server)
         release.store_and_mark(server, 1, "resolve")
-        store_state(server, release)
-        for path, body in DEFINITIONS.items():
-            assert (response := owner.put(f"/api/v1/{path}", json=body)).is_success, response.text
+        release.store_settings(server)
         assert server.stop() == 0
-    provide_earlier_native(directory / "source", THIRD_COMMIT, pytestconfig.cache.mkdir("spanhouse-third-native"))
-    with running_server("up", data, *QUIET, **earlier) as server:
+    provide_earlier_native(directory / "source", commit, native_cache)
+    with running_server("up", data, *release.flags, **earlier) as server:
         assert uses_native(server)
         release.store_and_mark(server, 2, "mute")
         wait_for_rollup(server)
-        release.definitions = read_definitions(server)
-        release.logs = server.get_json("/api/v1/logs", sort="oldest")["logs"]
+        release.record_answers(server)
         assert server.stop() == 0
     add_waiting_data(data, earlier, lambda server: release.send(server, 4))
     for name, flags in {"full.zip": (), "settings.zip": ("--only=settings",)}.items():
@@ -134,16 +146,22 @@ def release(tmp_path_factory, pytestconfig):
         with running_command(directory / "backup.log", *arguments, **earlier) as process:
             assert process.wait() == 0, (directory / "backup.log").read_text()
     assert all(list((data / "log" / name).glob("*.frames")) for name in ("traces", "metrics", "logs"))
+
+
+@pytest.fixture(scope="module")
+def release(tmp_path_factory, pytestconfig):
+    release = Release(directory=tmp_path_factory.mktemp("release"))
+    write_data(release, THIRD_COMMIT, schema=27, native_cache=pytestconfig.cache.mkdir("spanhouse-third-native"))
     return release
 
 
 @pytest.fixture(scope="module", params=["data", "restored"])
 def server(request, release):
-    """Run the current version on the data directory of 0.2.0, and on its restored backup."""
+    """Run the current version on the data directory of the release, and on its restored backup."""
     data = release.directory / request.param
     if request.param == "restored":
         restore(release.directory / "full.zip", data)
-    with running_server("up", data, *QUIET, needs_builtin_rules=True) as server:
+    with running_server("up", data, *release.flags, needs_builtin_rules=True) as server:
         wait_for_spans(server, 6 * CALLS)
         yield server
         assert " ERROR " not in server.log
@@ -182,7 +200,7 @@ def test_settings_are_unchanged(server, release):
 
 @pytest.mark.parametrize("backup", ["settings.zip", "full.zip"])
 def test_settings_of_a_backup_are_restored(release, tmp_path, backup):
-    with running_server("up", tmp_path / "data", *QUIET, needs_builtin_rules=True) as server:
+    with running_server("up", tmp_path / "data", *release.flags, needs_builtin_rules=True) as server:
         restore(release.directory / backup, server.data_dir, "--only=settings")
 
         assert_has_settings(server, release)
