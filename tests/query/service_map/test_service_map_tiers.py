@@ -14,7 +14,7 @@ from tests.query.service import Service, fresh_tenant
 from tests.query.service_map.reference_map import HOUR, check_map, check_percentiles, took
 from tests.query.service_map.rollup_inputs import choose_late_spans, feed, spans_of_days
 from tests.support.reference_requests import find_requests
-from tests.support.spans import SERVER, request, span
+from tests.support.spans import CLIENT, SERVER, request, span
 
 DAY = 24 * HOUR
 pytestmark = pytest.mark.usefixtures("empty_tables")
@@ -104,6 +104,21 @@ def test_edge_series_of_days_equals_the_map(service, tenant):
         for percentile in ("p50", "p95"):
             assert series["server_ns"][percentile] == busiest["server_ns"][percentile]
         assert set(answer["meta"]["tiers"]) <= set(tiers)
+
+
+@pytest.mark.slow
+def test_map_of_one_old_hour_has_its_calls(service, tenant):
+    start = (time.time_ns() - 8 * DAY) // HOUR * HOUR
+    client = span(kind=CLIENT, start=start + MINUTE_NS)
+    server = span(kind=SERVER, parent=client, start=start + MINUTE_NS, error=True)
+    service.feed([request({"web": [client], "cart": [server]})], tenant=tenant)
+    roll_up(service)
+
+    answer = service.get(MAP, {"from": start, "to": start + HOUR}, tenant=tenant)
+
+    (edge,) = answer["edges"]
+    assert (edge["client"], edge["server"], edge["calls"], edge["errors"]) == ("web", "cart", 1, 1)
+    assert answer["meta"]["tiers"] == ["hour"]
 
 
 @pytest.mark.slow

@@ -2,6 +2,9 @@ from __future__ import annotations
 
 import pytest
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
+from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.traces.extent import read_extents
+from spanhouse_query.traces.span_ranges import split_spans
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
@@ -71,6 +74,20 @@ def test_page_of_large_trace_is_read_in_ranges(service, tenant, monkeypatch):
     assert [
         sum(len(scope.spans) for resource in page.resource_spans for scope in resource.scope_spans) for page in messages
     ] == [6, 5]
+
+
+def test_spans_larger_than_a_range_get_one_range_each(service, tenant):
+    async def read_ranges():
+        reader = Reader(service.store, tenant, NOW)
+        extents = await read_extents(reader, [TRACE.hex()])
+        return [span_range async for span_range in split_spans(reader, extents[TRACE.hex()], part_bytes=1)]
+
+    *closed_ranges, last_range = service.client.portal.call(read_ranges)
+
+    # The duplicate span adds an empty range.
+    ends = [span_range.until.id for span_range in closed_ranges if span_range.since != span_range.until]
+    assert ends == IN_ORDER[1:]
+    assert last_range.until is None
 
 
 def test_malformed_cursor_is_rejected(service, tenant):
