@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from benchmarks.__main__ import find_benchmarks
 from tests.packaging.conftest import ROOT
 
 
@@ -177,28 +178,23 @@ def plan_benchmark(*arguments):
 @pytest.mark.parametrize(
     ("arguments", "command"),
     [
-        ("bench", "bench_ingest"),
-        ("bench-metrics", "bench_metrics"),
+        ("bench", "ingest"),
+        ("bench-metrics", "metrics"),
         ("bench-monitors", "monitors.agents"),
         ("bench-cluster RUN=kills", "cluster.kills"),
         ("bench-outage MINUTES=60", "outage --minutes 60"),
     ],
 )
 def test_bench_and_its_aliases_run_their_module(arguments, command):
-    assert plan_benchmark(*arguments.split()).stdout.endswith(f" -m benchmarks.{command} --flag\n")
-
-
-@pytest.mark.slow
-def test_unknown_benchmark_lists_names_that_exist():
-    names = re.search(r"one of: (.+)\.  ", plan_benchmark("bench", "NAME=other").stderr)[1].split()
-    for name in names:
-        path = ROOT / plan_benchmark("bench", f"NAME={name}").stdout.split()[-2].replace(".", "/")
-        assert path.with_suffix(".py").exists() or (path / "__main__.py").exists()
+    assert plan_benchmark(*arguments.split()).stdout.endswith(f" -m benchmarks {command} --flag\n")
+    assert command.split()[0] in find_benchmarks()
 
 
 def test_targets_in_readme_and_ci_exist():
     pattern = r"(?:`|^[ $]*)make ([a-z]+)(?=`|\s*(?:#|$))"
     readme_targets = re.findall(pattern, (ROOT / "README.md").read_text(), re.MULTILINE)
     assert {"demo", "test"} <= set(readme_targets) <= listed_targets()
-    ci_targets = re.findall(r"^run((?: [a-z][a-z-]*)+)", (ROOT / ".ci/run").read_text(), re.MULTILINE)
-    assert {"lint", "types", "test"} <= set(" ".join(ci_targets).split()) <= listed_targets()
+    ci_targets = re.findall(r"^ *run((?: [a-z][a-z-]*)+)", (ROOT / ".ci/run").read_text(), re.MULTILINE)
+    assert {"check", "test", "test-scheduled"} <= set(" ".join(ci_targets).split()) <= listed_targets()
+    checks = re.search(r"^check:(.*)##", (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
+    assert {"lint", "types"} <= set(checks.split())
