@@ -112,9 +112,23 @@ test: $(TOOLS) ## Run the main tests, or all in ARGS=PATH, in JOBS (2) processes
 	$(BIN)/python -m pytest -n $(or $(JOBS),2) --dist loadfile --no-loadscope-reorder $(TIER) \
 		$(if $(COVERAGE),--cov --cov-report=term) $(PATHS) $(ARGS)
 
+SCHEDULE := $(BIN)/python -m tests.schedule
+
+.PHONY: test-changed
+test-changed: $(TOOLS) ## Run the slow tests near uncommitted changes and the last four hours of commits, or those after SINCE
+	@$(SCHEDULE) changed $(if $(SINCE),--since '$(SINCE)') $(ARGS)
+
+.PHONY: test-scheduled
+test-scheduled: $(TOOLS) ## Run the slow tests of CI: those that are due by rotation, then those of test-changed
+	@$(SCHEDULE) ci $(if $(SINCE),--since '$(SINCE)') $(if $(STARTED),--started $(STARTED)) $(ARGS)
+
 .PHONY: test-all
 test-all: export TEST_EFFORT := full
 test-all: test ## Run all tests, also the slow ones
+
+.PHONY: test-release
+test-release: $(TOOLS) $(if $(PART)$(ARGS),,check) ## Run the checks and all tests with more inputs, also on engines and shards; PART=1/6 runs a sixth of the tests
+	@$(SCHEDULE) release $(if $(PART),--part '$(PART)') $(ARGS)
 
 .PHONY: test-kafka
 test-kafka: $(TOOLS) ## Test the agent's Kafka checks with a real broker, which Maven downloads; needs Java 17
@@ -124,8 +138,7 @@ test-kafka: $(TOOLS) ## Test the agent's Kafka checks with a real broker, which 
 test-keycloak: $(TOOLS) ## Test sign-in with a real Keycloak, which Maven downloads; needs Java 17 and oauth2-proxy
 	$(BIN)/python -m pytest tests/access/keycloak_server.py $(ARGS)
 
-TESTS := tests/query tests/promql_conformance tests/calls tests/monitors tests/alerting \
-	$(wildcard tests/collector/test_edge_*.py) tests/collector/test_metric_rollup.py
+TESTS = $(wildcard $(shell cat tests/schedule/shards.txt))
 
 .PHONY: test-shards
 test-shards: export TEST_CLUSTER := shards
@@ -147,7 +160,7 @@ $(ENGINE_STAMPS): $(VENV)/engines/%/.installed: tests/engines/requirements/%.txt
 .PHONY: test-engines
 test-engines: export PYTHONDONTWRITEBYTECODE :=
 test-engines: $(TOOLS) $(ENGINE_STAMPS) ## Test on ClickHouse 26.1, 26.3 and the newest release of chdb-core, as a restricted user
-	$(BIN)/python -m pytest tests/engines -n $(or $(JOBS),2) $(ARGS)
+	$(BIN)/python -m pytest $(or $(PATHS),tests/engines) -n $(or $(JOBS),2) $(ARGS)
 
 .PHONY: test-deploy
 test-deploy: $(TOOLS) ## Install the manifests and the chart at a Kubernetes API server, and check the Compose file; starts no pods
@@ -173,12 +186,16 @@ soak-damage: $(TOOLS) ## Damage a random file ROUNDS times (default 200), and ch
 soak-alerts: $(TOOLS) ## Kill one of three evaluators ROUNDS times (default 200, 45 minutes), and check the notifications
 	@$(BIN)/python -m tests.system.soak_alerts --rounds $(or $(ROUNDS),200) $(ARGS)
 
+.PHONY: check
+check: test-deploy types lint page ## Run the static checks of CI: test-deploy, types, lint and page
+
 .PHONY: lint
-lint: $(TOOLS) ## Check style, formatting, import directions, YAML and Rust
+lint: $(TOOLS) ## Check style, formatting, import directions, YAML, workflows and Rust
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/lint-imports
 	$(BIN)/yamllint --strict .
+	@if command -v actionlint >/dev/null; then set -x; actionlint; else echo "actionlint is missing: the workflows were not checked"; fi
 	@if $(HAS_CARGO); then cd native; export PYO3_PYTHON="$(abspath $(BIN))/python"; set -x; \
 		cargo fmt --check; cargo clippy --quiet --locked -- -D warnings; \
 	else echo "cargo is missing: native/ was not checked"; fi
@@ -199,11 +216,17 @@ api-types: $(TOOLS) ## Generate the API types of the web UI from the OpenAPI doc
 	$(GENERATE_API_TYPES)
 
 .PHONY: page
-page: $(TOOLS) ## Check that the API types of the web UI are current, then run its type checker and unit tests
+page: $(TOOLS) ## Check that the API types of the web UI are current, then run its type checker, linter and unit tests
 	$(GENERATE_API_TYPES) -- --check
 	$(NPM) ci --prefer-offline
 	$(NPM) run check
+	$(NPM) run lint
 	$(NPM) test
+
+.PHONY: page-format
+page-format: $(TOOLS) ## Format the files of the web UI that its linter checks
+	$(NPM) ci --prefer-offline
+	$(NPM) run format
 
 .PHONY: page-dev
 page-dev: $(TOOLS) ## Serve the web UI with live reload; it uses the API of the Spanhouse on port 8080
@@ -215,29 +238,24 @@ pictures: $(TOOLS) ## Take the screenshots for the manual, with data from the de
 	@$(BIN)/python -m tests.web_page.pictures
 
 NAME := ingest
-BENCHMARKS := ingest suite comparison queries analyze logs log_ingest privacy metrics alerting page idle outage \
-	backup demo_faults baselines remote_write instrumentation access.store_outage size_limit cold_storage \
-	$(addprefix monitors.,agents assignment checks failover locations outage upstream) \
-	$(addprefix cluster.,add_shard keeper_outage kills leader_kills promote restarts shard_outage)
-BENCH = $(if $(filter $(1),$(BENCHMARKS)),,$(error Unknown benchmark "$(1)". Set NAME to one of: $(BENCHMARKS))) \
-	$(BIN)/python -m benchmarks.$(if $(wildcard benchmarks/bench_$(1).py),bench_)$(1)
+BENCH := $(BIN)/python -m benchmarks
 
 .PHONY: bench
 bench: $(TOOLS) ## Run the benchmark NAME (default ingest) with ARGS; an unknown NAME lists all names
-	@$(call BENCH,$(NAME)) $(ARGS)
+	@$(BENCH) $(NAME) $(ARGS)
 
 # Unlisted aliases, such as `make bench-suite` and `make bench-cluster RUN=kills`.
 bench-access: RUN ?= store_outage
 bench-cluster: RUN ?= restarts
 bench-monitors: RUN ?= agents
 bench-access bench-cluster bench-monitors: bench-%: $(TOOLS)
-	@$(call BENCH,$*.$(RUN)) $(ARGS)
+	@$(BENCH) $*.$(RUN) $(ARGS)
 bench-outage: $(TOOLS)
-	@$(call BENCH,outage) --minutes $(or $(MINUTES),3) $(ARGS)
+	@$(BENCH) outage --minutes $(or $(MINUTES),3) $(ARGS)
 ALIASES := $(addprefix bench-,suite queries metrics alerting page idle)
 .PHONY: $(ALIASES) bench-access bench-cluster bench-monitors bench-outage
 $(ALIASES): bench-%: $(TOOLS)
-	@$(call BENCH,$*) $(ARGS)
+	@$(BENCH) $* $(ARGS)
 
 .PHONY: soak
 soak: $(TOOLS) ## Send half of the maximum rate for MINUTES (default 30), and check that memory and files stop growing
@@ -254,6 +272,10 @@ wheel: $(TOOLS) ## Build the sdist and the wheels of Spanhouse, its native modul
 	for project in agent instrumentation; do (cd $$project; ../$(BIN)/python -m hatchling build --directory ../dist); done
 	@if $(HAS_CARGO); then set -x; $(BIN)/$(MATURIN_BUILD) --out dist; \
 	else echo "cargo is missing: the wheel of spanhouse-native was not built" >&2; [ "$(NATIVE_BUILD)" != required ]; fi
+
+.PHONY: release
+release: $(TOOLS) ## Set the version to VERSION, date the changelog, record the interface, commit and create the tag
+	@$(BIN)/python -m tools.release "$(VERSION)"
 
 COMPILE = $(UV) pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate \
 	--custom-compile-command "make lock" --no-emit-index-url --no-emit-find-links \

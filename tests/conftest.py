@@ -20,10 +20,11 @@ from hypothesis import settings
 from spanhouse_storage import EmbeddedConfig, ServerConfig, Store, StoreConfig, migrate, open_store
 
 from tests.clickhouse_front.process import running_front
+from tests.schedule.cases import keep_one_slow_case, mark_later_cases_as_slow
 from tests.support.children import kill_children, let_children_receive_signals, mark_children
 from tests.support.clickhouse import ClickHouse
 from tests.support.cluster_stores import ClusterStores
-from tests.support.effort import IS_BRIEF, IS_FUZZING
+from tests.support.effort import IS_FUZZING
 from tests.support.native import remove_native, require_native
 from tests.support.programs import reduce_path, require_program
 from tests.support.schema import copy_schema
@@ -78,23 +79,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
     On a cluster, run only the tests that use it.
     """
+    mark_later_cases_as_slow(items)
     if CLUSTER:
         config.hook.pytest_deselected(items=[item for item in items if not _uses_cluster(item)])
         items[:] = filter(_uses_cluster, items)
-    if IS_BRIEF:
-        _keep_first_cases(config, items)
+    if os.environ.get("TEST_CASES") == "first":
+        keep_one_slow_case(config, items, lap=0)
     items.sort(key=lambda item: (item.path != SLOWEST_FILE, SLOWEST_DIRECTORIES.isdisjoint(item.path.parents)))
-
-
-def _keep_first_cases(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Deselect each slow case of a test function that has an earlier case. So every function still runs."""
-    functions, kept, repetitions = set(), [], []
-    for item in items:
-        function = item.nodeid.partition("[")[0]
-        (repetitions if function in functions and item.get_closest_marker("slow") else kept).append(item)
-        functions.add(function)
-    config.hook.pytest_deselected(items=repetitions)
-    items[:] = kept
 
 
 @pytest.hookimpl(tryfirst=True)

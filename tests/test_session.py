@@ -46,6 +46,10 @@ def test_slow(number): ...
 
 @pytest.mark.parametrize("number", [1, 2])
 def test_fast(number): ...
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("number", [1, 2, 3])
+def test_mixed(number): ...
 """
 
 
@@ -103,4 +107,4 @@ def test_first_cases_include_every_function(tmp_path):
     output = subprocess.check_output(command, env=os.environ | variables, cwd=ROOT, text=True)
 
     names = [line.partition("::")[2] for line in output.splitlines() if "::" in line]
-    assert names == ["test_slow[1]", "test_fast[1]", "test_fast[2]"]
+    assert names == ["test_slow[1]", "test_fast[1]", "test_fast[2]", "test_mixed[1]", "test_mixed[2]"]

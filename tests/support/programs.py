@@ -31,9 +31,7 @@ def reduce_path():
 
 def require_program(name):
     """Return the path of a program. Skip the test if it is missing, or fail with TEST_PROGRAMS=required."""
-    return find_program(name) or skip_or_fail(
-        f"{name} is not installed (docs/internals/development.md names the packages)"
-    )
+    return find_program(name) or skip_or_fail(f"{name} is not installed (.ci/install names the packages)")
 
 
 def find_program(name):

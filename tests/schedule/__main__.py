@@ -1,0 +1,74 @@
+"""Select and run the tests of `.ci/run`, `make test-changed` and `make test-release`. Other options go to pytest."""
+
+import argparse
+import re
+import sys
+from pathlib import Path
+
+from tests.schedule.changes import CHANGED, select_near
+from tests.schedule.history import HistoryError, read_changed_paths, read_commit_time
+from tests.schedule.rotation import count_laps, select_due, select_part
+from tests.schedule.runner import Plan, print_plan, run_plan
+from tests.schedule.units import find_slow_units, find_units
+
+# In seconds after the start of CI. The rest of its 35 minutes is for cleanup and the report.
+LAST_START = 30 * 60
+LAST_END = 34 * 60 + 30
+
+
+def plan_changed(root, options):
+    reasons = select_near(root, find_slow_units(root), read_changed_paths(root, options.since))
+    changed_tests = [unit.path for unit, reason in reasons.items() if reason == CHANGED]
+    return Plan(reasons, lap=count_laps(read_commit_time(root)), paths_with_all_cases=changed_tests)
+
+
+def plan_ci(root, options):
+    plan = plan_changed(root, options)
+    due = dict.fromkeys(select_due(find_slow_units(root), read_commit_time(root)), "due by rotation")
+    plan.reasons = due | {unit: reason for unit, reason in plan.reasons.items() if unit not in due}
+    if options.started is not None:
+        plan.last_start = options.started + LAST_START
+        plan.last_end = options.started + LAST_END
+    return plan
+
+
+def plan_release(root, options):
+    number, count = options.part
+    reasons = dict.fromkeys(select_part(find_units(root), number, count), f"part {number} of {count}")
+    return Plan(reasons, is_release=True)
+
+
+def parse_part(text):
+    match = re.fullmatch(r"(\d+)/(\d+)", text)
+    if not match or not 1 <= int(match[1]) <= int(match[2]):
+        raise argparse.ArgumentTypeError(f"{text!r} is not a part such as 2/6, the second of six")
+    return int(match[1]), int(match[2])
+
+
+def main():
+    planners = {"ci": plan_ci, "changed": plan_changed, "release": plan_release}
+    parser = argparse.ArgumentParser(prog="python -m tests.schedule", description=__doc__, allow_abbrev=False)
+    parser.add_argument("selection", choices=planners)
+    parser.add_argument("--since", help="the commit after which changes count; by default, four hours of commits")
+    parser.add_argument("--started", type=float, help="the start of CI in seconds since the epoch, for the deadline")
+    parser.add_argument("--part", type=parse_part, default="1/1", help="the part of the release tests, such as 2/6")
+    parser.add_argument("--list", action="store_true", help="print the selection without running it")
+    options, pytest_arguments = parser.parse_known_args()
+    if any(argument.startswith(("tests/", "./tests/")) for argument in pytest_arguments):
+        parser.error("this command selects the paths itself; to run a path, use: make test ARGS=PATH")
+
+    try:
+        plan = planners[options.selection](Path.cwd(), options)
+    except HistoryError as error:
+        sys.exit(f"cannot find the changed files: {error}")
+
+    if not plan.reasons:
+        print("No slow test is selected.")
+    elif options.list:
+        print_plan(plan, outcomes={})
+    elif not run_plan(plan, pytest_arguments):
+        sys.exit(1)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,88 @@
+"""The pytest plug-in that runs one stage of the schedule: in its order, and until its deadline."""
+
+import json
+import time
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+from tests.schedule.cases import keep_one_slow_case, path_of
+
+NOT_STARTED = "not started before the deadline"
+# A test with a timeout of its own is known to take minutes, so its deadline is this many seconds earlier.
+_LONG_TEST_MARGIN = 240
+
+
+@dataclass
+class Stage:
+    """What one run of pytest does. Times are in seconds since the epoch."""
+
+    paths: list[str]
+    lap: int | None  # selects the case of each slow function; None runs all
+    paths_with_all_cases: list[str]
+    last_start: float | None
+    last_end: float | None
+    results_file: str
+
+
+def pytest_addoption(parser):
+    parser.addoption("--stage", type=Path, help="a JSON file that `python -m tests.schedule` has written")
+
+
+def pytest_configure(config):
+    stage = Stage(**json.loads(config.getoption("stage").read_text()))
+    config.pluginmanager.register(_StageRunner(stage))
+
+
+class _StageRunner:
+    def __init__(self, stage):
+        self._stage = stage
+        self._results = defaultdict(Counter)
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_collection_modifyitems(self, config, items):
+        if self._stage.lap is not None:
+            keep_one_slow_case(config, items, self._stage.lap, self._stage.paths_with_all_cases)
+        positions = {path: position for position, path in enumerate(self._stage.paths)}
+        items.sort(key=lambda item: positions[path_of(item)])
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_runtest_protocol(self, item):
+        """Let a test fail if it has not ended with the run. Many failures show as a wait without end."""
+        if self._stage.last_end is not None and not self._is_late(item):
+            marker = item.get_closest_marker("timeout")
+            usual_seconds = float(marker.args[0] if marker else item.config.getini("timeout"))
+            seconds = min(usual_seconds, self._stage.last_end - time.time())
+            item.add_marker(pytest.mark.timeout(seconds), append=False)
+        return (yield)
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self, item):
+        if self._is_late(item):
+            pytest.skip(NOT_STARTED)
+
+    def pytest_runtest_logreport(self, report):
+        counts = self._results[path_of(report)]
+        if report.skipped and NOT_STARTED in str(report.longrepr):
+            counts[NOT_STARTED] += 1
+        elif report.when == "call" or not report.passed:
+            counts[report.outcome] += 1
+
+    def pytest_collectreport(self, report):
+        if not report.passed:
+            self._results[path_of(report)][report.outcome] += 1
+
+    def pytest_sessionfinish(self, session, exitstatus):
+        if hasattr(session.config, "workerinput"):  # the controller receives the reports of all workers
+            return
+        Path(self._stage.results_file).write_text(json.dumps(self._results))
+        if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:  # for example, no selected module uses a store
+            session.exitstatus = pytest.ExitCode.OK
+
+    def _is_late(self, item):
+        if self._stage.last_start is None:
+            return False
+        margin = _LONG_TEST_MARGIN if item.get_closest_marker("timeout") else 0
+        return time.time() + margin > self._stage.last_start

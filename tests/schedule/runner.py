@@ -1,0 +1,88 @@
+"""Runs the selected units through their make targets, and reports what ran."""
+
+import json
+import shlex
+import subprocess
+import time
+from collections import Counter
+from dataclasses import asdict, dataclass, field
+from itertools import groupby
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tests.schedule.plugin import NOT_STARTED, Stage
+from tests.schedule.units import Suite, Unit
+
+
+@dataclass
+class Plan:
+    """The units in their order, each with the reason for which it runs. Times are in seconds since the epoch."""
+
+    reasons: dict[Unit, str]
+    is_release: bool = False
+    lap: int | None = None
+    paths_with_all_cases: list[str] = field(default_factory=list)
+    last_start: float | None = None
+    last_end: float | None = None
+
+
+def run_plan(plan, pytest_arguments):
+    """Run all stages, also after a failure, and return whether they have passed."""
+    outcomes, totals, has_passed = {}, Counter(), True
+    for suite, group in groupby(plan.reasons, lambda unit: unit.suite):
+        units = list(group)
+        if plan.last_start is not None and time.time() > plan.last_start:
+            outcomes |= dict.fromkeys(units, NOT_STARTED)
+            continue
+
+        exit_code, results = _run_stage(plan, suite, [unit.path for unit in units], pytest_arguments)
+        has_passed &= exit_code == 0
+        for unit in units:
+            counts = results.get(unit.path, {})
+            outcomes[unit] = _describe(counts, exit_code)
+            totals.update(counts)
+
+    print_plan(plan, outcomes)
+    late_count = sum(NOT_STARTED in outcome for outcome in outcomes.values())
+    if late_count:
+        print(f"\n{late_count} of {len(outcomes)} modules have tests that were {NOT_STARTED}. This is no failure.")
+    if not has_passed:
+        print("\nFAILED: see the output of pytest above.")
+    print(f"\n{totals['passed']} passed, {totals['failed']} failed, {totals['skipped']} skipped")
+    return has_passed
+
+
+def print_plan(plan, outcomes):
+    for reason, group in groupby(plan.reasons, plan.reasons.get):
+        units = list(group)
+        print(f"\n== {reason} ({len(units)})")
+        for unit in units:
+            print(f"{unit}: {outcomes[unit]}" if outcomes else unit)
+
+
+def _run_stage(plan, suite, paths, pytest_arguments):
+    """Return the exit code, and the number of tests by path and outcome."""
+    print(f"\n== make {suite}, with {len(paths)} selected modules", flush=True)
+    with TemporaryDirectory() as directory:
+        stage_file, results_file = Path(directory, "stage.json"), Path(directory, "results.json")
+        stage = Stage(paths, plan.lap, plan.paths_with_all_cases, plan.last_start, plan.last_end, str(results_file))
+        stage_file.write_text(json.dumps(asdict(stage)))
+        results_file.write_text("{}")
+
+        arguments = ["-p", "tests.schedule.plugin", f"--stage={stage_file}", *pytest_arguments]
+        is_slow_only = suite is Suite.MAIN and not plan.is_release
+        variables = {
+            "ARGS": shlex.join(arguments),
+            "CI_RELEASE": "1" if plan.is_release else "",
+            "PATHS": shlex.join(sorted(paths)),
+            "TIER": "-m slow" if is_slow_only else "",
+        }
+        command = ["make", "--silent", suite, *(f"{name}={value}" for name, value in variables.items())]
+        exit_code = subprocess.call(command)
+        return exit_code, json.loads(results_file.read_text())
+
+
+def _describe(counts, exit_code):
+    if counts:
+        return ", ".join(f"{count} {outcome}" for outcome, count in counts.items())
+    return "no result" if exit_code else "no test applies"
