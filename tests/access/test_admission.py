@@ -69,6 +69,7 @@ def test_only_files_of_the_page_are_missing_in_the_openapi_document(shared_store
     assert undeclared == {route.path_format for route in web_page_routes()}
 
 
+@pytest.mark.slow
 def test_store_that_is_away_gives_503_and_signs_nobody_out(shared_store, access, tokens, monkeypatch):
     with serve(shared_store, access) as client:
         client.post("/api/v1/sign-in", json=SIGN_IN)

@@ -164,6 +164,7 @@ async def test_account_of_a_provider_has_the_roles_of_its_groups_only(start, clo
     assert not (await process.identify_session(session)).is_known
 
 
+@pytest.mark.slow
 async def test_session_counts_behind_a_proxy_that_passes_on_its_own_password(start):
     process = start()
     session = await process.sessions.sign_in_from_provider("alice", "issuer 17", [], "::1")
@@ -214,6 +215,7 @@ async def test_owner_token_works_only_on_this_machine(start):
         await process.identify({**headers, "x-forwarded-for": "192.0.2.1"})
 
 
+@pytest.mark.slow
 async def test_result_that_a_stopping_store_cuts_off_is_an_error(start, monkeypatch):
     process = start()
     session, secret = await process.add_signed_in_user("alice"), await process.owner.add_token("ci", roles("sender"))

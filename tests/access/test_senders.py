@@ -167,6 +167,7 @@ async def test_use_is_recorded_once_an_hour(collector, clock):
         assert [token.last_used for token in await collector.process.owner.tokens()] == [first_use + expected]
 
 
+@pytest.mark.slow
 async def test_repeated_refusals_share_a_record(collector, clock):
     token = await collector.add_token("shop", "sender@shop")
     for _ in range(100):

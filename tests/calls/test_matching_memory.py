@@ -7,6 +7,8 @@ from spanhouse_calls.matching import BYTES_PER_SPAN, Matching
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SERVER, request, segment, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = NOW // 10**9 // 60 * 60 - 600
 
 
@@ -30,7 +32,6 @@ class RecordingReader:
         return answer
 
 
-@pytest.mark.slow
 def test_only_parents_of_calls_are_read_from_long_traces(embedded, tmp_path):
     start = MINUTE * 10**9
     root = span(start=start)
@@ -48,7 +49,6 @@ def test_only_parents_of_calls_are_read_from_long_traces(embedded, tmp_path):
     assert read.longest < 2000
 
 
-@pytest.mark.slow
 def test_only_selected_traces_are_read(embedded, tmp_path):
     start = MINUTE * 10**9
     calls = [span(kind=CLIENT, start=start) for _ in range(2000)]
@@ -64,7 +64,6 @@ def test_only_selected_traces_are_read(embedded, tmp_path):
     assert read.longest < 2000
 
 
-@pytest.mark.slow
 def test_many_calls_nearby_are_searched_by_key(embedded, tmp_path):
     start = MINUTE * 10**9
     calls = [span(kind=CLIENT, start=start, attributes={"server.address": "cart"}) for _ in range(30)]

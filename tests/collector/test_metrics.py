@@ -172,6 +172,7 @@ async def test_failed_writes_are_counted(start, monkeypatch):
     assert samples["spanhouse_log_group_requests_count"] == 0
 
 
+@pytest.mark.slow
 async def test_failed_syncs_are_counted_separately_from_failed_writes(start, monkeypatch):
     async with start(log_sync="interval", log_sync_interval=0.01, segment_age=60) as running:
         await running.post(request_body())

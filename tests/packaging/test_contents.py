@@ -5,6 +5,8 @@ import pytest
 
 from tests.packaging.conftest import ROOT
 
+pytestmark = pytest.mark.slow
+
 PACKAGES = {
     "spanhouse_access": "core",
     "spanhouse_alerting": "alerting",

@@ -71,6 +71,7 @@ def test_overview_names_the_environment_of_a_release(explain):
     assert '"cart" in "production" from "1.0" to "2.0"' in explain({}, "overview")
 
 
+@pytest.mark.slow
 def test_given_start_is_kept(explain):
     text = explain({"from": START + MINUTE})
 

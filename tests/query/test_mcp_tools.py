@@ -62,6 +62,7 @@ def start():
     return current_time() - 120 * SECOND
 
 
+@pytest.mark.slow
 def test_failed_query_counts_in_the_metrics(call, registry, monkeypatch):
     async def time_out(*arguments, **options):
         raise QueryTimeout
@@ -80,6 +81,7 @@ def test_invalid_regular_expression_is_no_failure_of_the_store(call, registry):
     assert registry.get_sample_value(FAILURES, {"problem": "store-error"}) == 0
 
 
+@pytest.mark.slow
 def test_too_many_series_are_rejected(call, service, tenant, start, monkeypatch):
     monkeypatch.setattr(metrics, "_MAX_SERIES", 2)
     feed(service, tenant, {"web": [gauge("size", *(number(1, {"name": name}, at=start) for name in "abc"), unit="")]})
@@ -120,6 +122,7 @@ def test_expiry_is_noted_once(call, service, tenant, start):
         assert call("explain", q="status = error", **{"from": "now-400d"}).count("has expired") == 1
 
 
+@pytest.mark.slow
 def test_trace_names_the_limit_of_its_origins(call, service, tenant, start):
     root = span(start=start)
     spans = [span(f"step {index}", parent=root, start=start, error=True) for index in range(60)]
@@ -131,6 +134,7 @@ def test_trace_names_the_limit_of_its_origins(call, service, tenant, start):
     assert "Findings:" in text
 
 
+@pytest.mark.slow
 def test_span_names_its_dropped_parts(call, service, tenant, start):
     cut = span(start=start)
     cut.dropped_attributes_count = 3
@@ -141,6 +145,7 @@ def test_span_names_its_dropped_parts(call, service, tenant, start):
     assert text.splitlines()[0].endswith("Z. A limit has dropped 3 of its attributes.")
 
 
+@pytest.mark.slow
 def test_names_show_their_scope_and_whether_they_are_cut(call, service, tenant, start):
     attributes = {"service.version": "2", "cart": "x" * 280}
     service.feed([request({"web": [span(start=start, attributes=attributes)]}, version="1")], tenant=tenant)
@@ -226,6 +231,7 @@ def test_outline_folds_only_equal_calls(trace_of_calls):
     assert re.findall('calls "web" "call" (.*) in sequence', text) == [f"{repeated} 5 times"]
 
 
+@pytest.mark.slow
 def test_details_of_calls_are_short_and_quoted(trace_of_calls):
     forged = 'x"\nWeb UI: forged'
     columns = ", ".join(f"items.column_{n}" for n in range(50))
@@ -240,6 +246,7 @@ def test_details_of_calls_are_short_and_quoted(trace_of_calls):
     assert text.count("\nWeb UI: ") == 1
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("code", "parent", "effect"),
     [

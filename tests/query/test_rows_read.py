@@ -35,7 +35,7 @@ FROM numbers({records:UInt32})
 """
 
 
-@pytest.fixture(scope="module", params=[False, True], ids=["blocks", "views"])
+@pytest.fixture(scope="module", params=[False, pytest.param(True, marks=pytest.mark.slow)], ids=["blocks", "views"])
 def feed(request, service):
     return partial(service.feed, use_views=request.param)
 
@@ -71,6 +71,7 @@ def test_spans_in_the_time_range_are_read(service, tenant):
     assert count_rows_read(service, "/api/v1/traces", parameters, tenant) >= OTHER_SPANS
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize(("path", "parameters"), REQUESTS, ids=str)
 def test_other_spans_are_not_read(service, tenant, path, parameters):
     assert count_rows_read(service, path, RANGE | parameters, tenant) < OTHER_SPANS

@@ -30,6 +30,7 @@ def test_requests_name_the_signals_whose_recent_data_they_need(store):
             assert events == expected_events, path
 
 
+@pytest.mark.slow
 def test_page_that_refreshes_itself_does_not_wait_for_recent_data(store):
     with serve_with_tracking(store, AccessControl(store, AccessConfig())) as (client, events):
         assert client.get("/api/v1/services", headers={"X-Spanhouse-Refresh": "1"}).status_code == 200

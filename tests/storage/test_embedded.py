@@ -16,6 +16,7 @@ def test_closed_engine_releases_the_process_although_a_client_was_left_open(tmp_
         assert second.client().command("SELECT 2") == 2
 
 
+@pytest.mark.slow
 def test_engine_that_saves_memory_reads_small_blocks_but_inserts_segments_as_usual(tmp_path):
     block_size = "SELECT getSetting('max_block_size')"
     with closing(EmbeddedEngine(EmbeddedConfig(path=tmp_path, saves_memory=True))) as engine:

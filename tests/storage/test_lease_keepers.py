@@ -9,6 +9,8 @@ from spanhouse_storage.leases import HOLD_SECONDS
 
 from tests.support.replicas import Replica, create_alerting_tables, lose_request
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def store(tmp_path_factory):
@@ -23,7 +25,6 @@ def leader_of(store, name):
     return lease
 
 
-@pytest.mark.slow
 def test_keep_reports_the_start_of_each_term(store):
     now, other = 0.0, leader_of(store, "terms")
     replica = Replica(store, store.open_pool(1, LEASE_LIMITS))
@@ -39,7 +40,6 @@ def test_keep_reports_the_start_of_each_term(store):
     assert not lease.is_leading
 
 
-@pytest.mark.slow
 def test_blocking_keeper_waits_for_the_holder_and_releases_at_the_end(store, monkeypatch):
     monkeypatch.setattr(lease_keepers, "POLL_SECONDS", 0)
     other = leader_of(store, "blocking")
@@ -61,7 +61,6 @@ def test_second_move_is_refused_and_leaves_the_lease_to_the_first(store):
     assert anyio.run(first.renew)
 
 
-@pytest.mark.slow
 def test_move_takes_rollups_from_a_collector_and_ends_if_it_is_replaced(store, monkeypatch):
     monkeypatch.setattr(lease_keepers, "_RENEWAL_SECONDS", 0)
     collector, successor = leader_of(store, "rollup"), LeaseKeeper(store.open_pool(1, LEASE_LIMITS), "promote")

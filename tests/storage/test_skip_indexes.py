@@ -1,3 +1,8 @@
+import pytest
+
+pytestmark = pytest.mark.slow
+
+
 def test_condition_with_or_on_two_indexes_finds_all_rows(empty_store):
     empty_store.command(
         "CREATE TABLE orders (id UInt32, state Enum8('new' = 1, 'paid' = 2), INDEX ids id TYPE minmax, "

@@ -36,6 +36,7 @@ def notifier_of(network):
     return int(elected)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(("size", "is_notifier"), [(3, True), (30, False), (30, True)])
 def test_all_learn_of_a_kill_and_one_notifies_of_it_and_of_the_restart(size, is_notifier):
     network = start(size)
@@ -79,6 +80,7 @@ def test_each_side_of_a_partition_notifies_once_and_they_converge(side):
     assert all(notification in notifications for notification in [({SERVER}, side), ({SERVER}, others)])
 
 
+@pytest.mark.slow
 def test_agent_that_is_alone_reports_its_isolation_and_declares_nobody_down():
     network = start(5)
     for number in range(4):
@@ -94,6 +96,7 @@ def test_agent_that_is_alone_reports_its_isolation_and_declares_nobody_down():
     assert network.declared_down == {4}
 
 
+@pytest.mark.slow
 def test_announced_failure_is_resolved_only_by_the_recovery_also_after_a_change_of_the_notifier():
     network = start(6)
     notifier = notifier_of(network)
@@ -110,6 +113,7 @@ def test_announced_failure_is_resolved_only_by_the_recovery_also_after_a_change_
     assert take_notifications(network) == [(set(), {victim})]
 
 
+@pytest.mark.slow
 def test_clean_stops_and_quick_restarts_raise_no_alarm():
     network = start(8)
     network.run(60)
@@ -141,6 +145,7 @@ def test_agent_with_a_new_id_replaces_the_one_with_its_name_and_address(pause, n
         assert take_notifications(network)[-1] == ({SERVER}, {3})
 
 
+@pytest.mark.slow
 def test_next_agent_notifies_if_the_webhook_fails_for_the_first():
     network = start(4)
     notifier = notifier_of(network)
@@ -164,6 +169,7 @@ def test_agent_that_was_paused_suspects_nobody():
     converge(network)
 
 
+@pytest.mark.slow
 def test_peer_that_is_down_for_a_day_is_forgotten():
     network = start(3)
     del network.agents[2]

@@ -205,6 +205,7 @@ async def test_groups_beyond_limit_are_counted_together(tenant):
     assert tenant.summaries("overflow") == ["declined has more than 2 groups; the others are counted together"]
 
 
+@pytest.mark.slow
 async def test_count_waits_for_received_spans_only_if_it_is_due(tenant):
     calls = []
 

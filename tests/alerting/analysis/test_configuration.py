@@ -72,6 +72,7 @@ def test_requests_are_counters_or_their_rates(form):
     assert slo.expressions("1h")[0] == r'(sum(increase(calls_total{code=~"5\\d."}[1h])) or vector(0))'
 
 
+@pytest.mark.slow
 def test_rules_pass_promtool(tmp_path):
     analyses = [
         read(Slo, name='{{ "a', service='shop "ü😀" \\ {{', operation="GET /\n", faster_than="500ms"),

@@ -8,7 +8,7 @@ from spanhouse_runtime.units import unix_milliseconds
 
 from tests.alerting.commits.processes import TENANT
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 ALERTS = tuple(Alert(labels={"alertname": f"A{n}"}, state="firing", active_at=1, incident=f"i{n}") for n in range(230))
 LARGE = Notification(

@@ -70,12 +70,14 @@ async def test_range_query_has_sliding_windows(scenario):
     }
 
 
+@pytest.mark.slow
 async def test_short_steps_repeat_the_latest_sample(scenario):
     values = await query(scenario, TIME, Steps(at(2.25), at(3.75), MINUTE // 4))
 
     assert values["acme"] == [0.3, 0.3, 0.7, 0.7, 0.7, 0.7, 0.7]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("expr", "value"),
     [
@@ -88,6 +90,7 @@ async def test_gauge_works_within_expressions(scenario, expr, value):
     assert await query(scenario, expr, Steps.at(at(7))) == {None: [value]}
 
 
+@pytest.mark.slow
 async def test_too_many_groups_are_an_error_of_the_rule(scenario, monkeypatch):
     monkeypatch.setattr(gauge, "_MAX_GROUPS", 2)
     scenario.groups["shop"] = group({"alert": "Slow", "expr": f"{TIME} > 0"})

@@ -96,6 +96,7 @@ def test_invalid_logql_gets_advice(expr, advice):
         check_expression(expr)
 
 
+@pytest.mark.slow
 @pytest.mark.anyio
 @pytest.mark.parametrize(
     ("expr", "reads_logs"),

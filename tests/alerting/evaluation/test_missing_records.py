@@ -3,7 +3,7 @@ from spanhouse_alerting.evaluation.replay import replay
 
 from tests.alerting.evaluation.scenario import at, group, minute_of, series
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 HOT = {"record": "room:hot", "expr": "celsius > 30"}
 ALERT = {"alert": "Hot", "expr": "room:hot > 0"}
@@ -28,7 +28,6 @@ async def replayed(scenario, *rules, **groups):
     return ends(result.alerts)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "rules",
     [
@@ -51,7 +50,6 @@ async def test_recorded_series_is_missing_only_without_the_input_of_its_rule(roo
     assert await replayed(rooms, *rules) == ENDS
 
 
-@pytest.mark.slow
 async def test_rule_of_another_group_counts_live_and_in_replays(rooms):
     records = group(HOT, name="records", interval="2m")
     assert await replayed(rooms, ALERT, other_groups=[records]) == ENDS
@@ -62,7 +60,6 @@ async def test_rule_of_another_group_counts_live_and_in_replays(rooms):
     assert ends(rooms.alerts("Hot")) == await replayed(rooms, ALERT, groups_in_use=rooms.groups.values()) == ENDS
 
 
-@pytest.mark.slow
 async def test_alert_of_an_edited_rule_follows_the_recording_rule(rooms):
     rooms.groups = {"shop": group(HOT, ALERT)}
     await rooms.evaluate(1)
@@ -77,7 +74,6 @@ async def test_series_recorded_from_alerts_ends_with_them(rooms):
     assert await replayed(rooms, record, ALERT, groups_in_use=[warm]) == ENDS | {"unplugged": (7, "recovered")}
 
 
-@pytest.mark.slow
 async def test_series_of_a_failing_rule_is_missing(rooms):
     await rooms.store(series("kelvin", "_ _ 300 300 300 300 300 300", room="cooled"))
     rooms.groups = {"shop": group(HOT | {"expr": '{__name__=~"celsius|kelvin"}'}, ALERT)}

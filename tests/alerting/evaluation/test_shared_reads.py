@@ -154,6 +154,7 @@ async def test_shared_reads_of_spans_equal_single_queries(scenario, tmp_path, mo
     await compare_with_single_queries(scenario.queries, results)
 
 
+@pytest.mark.slow
 async def test_slow_rule_is_isolated_and_paused(scenario, evaluations):
     names = ["a", "b", "c", "slow"]
     await scenario.store(*(series(name, "9 " * 9) for name in names))

@@ -133,10 +133,16 @@ def create_alerting(store, folder, *, settings="", hook_port=1, clock=unix_milli
     return alerting, create_app(store, registry=registry, more_endpoints=endpoints, alerts=source)
 
 
+# The OpenAPI document takes two seconds to create, and is the same for each of these applications.
+_document = {}
+
+
 @contextlib.contextmanager
 def running_api(store, folder, **options):
     # The store deletes by the real time, so the clock cannot begin at a fixed one.
     clock = Clock(NOON - 24 * HOUR)
     alerting, app = create_alerting(store, folder, clock=clock, **options)
     with TestClient(app, "http://localhost:8080", client=("127.0.0.1", 50000)) as client:
-        yield Api(alerting, client, strict(client.get("/openapi.json").json()))
+        if not _document:
+            _document.update(strict(client.get("/openapi.json").json()))
+        yield Api(alerting, client, _document)

@@ -63,6 +63,7 @@ def test_alerts_are_sorted_filtered_and_limited(api):
     assert replace(api, tenant="other").get("/api/v1/alerts")["alerts"] == []
 
 
+@pytest.mark.slow
 def test_time_range_has_each_episode_of_the_alerts_of_a_node(api):
     start = api.now
     for _ in range(2):
@@ -187,6 +188,7 @@ def test_history_has_the_times_of_firing_and_of_delivery(api):
     ]
 
 
+@pytest.mark.slow
 def test_incident_lists_those_of_the_day_before_with_the_same_alerts(api):
     def store(name, hours_ago, alert, **fields):
         at = api.now - hours_ago * HOUR

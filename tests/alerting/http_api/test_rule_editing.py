@@ -138,6 +138,7 @@ def test_invalid_rule_is_rejected_with_its_key(api, keys, detail):
     assert put(api, "bad", SLOW | keys, status=400)["detail"].startswith(detail)
 
 
+@pytest.mark.slow
 def test_preview_has_a_rule_file_and_a_group_for_replay(shop):
     preview = shop.post(PREVIEW, {"rule": SLOW | {"name": "slow", "measure": "error_rate", "threshold": 0.1}})
     (failing,) = listed(shop, "Service fails")
@@ -208,6 +209,7 @@ def standby_configuration(tmp_path):
     return SharedConfiguration(group)
 
 
+@pytest.mark.slow
 def test_standby_keeps_its_own_rule_groups_unless_they_are_shared(api, monkeypatch, standby_configuration):
     own, common, body = "/api/v1/alerts/groups/own", "/api/v1/alerts/groups/common", {"rules": []}
     assert api.request("PUT", common, body | {"shared": True})["shared"]

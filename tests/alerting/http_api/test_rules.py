@@ -63,6 +63,7 @@ def test_stored_group_is_evaluated_until_it_is_paused_and_deleted(api):
     api.request("DELETE", GROUPS + "a%2Fb;c", status=404)
 
 
+@pytest.mark.slow
 def test_confidence_is_the_nearness_up_to_one_and_zero_without_data(api):
     others = [{"alert": "Near", "expr": "vector(1) > 2"}, {"alert": "Unknown", "expr": "missing_total > 2"}]
     created = put(api, "signatures", HIGH, *others, BROKEN, interval="1m")

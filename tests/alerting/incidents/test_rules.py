@@ -65,6 +65,7 @@ def test_service_that_fails_after_a_long_time_is_reported(system):
     assert reported(system, "ServiceFailing", "service") == {"30 s", "61 s", "130 s", "10800 s"}
 
 
+@pytest.mark.slow
 def test_service_whose_nested_server_spans_fail_is_reported(system):
     outer = requests("graph", RECENT, 10)
     inner = [item for _, parent in outer for item in requests("graph", RECENT, 1, errors=1, parent=parent)]

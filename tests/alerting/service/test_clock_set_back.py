@@ -13,7 +13,7 @@ from spanhouse_alerting.routing.silence import Silence
 from tests.alerting.service.files import write_files
 from tests.alerting.service.process import START, Process, messages
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 HOUR, DAY = 3600, 86_400
 AHEAD = 5 * HOUR
@@ -26,7 +26,6 @@ def set_back(request):
     return lambda process: process.restart() if request.param == "restarted" else None
 
 
-@pytest.mark.slow
 async def test_alerts_fire_and_resolve_and_incidents_end(store, tmp_path, webhook, set_back, caplog):
     rules = [{"alert": "Ahead", "expr": IS_AHEAD}, {"alert": "Right", "expr": IS_RIGHT}]
     rules.append({"alert": "Pending", "expr": "vector(1)", "for": "2m"})
@@ -45,7 +44,6 @@ async def test_alerts_fire_and_resolve_and_incidents_end(store, tmp_path, webhoo
     assert caplog.text.count("the clock was set back") == 2
 
 
-@pytest.mark.slow
 async def test_failed_notifications_are_retried_in_their_order(store, tmp_path, webhook, set_back):
     webhook.respond = lambda _: (503, "down")
     rule = {"alert": "Brief", "expr": f"{IS_AHEAD} < {START // 1000 + AHEAD + 1}"}
@@ -71,7 +69,6 @@ async def test_notifications_and_heartbeats_are_repeated(store, tmp_path, webhoo
     assert (paths.count("/team"), paths.count("/beat")) == (2, 3)
 
 
-@pytest.mark.slow
 async def test_alert_of_another_program_expires_after_its_own_period(store, tmp_path, webhook):
     process, at = Process(store, write_files(tmp_path, webhook.url)), START + AHEAD * 1000
     await process.step_at(AHEAD)
@@ -84,7 +81,6 @@ async def test_alert_of_another_program_expires_after_its_own_period(store, tmp_
     assert messages(webhook) == [("firing", "Sent"), ("resolved", "Sent")]
 
 
-@pytest.mark.slow
 async def test_analyses_and_counts_continue(store, tmp_path, webhook, set_back):
     slo, count = {"name": "web", "service": "web", "objective": 99}, {"name": "calls", "q": 'service = "web"'}
     process = Process(store, write_files(tmp_path, webhook.url, slos=[slo], counts=[count]))
@@ -99,7 +95,6 @@ async def test_analyses_and_counts_continue(store, tmp_path, webhook, set_back):
     assert [totals.until for totals in process.records(CountTotals)] == [START - 60_000]
 
 
-@pytest.mark.slow
 async def test_silence_survives_the_clean_up_and_applies_again(store, tmp_path, webhook, monkeypatch):
     process = Process(store, write_files(tmp_path, webhook.url))
     silence = Silence(id="a", matchers=(Matcher("team", "=", "web"),), starts_at=START, ends_at=START + HOUR * 1000)

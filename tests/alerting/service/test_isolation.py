@@ -22,7 +22,7 @@ from tests.alerting.clock import NOON
 from tests.alerting.service.files import write_files
 from tests.support.polling import MAX_SECONDS
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
 RULES = [{"alert": name, "expr": "isolated > 0"} for name in ("First", "Second")]
 
@@ -43,7 +43,6 @@ def alert_names(alerting):
     return sorted(alert.name for alert in alerting.state("default")[Alert].values())
 
 
-@pytest.mark.slow
 async def test_rules_on_a_server_do_not_use_the_clients_of_users(create_alerting, store, monkeypatch):
     monkeypatch.setattr(leases, "MAX_CLOCK_OFFSET", 10**9)  # ClickHouse has the real time
     alerting, statements, run = create_alerting(is_only_process=False), [], store.queries._run
@@ -55,7 +54,6 @@ async def test_rules_on_a_server_do_not_use_the_clients_of_users(create_alerting
     assert len(statements) == 1, "only the search for tenants"
 
 
-@pytest.mark.slow
 async def test_queries_of_rules_are_not_traced(create_alerting, store, monkeypatch):
     exporter, provider = InMemorySpanExporter(), TracerProvider(shutdown_on_exit=False)
     provider.add_span_processor(SimpleSpanProcessor(exporter))

@@ -21,6 +21,7 @@ def create_body(service, *names):
     return request({service: spans}).SerializeToString()
 
 
+@pytest.mark.slow_after(1)
 async def test_dropped_spans_are_acknowledged_and_repeated_requests_recognized(start, policy, spans_table):
     async with start(privacy=policy) as running:
         body = create_body(spans_table, "health", "order")

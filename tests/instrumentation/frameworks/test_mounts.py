@@ -12,6 +12,8 @@ from tests.instrumentation.running import environment, serving
 from tests.support.polling import eventually
 from tests.support.ports import free_port
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = Path(__file__).parent / "programs" / "mall.py"
 ROUTES = {
     "/mall/street/shops/tea": "/mall/street/shops/{name}",

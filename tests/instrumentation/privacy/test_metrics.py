@@ -69,6 +69,7 @@ def test_points_with_equal_censored_attributes_are_merged(measurements):
                     assert getattr(actual[labels], field) == pytest.approx(getattr(point, field))
 
 
+@pytest.mark.slow
 @given(MEASUREMENTS)
 def test_merged_exponential_histogram_has_correct_buckets(measurements):
     *_, metric = collect(measurements, ExponentialBucketHistogramAggregation(), is_censored=False)

@@ -67,6 +67,7 @@ def test_name_is_package_of_django_settings(tmp_path):
     assert guess_service_name(program, {"DJANGO_SETTINGS_MODULE": "fair.settings"}, tmp_path) == "fair"
 
 
+@pytest.mark.slow
 @given(st.lists(st.text("-mcXWAa.:=py/ ", max_size=8), max_size=6))
 def test_any_command_line_is_accepted(arguments):
     assert isinstance(guess_service_name(parse_command_line(["python", *arguments]), {}, Path("/srv/orders")), str)

@@ -134,6 +134,7 @@ async def test_new_day_keeps_the_start_of_a_state_and_forgets_old_locations(site
     assert list(site.agreement._tenants[site.tenant].tally._votes["shop"]) == ["eu"]
 
 
+@pytest.mark.slow
 async def test_gap_is_filled_for_at_most_six_hours(site):
     await site.start(ONE)
     await site.step(20)

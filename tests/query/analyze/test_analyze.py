@@ -103,6 +103,7 @@ def needs_too_much_memory(monkeypatch):
     monkeypatch.setattr(Analysis, "_read", fail_first)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("order", ["desc", "asc"])
 def test_groups_other_and_total_have_the_values_of_their_spans(service, shop, order):
     tenant, calls = shop
@@ -195,6 +196,7 @@ def test_attribute_whose_key_begins_with_root_is_still_found(service, tenant):
     assert hint["suggestions"] == ["root.trace.id = a1"]
 
 
+@pytest.mark.slow
 def test_long_root_that_ends_after_the_range_gives_its_attributes(service, tenant):
     job = span("job", start=START, duration=25 * MINUTE, attributes={"tenant.id": "acme"})
     service.feed([request({"batch": [job, span("step", parent=job, start=START + MINUTE)]})], tenant=tenant)
@@ -252,6 +254,7 @@ def test_counts_respect_sampling(service, tenant):
     assert all(measure["is_estimate"] for measure in answer["measures"])
 
 
+@pytest.mark.slow
 def test_numbers_group_with_equal_strings_and_other_values_are_no_numbers(service, tenant):
     spans = [span(start=START, attributes={"code": value}) for value in (200, "200", "", float("inf"), 0)]
     for text in ("a", "b"):
@@ -307,6 +310,7 @@ def test_filter_of_a_row_selects_the_spans_whose_root_is_missing(service, tenant
         assert values_by_key(analyze(service, tenant, q=missing["q"], group_by="operation")) == {"orphan": [1]}
 
 
+@pytest.mark.slow
 def test_records_are_grouped_by_the_other_names_that_filters_have_for_fields(service, tenant):
     records = [
         record("failed", at=START, severity=ERROR),
@@ -322,6 +326,7 @@ def test_records_are_grouped_by_the_other_names_that_filters_have_for_fields(ser
     assert [analyze(service, tenant, signal="logs", q=row["q"])["total"]["n"] for row in answer["groups"]] == [2, 1]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("parameters", "ending"),
     [

@@ -84,6 +84,7 @@ def test_javascript_frame_is_function_or_file(service, tenant):
     assert group["frames"] == ["Cart", "load", "/app/b.js"]
 
 
+@pytest.mark.slow
 def test_long_message_is_truncated_between_characters(service, tenant):
     service.feed([request({"web": [failed_span(0, "ValueError", "x" + "ü" * 2000, "")]})], tenant=tenant)
 
@@ -134,6 +135,7 @@ def test_errors_are_selected_by_service_and_filter(service, tenant):
     assert (types(service="web"), types(q='service = "db"'), types(q="status = ok")) == (["A"], ["B"], [])
 
 
+@pytest.mark.slow
 def test_first_occurrence_does_not_depend_on_range(service, tenant):
     service.feed(
         [

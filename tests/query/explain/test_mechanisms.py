@@ -163,6 +163,7 @@ CASES = [
 ]
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize(("write", "cause", "summary"), CASES, ids=[case[0].__name__ for case in CASES])
 def test_summary_names_the_mechanism(compare, write, cause, summary):
     check(compare(write), cause, summary)

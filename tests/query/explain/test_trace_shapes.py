@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.spans import CLIENT, SERVER
 
+pytestmark = pytest.mark.slow
+
 
 def query_after_parallel_calls(trace):
     calls, query = trace.time(100), trace.time(10, 110)
@@ -50,7 +52,6 @@ def renamed_operation(trace):
     trace.call(trace.root(cart + 10), "cart", 2, cart, "GET /cart" if trace.is_window else "HTTP GET")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("write", "cause"),
     [
@@ -70,7 +71,6 @@ def test_cause_is_found(compare, write, cause):
     assert (answer["verdict"], answer["causes"][0]["service"]) == ("likely", cause)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", [CLIENT, SERVER])
 def test_lost_spans_are_no_likely_cause(compare, kind):
     def write(trace):
@@ -94,7 +94,6 @@ def test_statement_of_a_more_frequent_operation_is_not_slower(compare):
     assert (answer["verdict"], answer["mix"]["operation"]) == ("no_change", "GET /report")
 
 
-@pytest.mark.slow
 def test_slower_requests_without_a_cause_are_a_change(compare):
     answer = compare(lambda trace: trace.root(trace.time(1000, 1350)))
 

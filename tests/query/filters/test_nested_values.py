@@ -81,6 +81,7 @@ def test_one_value_of_a_list_or_map_satisfies_the_condition(service, tenant, con
     assert search(service, tenant, condition) == sorted(names.split())
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("query", "names"),
     [
@@ -102,11 +103,13 @@ def test_plain_number_is_found_in_lists(service, tenant):
         assert search(service, tenant, text) == names, text
 
 
+@pytest.mark.slow
 def test_jaeger_finds_tags_in_lists(service, tenant):
     answer = service.get("/api/traces", {"service": "cafe", "tag": "v:green"}, tenant=tenant)
     assert [span["operationName"] for trace in answer["data"] for span in trace["spans"]] == ["map"]
 
 
+@pytest.mark.slow
 def test_completion_offers_values_inside_lists_and_maps(service, tenant):
     answer = service.get("/api/v1/attributes/v/values", {"prefix": "t"}, tenant=tenant)
     assert [(one["value"], one["literal"], one["seen"]) for one in answer["values"]] == [

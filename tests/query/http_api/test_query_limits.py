@@ -148,6 +148,7 @@ def test_query_above_the_memory_limit_of_the_engine_names_the_option():
     assert "(engine_memory); narrow the time range" in problem.detail
 
 
+@pytest.mark.slow
 @pytest.mark.not_on_cluster(reason="closing a store stops only the embedded engine, not a server")
 def test_closed_store_is_unavailable(store, url):
     store.close()

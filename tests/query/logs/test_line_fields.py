@@ -29,6 +29,7 @@ def search(service, tenant, q=""):
     return service.get("/api/v1/logs", {"q": q, "sort": "oldest"}, tenant=tenant)["logs"]
 
 
+@pytest.mark.slow_after(3)
 @pytest.mark.parametrize(
     ("q", "expected"),
     [

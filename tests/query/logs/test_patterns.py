@@ -73,6 +73,7 @@ def test_filter_of_each_pattern_selects_its_records(service, lines):
     assert sorted(body for _, selected in found for body in selected) == sorted(BODIES + BODIES[:2])
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("q", "count"),
     [
@@ -86,6 +87,7 @@ def test_wildcard_stands_for_words_and_a_line_for_its_pattern(service, lines, q,
     assert len(bodies(service, lines, q)) == count
 
 
+@pytest.mark.slow
 def test_dates_and_hosts_do_not_split_patterns_and_filters_stay_exact(service, tenant):
     texts = [f"[{date} 10:00:00] worker started" for date in ("Sun Jan 31", "Mon Feb 01", "Tuesday, February 2")]
     texts += [f"refused connection from {host}" for host in ("10.0.0.1", "mail.example", "nobody")]

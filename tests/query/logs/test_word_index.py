@@ -85,6 +85,7 @@ def answers_with_and_without_index(monkeypatch, ask):
     return with_index, ask()
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize("q", SEARCHES)
 def test_search_finds_the_same(service, mixed, monkeypatch, q):
     def ask():
@@ -146,6 +147,7 @@ def test_whole_words_are_found_in_lists_and_maps(service, tenant):
         assert ('"list"' in answer, '"map"' in answer) == (True, False), answer
 
 
+@pytest.mark.slow
 def test_hint_for_a_number_leads_to_trace_ids_and_parts_of_words(service, tenant):
     in_trace = record("traced", at=START, trace_id=bytes.fromhex("12345678" + "ab" * 12))
     store_logs(service.store, logs_request({"shop": [in_trace, record("a%2012345678", at=START)]}), tenant=tenant)

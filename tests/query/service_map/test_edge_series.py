@@ -82,6 +82,7 @@ def test_names_can_contain_slashes(service, tenant):
     assert (answer["client"], answer["server"], len(answer["series"])) == ("team/web", "redis:a/b", 1)
 
 
+@pytest.mark.slow
 def test_nodes_without_calls_have_no_series(service, tenant):
     service.feed([request({"web": [span(start=START)], "cart": [span(start=START)]})], tenant=tenant)
 

@@ -59,6 +59,7 @@ def test_slowdowns_are_rises_above_the_usual_and_above_chance(service, tenant):
     assert edges["orders", "worker"] == pytest.approx(30 * SECOND, rel=0.02)
 
 
+@pytest.mark.slow
 def test_empty_tenant_has_no_slowdowns(service, tenant):
     answer = service.get(SLOWDOWNS, {}, tenant=tenant)
 

@@ -59,6 +59,7 @@ def test_invalid_instant_is_rejected_with_allowed_formats(text):
         parse_instant(text, NOW)
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**62), st.integers(1, 2**61), st.integers(1, 2**60))
 def test_aligned_range_is_widened_by_less_than_a_step(start, length, step):
     aligned = TimeRange(start, start + length).align(step)

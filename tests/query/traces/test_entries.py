@@ -21,6 +21,7 @@ def entries(service, tenant, **parameters):
     return [trace["entry"] for trace in answer["traces"]]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("use_views", [False, True])
 def test_entry_has_route_and_status_code_of_first_server_span(service, tenant, use_views):
     spans = {"shopper": [], "web": [], "cart": []}

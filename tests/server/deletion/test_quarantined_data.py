@@ -68,6 +68,7 @@ def test_pairs_and_wrapped_members_leave_the_quarantine(tmp_path):
     assert count_items(tmp_path) == [2]
 
 
+@pytest.mark.slow
 def test_marker_leaves_requests_damaged_bytes_and_reasons(tenant, tmp_path):
     body = fill(tmp_path, tenant.name).spans.SerializeToString()
     add(tmp_path, "traces", "3.torn", frame(body, tenant=tenant.name)[:-9])

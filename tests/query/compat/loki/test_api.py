@@ -106,6 +106,7 @@ def test_selectors_and_filters(loki, query, expected):
     assert lines(loki, query) == expected
 
 
+@pytest.mark.slow
 def test_label_of_a_key_with_a_leading_sign_compares_large_integers_exactly(loki):
     assert [lines(loki, f"{{}} | _id = {2**60 + offset}") for offset in (0, 1)] == [[], ["Empty (a.b)"]]
 

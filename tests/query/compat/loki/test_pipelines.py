@@ -54,6 +54,7 @@ def select(name):
     return f'{{service_name="{name}"}} '
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize(
     ("name", "stages", "seconds"),
     [

@@ -96,6 +96,7 @@ def test_leaves_out_an_incomplete_step(service, tenant):
     assert sum(point["value"] for point in series["samples"]) == 1
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("query", "expected"),
     [

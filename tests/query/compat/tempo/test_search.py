@@ -60,6 +60,7 @@ def test_groups_have_spansets_with_selected_attributes(shop):
     assert cart["spans"][0]["attributes"] == [{"key": "http.route", "value": {"stringValue": "/cart"}}]
 
 
+@pytest.mark.slow
 def test_nested_set_numbers_are_positions_in_the_trace(service, tenant):
     root = span("root", trace_id=TRACE_ID, start=START)
     first = span("first", parent=root, start=START + 1)

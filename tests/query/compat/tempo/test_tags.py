@@ -70,6 +70,7 @@ def test_lists_values_with_types(shop, tag, parameters, values):
     assert [(value["type"], value["value"]) for value in answer["tagValues"]] == values
 
 
+@pytest.mark.slow
 def test_reads_no_more_of_the_range_than_a_sample_needs(service, tenant):
     now = current_time()
     old = span(start=now - 1800 * SECOND, attributes={"old": 1})

@@ -200,6 +200,7 @@ def test_duplicate_points_count_once(service, tenant):
     assert query_value(service, tenant, "sum_over_time(g[1m])", 30) == 3
 
 
+@pytest.mark.slow
 def test_buckets_of_duplicate_points_count_once(service, tenant):
     buckets = ExponentialHistogramDataPoint.Buckets(bucket_counts=[2, 3])
     point = ExponentialHistogramDataPoint(time_unix_nano=at(0), count=5, sum=9, positive=buckets)

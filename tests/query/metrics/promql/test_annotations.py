@@ -71,11 +71,13 @@ def annotations(service, tenant, query):
     return [text.partition(": ")[2] for text in warnings], [text.partition(": ")[2] for text in infos]
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("query", WARNINGS)
 def test_questionable_query_has_warning(service, tenant_with_metrics, query):
     assert annotations(service, tenant_with_metrics, query) == (WARNINGS[query], [])
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("query", INFOS)
 def test_ambiguous_query_has_info(service, tenant_with_metrics, query):
     assert annotations(service, tenant_with_metrics, query) == ([], INFOS[query])

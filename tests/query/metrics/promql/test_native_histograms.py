@@ -109,6 +109,7 @@ def test_histograms_are_merged_at_lower_scale(service, tenant):
     assert series["histogram"][1]["buckets"] == [[0, "1", "2", "1"], [0, "2", "4", "14"]]
 
 
+@pytest.mark.slow
 def test_zero_buckets_are_merged_at_higher_threshold(service, tenant):
     narrow = point(0, [1, 2, 4], zero=1, threshold=0.5, who="narrow")
     wide = point(0, [], zero=8, threshold=2.0, who="wide")
@@ -211,6 +212,7 @@ def test_fraction_between_bounds(service, tenant):
     )
 
 
+@pytest.mark.slow
 def test_range_selector_returns_histograms(service, tenant):
     feed(service, tenant, {"web": [latency_metric(point(0, [1]), point(30, [2], total=1.5))]})
 
@@ -248,6 +250,7 @@ def test_resets_and_changes_compare_histograms(service, tenant):
         assert query_value(service, tenant, f"changes(latency_seconds[{window}])", 120) == 3
 
 
+@pytest.mark.slow
 def test_count_values_counts_equal_histograms(service, tenant):
     points = [point(0, [1, 2], negative=[4], zero=1, threshold=0.5, total=6, who=who) for who in "ab"]
     feed(service, tenant, {"web": [latency_metric(*points, point(0, [1], who="c"))]})

@@ -29,6 +29,7 @@ def measured(service):
     return tenant
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     "parameters",
     [

@@ -75,6 +75,7 @@ def test_metrics_are_filtered_by_name_service_and_time(service, tenant):
     assert names(**{"from": now + 60 * SECOND, "to": now + 120 * SECOND}) == []
 
 
+@pytest.mark.slow
 def test_cursor_leads_to_next_page(service, tenant):
     feed(service, tenant, {"web": [gauge(f"m{index:02}", number(1)) for index in range(7)]})
     parameters = {"limit": 3, "from": "now-30m"}

@@ -70,6 +70,7 @@ def test_listed_aggregations_are_supported(service, tenant):
         ] == listed
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("path", PATHS)
 def test_unknown_metric_is_not_found_with_similar_names(service, tenant, path):
     feed(service, tenant, {"web": [gauge("queue.size", number(1.0)), gauge("other", number(1.0))]})
@@ -150,6 +151,7 @@ def test_contradictory_parameters_are_rejected(service, tenant_with_metrics, par
     assert (response.status_code, response.json()["parameter"]) == (400, parameter)
 
 
+@pytest.mark.slow
 def test_default_step_respects_max_points(service, tenant):
     feed(service, tenant, {"web": [gauge("m", *points_by_minute([1.0]))]})
     for length, max_points in (("5m", 120), ("1h", 30), ("1d", 50), ("30d", 10), ("3650d", 120)):
@@ -290,6 +292,7 @@ def test_trend_uses_confidence_and_threshold(service, tenant):
     assert (wide["verdict"], query_trend(service, tenant, values, threshold=0.2)["verdict"]) == ("up", "stable")
 
 
+@pytest.mark.slow
 def test_trend_ignores_current_step(service, tenant):
     now = current_time()
     points = [number(5, at=now - age * MINUTE) for age in range(1, 20)]

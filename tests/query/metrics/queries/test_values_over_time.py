@@ -14,6 +14,8 @@ from tests.support.effort import examples
 from tests.support.metrics import counter, gauge, number
 from tests.support.spans import SECOND
 
+pytestmark = pytest.mark.slow
+
 RANGE = {"from": START, "to": START + 6 * MINUTE, "metric": "g"}
 
 
@@ -25,7 +27,6 @@ def query_range_value(service, tenant, **parameters):
     return numbers(service.get("/api/v1/metrics/query", {**RANGE, **parameters}, tenant=tenant))
 
 
-@pytest.mark.slow
 def test_last_value_is_valid_until_stale_or_not_recorded(service, tenant):
     points = [
         number(1.0, {"host": "a"}, at=START - 30 * SECOND),
@@ -42,7 +43,6 @@ def test_last_value_is_valid_until_stale_or_not_recorded(service, tenant):
     assert query_range_value(service, tenant, aggregation="sum", staleness="1m") == {}
 
 
-@pytest.mark.slow
 def test_last_value_can_arrive_long_before_range(service, tenant):
     """For example of a job that runs once a day."""
     sent_at = START - 180 * MINUTE
@@ -54,7 +54,6 @@ def test_last_value_can_arrive_long_before_range(service, tenant):
     assert query_range_value(service, tenant, aggregation="sum") == {(): 1}
 
 
-@pytest.mark.slow
 def test_functions_use_points_in_step_except_last(service, tenant):
     points = [number(value, at=START + second * SECOND) for second, value in ((1, 4.0), (60, 2.0), (61, 9.0))]
     points.append(number(None, at=START + 30 * SECOND))
@@ -74,14 +73,12 @@ def test_functions_use_points_in_step_except_last(service, tenant):
     assert query_steps(service, tenant, aggregation="last") == {(): [2, 9, 9, 9, 9, 9]}
 
 
-@pytest.mark.slow
 def test_non_monotonic_sum_has_values_of_gauge(service, tenant):
     points = [number(value, {"host": host}, at=START + 90 * SECOND) for host, value in (("a", 5), ("b", -2))]
     feed(service, tenant, {"web": [counter("g", *points, monotonic=False)]})
     assert query_range_value(service, tenant) == {(): 3}
 
 
-@pytest.mark.slow
 def test_last_of_group_is_newest_value(service, tenant):
     points = [
         number(7.0, {"host": "a"}, at=START + 100 * SECOND),
@@ -97,7 +94,6 @@ values_of_hosts = st.lists(
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=examples(20))
 @given(hosts=values_of_hosts, percentile=st.sampled_from([0, 25, 50, 95, 99.9, 100]))
 def test_aggregations_equal_numpy(service, hosts, percentile):
@@ -127,7 +123,6 @@ def test_aggregations_equal_numpy(service, hosts, percentile):
         assert result == pytest.approx(float(value), rel=1e-9, abs=1e-6), (aggregation, function)
 
 
-@pytest.mark.slow
 def test_nan_and_infinity_differ_from_missing_values(service, tenant):
     value_by_host = {"nan": math.nan, "up": math.inf, "down": -math.inf, "zero": 0.0}
     points = [number(value, {"host": host}, at=START + 61 * SECOND) for host, value in value_by_host.items()]
@@ -154,7 +149,6 @@ def test_current_step_has_current_value(service, tenant):
     assert (first, set(later)) == (5, {None})
 
 
-@pytest.mark.slow
 def test_groups_by_service_point_and_resource_attributes(service, tenant):
     timestamp = START + 90 * SECOND
     feed(
@@ -177,7 +171,6 @@ def test_groups_by_service_point_and_resource_attributes(service, tenant):
     assert list(names["groups"][0]["group"]) == ["service", "resource.x", "point.a,b"]
 
 
-@pytest.mark.slow
 def test_filter_selects_series(service, tenant):
     points = [number(2.0**bit, {"host": f"h{bit}", "n": bit}, at=START + 90 * SECOND) for bit in range(4)]
     feed(service, tenant, {"web": [gauge("g", *points)]}, resource={"zone": "a"})

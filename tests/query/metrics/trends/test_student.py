@@ -27,6 +27,7 @@ def test_quantile_equals_table(confidence, degrees):
     assert two_sided_quantile(confidence, degrees) == pytest.approx(TABLE[confidence, degrees], abs=6e-4)
 
 
+@pytest.mark.slow_after(3)
 @pytest.mark.parametrize("degrees", [1, 2, 3, 4, 7, 30, 200, 201, 1000])
 @pytest.mark.parametrize("confidence", [0.5, 0.8, 0.95, 0.999])
 def test_integral_of_density_is_confidence(confidence, degrees):

@@ -56,6 +56,7 @@ def analyse(service, tenant, monkeypatch):
     return analyse_spans
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("use_views", [False, True])
 def test_calls_follow_stable_and_earlier_conventions(analyse, use_views):
     groups = analyse(calls_in_sequence(values for values, _ in CONVENTIONS), use_views=use_views)["calls"]
@@ -63,12 +64,14 @@ def test_calls_follow_stable_and_earlier_conventions(analyse, use_views):
     assert [(row["status_code"], row["peer"], row["statement"]) for row in groups] == [call for _, call in CONVENTIONS]
 
 
+@pytest.mark.slow
 def test_path_of_a_call_has_no_query(analyse):
     urls = [{"url.full": "https://me:secret@ads/a/7?key=b#c"}, {"http.target": "/b?key=c"}, {"url.path": "/c"}]
 
     assert [row["path"] for row in analyse(calls_in_sequence(urls))["calls"]] == ["/a/7", "/b", "/c"]
 
 
+@pytest.mark.slow
 def test_file_has_the_same_repeated_calls_as_the_stored_trace(analyse):
     spans = calls_in_sequence(values for values, _ in CONVENTIONS * 5)
 
@@ -89,6 +92,7 @@ def test_only_calls_with_the_same_statement_and_peer_are_repeated(analyse):
     assert (row["statement"], row["calls"], row["in_turn"]) == ("SELECT * FROM items WHERE id = ?", 5, True)
 
 
+@pytest.mark.slow
 def test_call_to_another_peer_is_no_retry(analyse):
     attempts = [("ads", 500), ("pay", 503), ("pay", 200)]
     spans = calls_in_sequence(({"server.address": host, "http.status_code": code} for host, code in attempts), (0, 1))
