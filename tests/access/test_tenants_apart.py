@@ -104,7 +104,7 @@ def create_marked_documents(client, mark):
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     flags = ("--access=required", "--jaeger-grpc=127.0.0.1:0", "--no-self-tracing")
-    with running_server("up", tmp_path_factory.mktemp("tenants") / "data", *flags, needs_builtin_rules=True) as server:
+    with running_server("up", tmp_path_factory.mktemp("tenants") / "data", *flags) as server:
         yield server
 
 

@@ -14,7 +14,7 @@ from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 
 from tests.support.distant_calls import HOST, HOUR, MINUTE, backdate_views, cases, store_side
 from tests.support.edge_rollup_rows import MINUTE_ROWS
-from tests.support.effort import combinations, some
+from tests.support.effort import combinations
 from tests.support.native import require_native
 from tests.support.spans import CLIENT, INTERNAL, SERVER, frame, request, span
 
@@ -54,7 +54,7 @@ def rolled_up(request, store, tmp_path_factory):
     sides, use_views = SIDES[order], way == "views"
     if not use_views:
         require_native()
-    named = {name: (secrets.token_hex(6), case) for name, case in some(list(cases().items()))}
+    named = {name: (secrets.token_hex(6), case) for name, case in cases().items()}
     by_tenant, folder = dict(named.values()), tmp_path_factory.mktemp("segments")
 
     async def run():

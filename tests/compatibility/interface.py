@@ -50,7 +50,7 @@ def interface():
     """Return the names of the public interface by category."""
     with (
         tempfile.TemporaryDirectory() as folder,
-        running_server("up", Path(folder) / "data", needs_builtin_rules=True) as running,
+        running_server("up", Path(folder) / "data") as running,
     ):
         described = json.loads(running.get("/openapi.json")[1])
         metrics = running.get("/metrics")[1].decode()

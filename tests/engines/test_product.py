@@ -39,7 +39,7 @@ from tests.engines.traffic import (
 )
 from tests.query.metrics.rollup import age_arrivals
 from tests.support.command import RunningServer, running_server
-from tests.support.effort import IS_BRIEF, IS_RELEASE
+from tests.support.effort import IS_RELEASE
 from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import SECOND, segment
@@ -51,7 +51,7 @@ HOST_RULES = {"HostCpuHigh", "HostCpuExhausted", "HostMemoryHigh", "HostDiskSpac
 WAYS = ("views", "blocks")
 CASES = [
     pytest.param((release, way), id=f"{release}-{way}")
-    for number, release in enumerate(RELEASES[:1] if IS_BRIEF else RELEASES)
+    for number, release in enumerate(RELEASES)
     for way in (WAYS if IS_RELEASE else [WAYS[number % len(WAYS)]])
 ]
 

@@ -21,7 +21,6 @@ from spanhouse_storage.promotion.files import PromotionFiles
 from spanhouse_storage.promotion.tables import read_tables
 from spanhouse_storage.tables import HISTORY, PLACEMENTS, STATE, Placement
 
-from tests.support.effort import IS_BRIEF
 from tests.support.native import require_native
 from tests.support.schema import copy_schema
 from tests.support.shard_servers import SHARD_DATABASE
@@ -133,7 +132,7 @@ async def test_interrupted_move_equals_direct_storage(data, shards, tmp_path, mo
     monkeypatch.setattr(move, "copy_state", interrupt_first_switch)
     with open_engine(data.engine) as store:
         for table in (*STATE, *HISTORY):
-            await fill(store, table, (DAY,) if IS_BRIEF else (DAY, 2 * DAY))
+            await fill(store, table, (DAY, 2 * DAY))
         progress = await run_move(store, data)
         assert (progress.phase, progress.differences, set(failures)) == ("done", [], {0, 1, 2})
         assert (store.is_embedded, store.history_since, data.engine.exists()) == (False, 0, False)

@@ -23,7 +23,6 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTrace
 from spanhouse_cli.main import main
 from spanhouse_server import runtime_file
 
-from tests.support.effort import IS_BRIEF
 from tests.support.fork_server import AnyProcess, start_program
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.schema import copy_schema
@@ -42,7 +41,6 @@ SHUTDOWN_TIMEOUT = "--shutdown-timeout=60s"
 QUERY_TIMEOUT = "--query-timeout=2m"
 # An environment variable for tests that wait for spans of the server itself. The default is five seconds.
 FAST_SPAN_EXPORT = {"OTEL_BSP_SCHEDULE_DELAY": "100"}
-_NO_BUILTIN_RULES = Path(__file__).with_name("no_builtin_rules.yaml")
 
 
 @dataclass
@@ -167,17 +165,13 @@ def running_server(
     data_dir: Path,
     *arguments: str,
     cold: bool = False,
-    needs_builtin_rules: bool = False,
     module: str = "spanhouse_cli",
     **environment: str,
 ) -> Iterator[RunningServer]:
     """Run `spanhouse up` or `spanhouse collector` on free ports until the block ends.
 
     cold: start as users do, without a prepared process and schema, which save some seconds of CPU.
-    needs_builtin_rules: keep them with TEST_CASES=first. Each evaluation takes seconds of CPU for each tenant.
     """
-    if IS_BRIEF and command == "up" and not (cold or needs_builtin_rules):
-        environment.setdefault("SPANHOUSE_ALERTING_FILE", str(_NO_BUILTIN_RULES))
     if not cold and not data_dir.exists():
         copy_schema(data_dir / "engine", retention=True)
     log = data_dir.with_name(f"{data_dir.name}-{time.monotonic_ns()}.log")

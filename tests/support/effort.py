@@ -1,14 +1,13 @@
-"""How often expensive tests repeat: most with CI_RELEASE=1, and least with TEST_CASES=first."""
+"""How often expensive tests repeat: more often in `make test-release`, which sets CI_RELEASE=1."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 from itertools import cycle, islice, product
 from typing import Any
 
 IS_RELEASE = os.environ.get("CI_RELEASE") == "1"
-IS_BRIEF = os.environ.get("TEST_CASES") == "first"
 # Only `make fuzz` tries new random inputs. Other runs repeat the same ones, so that a failure can be reproduced.
 IS_FUZZING = "FUZZ_SECONDS" in os.environ
 
@@ -17,12 +16,7 @@ def examples(count: int) -> int:
     """Return the number of examples that a test tries: `count` before a release, otherwise a part of it."""
     if IS_RELEASE:
         return count
-    return max(1, count // 10) if IS_BRIEF else max(2, count // 4)
-
-
-def some(values: Sequence[Any]) -> Sequence[Any]:
-    """Return the values for which a test repeats its steps: all, or the first three with TEST_CASES=first."""
-    return values[:3] if IS_BRIEF else values
+    return max(2, count // 4)
 
 
 def combinations(*parameters: Collection[Any]) -> list[tuple[Any, ...]]:

@@ -14,11 +14,11 @@ import pytest
 import trustme
 
 from tests.support.command import SHUTDOWN_TIMEOUT, running_command, running_server
-from tests.support.effort import IS_BRIEF, IS_RELEASE
+from tests.support.effort import IS_RELEASE
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.ports import free_ports
 
-KILLS = 20 if IS_RELEASE else 1 if IS_BRIEF else 2
+KILLS = 20 if IS_RELEASE else 2
 WITNESSES = [True, False] if IS_RELEASE else [True]
 TARGET = "127.0.0.1:1"
 RULE_GROUP = {"rules": [{"alert": "Up", "expr": "up"}]}

@@ -16,7 +16,7 @@ from tests.query.service_map.reference_map import check_map
 from tests.support.call_graphs import call_graph
 from tests.support.command import LONG_SEGMENT_AGE, running_server
 from tests.support.edge_rollup_rows import COARSE_TIERS, DAY_TIER
-from tests.support.effort import IS_BRIEF, IS_RELEASE, examples
+from tests.support.effort import IS_RELEASE, examples
 from tests.support.fork_server import start_program
 from tests.support.polling import eventually
 from tests.support.reference_requests import find_nested_servers
@@ -175,9 +175,7 @@ def test_killed_rollup_produces_same_edges(tmp_path):
     rnd = random.Random(4)
     midnight = (int(time.time()) // DAY - 2) * DAY
     since = midnight - DAY
-    segments = write_segments(
-        tmp_path, create_requests(rnd, calls_around_midnight(rnd, midnight), 8 if IS_BRIEF else 30)
-    )
+    segments = write_segments(tmp_path, create_requests(rnd, calls_around_midnight(rnd, midnight), 30))
     expected = run_without_kills(tmp_path / "expected", segments, since)
 
     kills, has_completed_step = 0, True

@@ -161,7 +161,7 @@ def server(request, release):
     data = release.directory / request.param
     if request.param == "restored":
         restore(release.directory / "full.zip", data)
-    with running_server("up", data, *release.flags, needs_builtin_rules=True) as server:
+    with running_server("up", data, *release.flags) as server:
         wait_for_spans(server, 6 * CALLS)
         yield server
         assert " ERROR " not in server.log
@@ -200,7 +200,7 @@ def test_settings_are_unchanged(server, release):
 
 @pytest.mark.parametrize("backup", ["settings.zip", "full.zip"])
 def test_settings_of_a_backup_are_restored(release, tmp_path, backup):
-    with running_server("up", tmp_path / "data", *release.flags, needs_builtin_rules=True) as server:
+    with running_server("up", tmp_path / "data", *release.flags) as server:
         restore(release.directory / backup, server.data_dir, "--only=settings")
 
         assert_has_settings(server, release)

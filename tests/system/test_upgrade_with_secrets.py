@@ -16,7 +16,7 @@ from tests.support.spans import SERVER, request, span
 from tests.system import test_upgrade_with_logs as with_logs
 from tests.system.test_upgrade_with_state import assert_contains, client_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 # The additional telemetry has its own tenant, so that the shared tests find only theirs.
 TENANT = "blog"

@@ -11,7 +11,7 @@ import pytest
 from tests.access.installation import PASSWORD
 from tests.support.command import RunningServer, running_server
 from tests.support.earlier_version import SECOND_COMMIT, build_earlier_native, extract_earlier_source
-from tests.support.effort import IS_BRIEF
+from tests.support.effort import IS_RELEASE
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.programs import require_program
 from tests.support.spans import request
@@ -22,7 +22,7 @@ from tests.system.upgrade_data import CALLS, METRIC_TOTALS, calls_on_map, create
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 # The built-in rules would also run for the telemetry of the server itself.
-EARLIER_FLAGS = ("--no-self-metrics", "--no-self-tracing") if IS_BRIEF else ()
+EARLIER_FLAGS = () if IS_RELEASE else ("--no-self-metrics", "--no-self-tracing")
 SILENCE = {
     "matchers": [{"name": "alertname", "value": "Backlog", "isRegex": False}],
     **{"startsAt": "2020-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z", "createdBy": "ada", "comment": "move"},

@@ -43,7 +43,7 @@ def server(tmp_path_factory, target, built_page):
     directory = tmp_path_factory.mktemp("checks")
     (directory / "checks.yaml").write_text(CHECKS.format(broken=BROKEN, url=target.url))
     options = (f"--checks-file={directory / 'checks.yaml'}", *NO_SELF_TELEMETRY)
-    with running_server("up", directory / "data", *options, needs_builtin_rules=True) as server:
+    with running_server("up", directory / "data", *options) as server:
         eventually(lambda: server.get_json("/api/v1/checks", state="down")["checks"])
         yield server
 

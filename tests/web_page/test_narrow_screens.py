@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.support.command import RunningServer, running_server
-from tests.support.effort import IS_RELEASE, some
+from tests.support.effort import IS_RELEASE
 from tests.support.polling import eventually
 from tests.support.spans import CLIENT, SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
@@ -58,7 +58,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningServer]:
 @pytest.mark.parametrize("width", WIDTHS if IS_RELEASE else WIDTHS[:1])
 def test_pages_fit_screen(session: BrowserSession, width: int) -> None:
     session.page.set_viewport_size({"width": width, "height": 844})
-    for path in some(PATHS):
+    for path in PATHS:
         page = session.open(path)
         wait_until_loaded(page)
         assert fits(page, width), path

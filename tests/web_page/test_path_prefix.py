@@ -13,7 +13,7 @@ from spanhouse_query.web.web_page import PAGE_PATHS
 from tests.access.guide import manage, nginx_with
 from tests.alerting.service.files import write_files
 from tests.support.command import running_server
-from tests.support.effort import IS_RELEASE, some
+from tests.support.effort import IS_RELEASE
 from tests.support.logs import logs_request, record
 from tests.support.polling import eventually
 from tests.support.ports import free_port
@@ -93,7 +93,7 @@ def test_all_pages_stay_below_the_prefix(site, visitor):
     page = visitor.open("")
     wait_until_loaded(page)
 
-    for path in [*items, *some([path for path in PAGE_PATHS if "{" not in path and path != "/sign-in"])]:
+    for path in [*items, *(path for path in PAGE_PATHS if "{" not in path and path != "/sign-in")]:
         page.evaluate(GO_TO, site.url + path)
         wait_until_loaded(page)
         assert (path, links_outside(page, site)) == (path, [])

@@ -11,8 +11,6 @@ from spanhouse_collector.privacy import scrubbing, values
 from spanhouse_collector.privacy.parser import parse_rules
 from spanhouse_instrumentation.privacy import scrubbing as sender_scrubbing
 
-from tests.support.effort import some
-
 # These are only tried at one position.
 ANCHORED = {"_JSON_START", "_JSON_PREFIX", "_VALUE", "_PARAMETER_VALUE", "_SCHEME", "_HOST", "_HEXADECIMAL", "_NUMBER"}
 ANCHORED |= {"glob", "condition"}
@@ -98,7 +96,7 @@ def find_superlinear_texts(name, pattern):
     matcher = Matcher(pattern)
     # Its repetitions are limited to 256, which only longer texts show.
     length = 900 if name == "_URL_PASSWORD" else 100
-    for prefix in some(PREFIXES):
+    for prefix in PREFIXES:
         for unit in UNITS:
             texts = (prefix + unit * (size // len(unit)) for size in (length, 2 * length))
             short, long = (matcher.count_steps(text, name in ANCHORED) for text in texts)

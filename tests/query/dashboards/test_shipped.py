@@ -72,7 +72,7 @@ def server(tmp_path_factory):
     with http_recipient() as target:
         checks.write_text(json.dumps({"checks": {"home": {"http": target.url, "interval": "2s"}}}))
         flags = [f"--checks-file={checks}", "--no-local-agent", "--self-metrics-interval=2s", "--segment-age=1s"]
-        with running_server("up", directory / "data", *flags, "--query-timeout=4m", needs_builtin_rules=True) as server:
+        with running_server("up", directory / "data", *flags, "--query-timeout=4m") as server:
             earlier = time.time_ns() - 120 * SECOND
             server.export(shop_spans(earlier))
             server.export(other_metrics(earlier))

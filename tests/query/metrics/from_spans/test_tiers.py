@@ -9,7 +9,7 @@ from tests.query.metrics.from_spans.asking import API, MINUTE
 from tests.query.service import fresh_tenant, running_service
 from tests.query.service_map.instances import Instance, Traffic
 from tests.support.clock import NOW
-from tests.support.effort import IS_BRIEF, IS_RELEASE
+from tests.support.effort import IS_RELEASE
 from tests.support.spans import SECOND
 
 pytestmark = pytest.mark.slow
@@ -19,7 +19,7 @@ HOUR_AGO = NOW // HOUR * HOUR - HOUR
 """A whole hour."""
 RETENTION = Retention(spans=6 * 86_400, minutes=6 * 86_400)
 TOTAL, LATENCY = "traces_service_graph_request_total", "traces_spanmetrics_latency_count"
-MOMENTS = sorted(random.Random(1).sample(range(4 * 1440), 300 if IS_RELEASE else 12 if IS_BRIEF else 30))
+MOMENTS = sorted(random.Random(1).sample(range(4 * 1440), 300 if IS_RELEASE else 30))
 """Minutes before HOUR_AGO in which web calls cart once."""
 
 
