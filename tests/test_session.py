@@ -73,19 +73,23 @@ def summary(session, name):
     return line
 
 
+@pytest.mark.slow
 def test_installed_program_runs_only_if_it_is_declared(session):
     assert summary(session, "test_declared_program").startswith("PASSED")
     assert "FileNotFoundError" in summary(session, "test_undeclared_program")
 
 
+@pytest.mark.slow
 def test_missing_program_skips_with_a_reason(session):
     assert summary(session, "sculptor is not installed").startswith("SKIPPED")
 
 
+@pytest.mark.slow
 def test_children_of_a_background_job_receive_sigint(session):
     assert summary(session, "test_interrupt").startswith("PASSED")
 
 
+@pytest.mark.slow
 def test_orphans_end_with_the_session(session):
     eventually(lambda: not is_alive(int((session[0] / "orphan").read_text())))
 

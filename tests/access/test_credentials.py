@@ -122,6 +122,7 @@ async def test_wrong_passwords_slow_down_the_address_but_not_the_user(start):
     assert await process.sessions.sign_in("alice", PASSWORD, "192.0.2.2")
 
 
+@pytest.mark.slow
 async def test_admin_of_a_tenant_manages_nothing_beyond_it(start):
     process = start()
     for name, grants in (("wide", roles("viewer@shop", "admin@bank")), ("none", roles()), ("own", roles("admin@shop"))):

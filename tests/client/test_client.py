@@ -151,6 +151,7 @@ def test_invalid_token_is_rejected_without_showing_it():
     assert "hunter2" not in str(error.value)
 
 
+@pytest.mark.slow
 def test_failed_start_raises_error_with_log():
     with (
         pytest.raises(RuntimeError, match=r"did not start:[\s\S]*--no-such-flag"),

@@ -158,6 +158,7 @@ async def test_segments_from_quarantine_do_not_count_as_lag(start, monkeypatch):
     assert after['spanhouse_segment_age_seconds_count{signal="traces",step="load"}'] == 0
 
 
+@pytest.mark.slow
 async def test_failed_writes_are_counted(start, monkeypatch):
     async with start() as running:
         with monkeypatch.context() as patch:

@@ -7,6 +7,8 @@ import pytest
 
 from tests.compatibility.interface import interface
 
+pytestmark = pytest.mark.slow
+
 RECORDED = sorted(Path(__file__).parent.glob("*.json"))
 
 

@@ -32,6 +32,7 @@ def mark_repetitions_as_slow(cases):
         known_tokens |= tokens
 
 
+@pytest.mark.slow_after(25)
 @pytest.mark.parametrize("case", list(mark_repetitions_as_slow(CASES)))
 def test_result_equals_that_of_prometheus(case, client, prometheus_results):
     results = evaluate(client, "/prometheus", case.expression)

@@ -19,6 +19,8 @@ from tests.query.service import Service, fresh_tenant
 from tests.support.clock import NOW, current_time, simulated_clock, using_clock
 from tests.support.spans import MILLISECOND, SECOND, SERVER, key_values, request, span
 
+pytestmark = pytest.mark.slow
+
 MINUTE = 60 * SECOND
 START = NOW // MINUTE * MINUTE - 25 * MINUTE
 
@@ -66,12 +68,10 @@ def test_start_is_found_without_from(explain):
     assert [int(link[name]) for name in ("baseline_from", "baseline_to", "from")] == [START - 60 * MINUTE, START, START]
 
 
-@pytest.mark.slow
 def test_overview_names_the_environment_of_a_release(explain):
     assert '"cart" in "production" from "1.0" to "2.0"' in explain({}, "overview")
 
 
-@pytest.mark.slow
 def test_given_start_is_kept(explain):
     text = explain({"from": START + MINUTE})
 

@@ -9,6 +9,8 @@ from tests.support.clock import NOW
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.spans import CLIENT, SECOND, SERVER, request, span
 
+pytestmark = pytest.mark.slow
+
 OTHER_SPANS = 20_000
 # Logs are sorted by five minutes, so the rows that a window reads depend on where it begins within them.
 EARLIER = (NOW // (300 * SECOND) * 300 - 7200) * SECOND
@@ -35,7 +37,7 @@ FROM numbers({records:UInt32})
 """
 
 
-@pytest.fixture(scope="module", params=[False, pytest.param(True, marks=pytest.mark.slow)], ids=["blocks", "views"])
+@pytest.fixture(scope="module", params=[False, True], ids=["blocks", "views"])
 def feed(request, service):
     return partial(service.feed, use_views=request.param)
 
@@ -65,13 +67,11 @@ def count_rows_read(service, path, parameters, tenant):
     return after["rows"] - before["rows"]
 
 
-@pytest.mark.slow
 def test_spans_in_the_time_range_are_read(service, tenant):
     parameters = {**RANGE, "from": RANGE["from"] - 7200, "q": "duration >= 0ms", "sort": "duration"}
     assert count_rows_read(service, "/api/v1/traces", parameters, tenant) >= OTHER_SPANS
 
 
-@pytest.mark.slow_after(2)
 @pytest.mark.parametrize(("path", "parameters"), REQUESTS, ids=str)
 def test_other_spans_are_not_read(service, tenant, path, parameters):
     assert count_rows_read(service, path, RANGE | parameters, tenant) < OTHER_SPANS
@@ -81,7 +81,6 @@ def test_trace_is_read_without_other_spans(service, tenant):
     assert count_rows_read(service, f"/api/v1/traces/{TRACE_ID.hex()}", {}, tenant) < OTHER_SPANS
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("query", TRACEQL)
 @pytest.mark.parametrize(("path", "suffix"), [("search", ""), ("metrics/query_range", " | rate()")])
 def test_traceql_does_not_read_other_spans(service, tenant, path, suffix, query):
@@ -103,7 +102,6 @@ def logs_tenant(service):
     return tenant
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "parameters"),
     [
@@ -125,7 +123,6 @@ def test_other_log_records_are_not_read(service, logs_tenant, path, parameters):
     assert count_rows_read(service, f"/api/v1/{path}", parameters, logs_tenant) < OTHER_SPANS / 4
 
 
-@pytest.mark.slow
 def test_newest_log_records_are_read_without_older_ones(service, logs_tenant):
     def rows_read(**parameters):
         return count_rows_read(service, "/api/v1/logs", {"from": "now-1d", **parameters}, logs_tenant)

@@ -18,6 +18,7 @@ def units():
     return find_slow_units(ROOT)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize("start", [0, 1_800_000_000, 1_812_345_678])
 def test_one_lap_selects_every_slow_module_the_engines_and_the_shards(units, start):
     runs = [select_due(units, time) for time in range(start, start + LAP_HOURS * HOUR, ARC_HOURS * HOUR)]
@@ -25,7 +26,7 @@ def test_one_lap_selects_every_slow_module_the_engines_and_the_shards(units, sta
     paths = {suite: {ROOT / unit.path for run in runs for unit in run if unit.suite is suite} for suite in Suite}
     slow_modules = {file for file in ROOT.glob("tests/**/test_*.py") if b"mark.slow" in file.read_bytes()}
     assert len(slow_modules) > 500
-    assert paths[Suite.MAIN] >= slow_modules - {Path(__file__)}
+    assert paths[Suite.MAIN] >= slow_modules
     assert paths[Suite.ENGINES] == set(ROOT.glob("tests/engines/test_*.py"))
     assert paths[Suite.SHARDS] > {*ROOT.glob("tests/query/**/test_*.py"), *ROOT.glob("tests/collector/test_edge_*.py")}
     assert max(map(len, runs)) < 1.5 * len(units) * ARC_HOURS / LAP_HOURS
@@ -41,6 +42,7 @@ def test_parts_of_a_release_have_each_unit_once():
     assert Counter(unit for number in range(1, 7) for unit in select_part(units, number, 6)) == Counter(units)
 
 
+@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("changed_path", "selected_prefix"),
     [

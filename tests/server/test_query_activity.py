@@ -5,7 +5,7 @@ from spanhouse_access.control import AccessControl
 from tests.support.tracked_queries import serve_with_tracking
 
 ENGINES = ["embedded", pytest.param("server", marks=pytest.mark.slow)]
-pytestmark = pytest.mark.parametrize("store_config", ENGINES, indirect=True)
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("store_config", ENGINES, indirect=True)]
 
 EVENTS = {
     "/api/v1/services": ["traces"],
@@ -30,7 +30,6 @@ def test_requests_name_the_signals_whose_recent_data_they_need(store):
             assert events == expected_events, path
 
 
-@pytest.mark.slow
 def test_page_that_refreshes_itself_does_not_wait_for_recent_data(store):
     with serve_with_tracking(store, AccessControl(store, AccessConfig())) as (client, events):
         assert client.get("/api/v1/services", headers={"X-Spanhouse-Refresh": "1"}).status_code == 200

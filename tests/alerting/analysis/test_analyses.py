@@ -229,6 +229,7 @@ async def test_count_without_spans_is_zero_and_runs_once_a_minute(tenant):
     assert await tenant.analyse(NOW + MINUTE_MS, counts=[count]) != []
 
 
+@pytest.mark.slow
 async def test_failure_is_insight_until_analysis_is_repaired_or_removed(tenant, caplog):
     for name in ("a", "b"):
         await tenant.add_series({"__name__": name}, [1, 1], end=END + STEP)

@@ -81,6 +81,7 @@ def test_rule_can_be_changed_after_a_builtin_rule_has_got_its_name(api, monkeypa
     assert put(api, "mine", SLOW | {"paused": True})["paused"]
 
 
+@pytest.mark.slow
 def test_rule_is_renamed_and_deleted_but_replaces_nothing_by_mistake(api):
     put(api, "mine-a", SLOW)
     put(api, "mine-b", SLOW)

@@ -61,7 +61,7 @@ def test_server_equals_spanhouse_run_for_random_rules_and_values(implementation)
         assert span.name == Rules(parse_rules(rules, lambda: KEY)).text(name), seed
 
 
-@pytest.mark.slow_after(1)
+@pytest.mark.slow
 @pytest.mark.parametrize("signal", [TRACES, LOGS, METRICS], ids=lambda signal: signal.name)
 def test_native_module_equals_python_for_random_requests(signal, monkeypatch):
     require_native()

@@ -24,6 +24,7 @@ def after(minutes):
     return START + minutes * MINUTE + 10_000
 
 
+@pytest.mark.slow
 async def test_named_metrics_leave_once_as_bounded_totals(region, top, to_top, caplog):
     at = START * 1_000_000
     sales = counter("sales", number(2, at=at), number(2, at=at), number(3, at=at - 10**9), temporality=DELTA)

@@ -346,6 +346,7 @@ def test_name_that_no_span_has_gets_a_hint(service, shop, parameters, ending):
     assert [hint["message"] for hint in hints] == ([f"no selected span has a value for {ending}"] if ending else [])
 
 
+@pytest.mark.slow
 def test_empty_result_has_zero_counts_and_a_hint(service, shop):
     answer = analyze(service, shop[0], q="rowz > 1", group_by="service", measure=["count", "p50"], compare="true")
 

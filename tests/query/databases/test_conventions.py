@@ -66,6 +66,7 @@ def test_pages_and_filters_of_a_database_have_both_conventions(service, stored, 
     assert count_traces(service, tenant, statements["q"]) == count_traces(service, tenant, statement["q"]) == 2
 
 
+@pytest.mark.slow
 def test_link_with_the_stable_name_leads_to_the_joined_database(service, stored):
     tenant, _ = stored
 

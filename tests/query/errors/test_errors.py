@@ -93,6 +93,7 @@ def test_long_message_is_truncated_between_characters(service, tenant):
     assert group["message"] == group["example"] == "x" + "ü" * 1023
 
 
+@pytest.mark.slow
 def test_exception_without_message_has_that_of_the_status(service, tenant):
     aborted, other = failed_span(0, "Exception", "", ""), failed_span(1, "KeyError", "closed", "")
     for item in (aborted, other):
@@ -107,6 +108,7 @@ def test_exception_without_message_has_that_of_the_status(service, tenant):
     }
 
 
+@pytest.mark.slow
 def test_exception_without_message_has_that_of_the_caller(service, tenant):
     declined, unexplained = failed_span(0, "Exception", "", ""), failed_span(1, "Exception", "", "")
     caller = span("/Payment/Charge", trace_id=declined.trace_id, start=START - 10**6, error=True)

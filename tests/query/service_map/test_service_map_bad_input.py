@@ -28,6 +28,7 @@ def get_problem(service, path, parameters, status=400):
     return response.json()
 
 
+@pytest.mark.slow_after(3)
 @pytest.mark.parametrize(
     ("parameter", "parameters", "message"),
     [
