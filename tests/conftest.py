@@ -42,6 +42,9 @@ resource.setrlimit(resource.RLIMIT_NOFILE, (max_open_files, max_open_files))
 # The threads of OpenBLAS spin after they start. This applies to workers and other children.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 
+# The instrumentation hides its errors from programs, but tests must see them.
+os.environ["TEST_SPANHOUSE_RAISES"] = "1"
+
 collect_ignore = ["cluster", "engines"]  # `make test-cluster` and `make test-engines` run these tests
 
 SLOWEST_FILE = Path(__file__).parent / "system/test_rollup_restart.py"

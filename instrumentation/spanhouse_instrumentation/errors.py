@@ -23,7 +23,7 @@ _logged_messages: set[str] = set()
 def suppress_errors(default: T) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Decorate a function to log each type of exception once, and to return `default` instead of raising it.
 
-    Under pytest, exceptions are raised, unless SPANHOUSE_OTEL_CONTAIN=1.
+    Exceptions are raised only in Spanhouse's own tests.
     """
 
     def decorate(function: Callable[P, T]) -> Callable[P, T]:
@@ -32,7 +32,7 @@ def suppress_errors(default: T) -> Callable[[Callable[P, T]], Callable[P, T]]:
             try:
                 return function(*args, **kwargs)
             except Exception as error:
-                if "PYTEST_CURRENT_TEST" in os.environ and os.environ.get("SPANHOUSE_OTEL_CONTAIN") != "1":
+                if is_raising_errors():
                     raise
                 warn_once(f"{function.__qualname__}: {type(error).__name__}", error)
                 return default
@@ -40,6 +40,10 @@ def suppress_errors(default: T) -> Callable[[Callable[P, T]], Callable[P, T]]:
         return call
 
     return decorate
+
+
+def is_raising_errors() -> bool:
+    return "TEST_SPANHOUSE_RAISES" in os.environ and os.environ.get("SPANHOUSE_OTEL_CONTAIN") != "1"
 
 
 def warn_once(message: str, error: BaseException | None = None) -> None:

@@ -7,7 +7,7 @@ from types import ModuleType
 
 import wrapt  # type: ignore[import-untyped]
 
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import is_raising_errors, warn_once
 
 
 def when_imported(name: str, patch: Callable[[ModuleType], None]) -> None:
@@ -15,4 +15,13 @@ def when_imported(name: str, patch: Callable[[ModuleType], None]) -> None:
 
     Errors of `patch` are suppressed, because wrapt would raise them from the program's import statement.
     """
-    wrapt.register_post_import_hook(suppress_errors(default=None)(patch), name)
+
+    def apply(module: ModuleType) -> None:
+        try:
+            patch(module)
+        except Exception as error:
+            if is_raising_errors():
+                raise
+            warn_once(f"{name} is not instrumented completely: {type(error).__name__}", error)
+
+    wrapt.register_post_import_hook(apply, name)

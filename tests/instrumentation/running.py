@@ -25,10 +25,10 @@ def environment(sink=None, **variables):
     return base | variables
 
 
-def run(command, folder, variables=None):
+def run(command, folder, variables=None, launcher=SPANHOUSE_RUN):
     """Run `spanhouse-run` with a command until it ends. variables: the complete environment."""
     return subprocess.run(
-        [SPANHOUSE_RUN, *command],
+        [launcher, *command],
         cwd=folder,
         env=dict(variables) if variables is not None else environment(),
         capture_output=True,
@@ -39,12 +39,12 @@ def run(command, folder, variables=None):
 
 
 @contextmanager
-def serving(command, port, folder, variables):
+def serving(command, port, folder, variables, launcher=SPANHOUSE_RUN):
     """Run a server on 127.0.0.1 during the block, and return the file with its output."""
     log = folder / f"server-{port}.log"
     with log.open("wb") as output:
         process = subprocess.Popen(
-            [SPANHOUSE_RUN, *command], cwd=folder, env=dict(variables), stdout=output, stderr=subprocess.STDOUT
+            [launcher, *command], cwd=folder, env=dict(variables), stdout=output, stderr=subprocess.STDOUT
         )
         try:
             eventually(lambda: _is_listening(process, port, log))

@@ -15,6 +15,7 @@ from spanhouse_instrumentation.startup.begin import disabled_names
 from spanhouse_instrumentation.startup.environment import prepare_environment
 from spanhouse_instrumentation.startup.exporters import exporter_names
 from spanhouse_instrumentation.startup.lazy import disable_message_spans, instrument_when_imported
+from spanhouse_instrumentation.startup.patches import OWN_INSTRUMENTATIONS, patch_when_imported
 
 
 class SpanhouseDistro(BaseDistro):  # type: ignore[misc]
@@ -30,6 +31,9 @@ class SpanhouseDistro(BaseDistro):  # type: ignore[misc]
         if not self._settings.asgi_message_spans:
             disable_message_spans()
         excluded_names = disabled_names(os.environ.get("OTEL_PYTHON_DISABLED_INSTRUMENTATIONS", ""))
+        for name in OWN_INSTRUMENTATIONS:
+            if not excluded_names & {name, "*"}:
+                patch_when_imported(name)
         if not excluded_names & {"logging", "*"} and exporter_names("logs", os.environ):
             from spanhouse_instrumentation.logs.forwarding import forward_logging
 

@@ -16,10 +16,17 @@ from spanhouse_instrumentation.connections.psycopg_pool import trace_pool_waits
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.settings import Settings
-from spanhouse_instrumentation.startup.adjustments import adjust
 from spanhouse_instrumentation.startup.exporters import exporter_names
 from spanhouse_instrumentation.startup.libraries import AT_START, MODULES
 from spanhouse_instrumentation.startup.newer_versions import allow_sqlalchemy_without_greenlet, has_newer_version
+from spanhouse_instrumentation.startup.patches import OWN_INSTRUMENTATIONS, adjust
+
+# The instrumentation of asyncio creates spans only with one of these. Tasks inherit the trace context without it.
+_ASYNCIO_VARIABLES = (
+    "OTEL_PYTHON_ASYNCIO_COROUTINE_NAMES_TO_TRACE",
+    "OTEL_PYTHON_ASYNCIO_FUTURE_TRACE_ENABLED",
+    "OTEL_PYTHON_ASYNCIO_TO_THREAD_FUNCTION_NAMES_TO_TRACE",
+)
 
 _is_stopped = False
 # The modules of instrumentations that are being loaded, with further entry points in the same module whose libraries
@@ -30,7 +37,7 @@ _loading: dict[str, list[EntryPoint]] = {}
 def instrument_when_imported(entry_point: EntryPoint, settings: Settings) -> None:
     """Load an instrumentation when its library is imported, or now if the library's module is unknown."""
     name = entry_point.name
-    if default_exclusion(name, settings, os.environ):
+    if name in OWN_INSTRUMENTATIONS or default_exclusion(name, settings, os.environ):
         return
     if name == "psycopg":
         # Not in `adjust`, which runs in the middle of the pool's import if that is the first to import psycopg.
@@ -55,6 +62,8 @@ def default_exclusion(name: str, settings: Settings, environment: Mapping[str, s
     """Return the reason why an instrumentation is off by default, or an empty string if it is on."""
     if name in ("click", "asyncclick") and not settings.command_spans:
         return "would put all requests of a server into one trace; enable with SPANHOUSE_OTEL_COMMAND_SPANS=true"
+    if name == "asyncio" and not any(environment.get(variable) for variable in _ASYNCIO_VARIABLES):
+        return f"changes how tasks and futures behave; enable with {_ASYNCIO_VARIABLES[0]}"
     if name == "exceptions" and not exporter_names("logs", environment):
         return "it sends logs; enable with --logs"
     return ""
@@ -95,7 +104,7 @@ def _load(entry_point: EntryPoint) -> None:
             return
         warn_once(f"{name} is not instrumented: {type(error).__name__}", error)
     else:
-        adjust(name)
+        adjust(name, entry_point.module)
 
 
 def _arguments(name: str) -> dict[str, Any]:

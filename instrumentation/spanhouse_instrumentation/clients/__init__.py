@@ -1,0 +1,1 @@
+"""Spans and trace context for HTTP clients and gRPC."""

@@ -1,0 +1,25 @@
+"""The patches for threads, processes and asyncio, which `startup/patches.py` applies."""
+
+from __future__ import annotations
+
+from types import ModuleType
+
+from opentelemetry.instrumentation.utils import unwrap
+
+from spanhouse_instrumentation.concurrency.processes import propagate_context_to_processes
+from spanhouse_instrumentation.concurrency.queues import propagate_context_through_queues
+from spanhouse_instrumentation.concurrency.threads import separate_thread_jobs
+
+INSTRUMENTATIONS: dict[str, dict[str, str]] = {}
+
+
+def adjust(instrumentation: str, upstream: ModuleType) -> None:
+    """Correct one of OpenTelemetry's instrumentations after it is loaded."""
+    match instrumentation:
+        case "exceptions":
+            # asyncio logs these exceptions itself, so they would be sent twice.
+            unwrap("asyncio.BaseEventLoop", "call_exception_handler")
+        case "threading":
+            separate_thread_jobs()
+            propagate_context_through_queues()
+            propagate_context_to_processes()
