@@ -111,7 +111,7 @@ class Settings:
     )
     privacy_rules: str = _option("", TEXT, "YAML file with rules for attributes, or the rules themselves.")
     privacy_defaults: bool = _option(
-        "true", BOOLEAN, "Never collect user ids and client addresses, and scrub log messages."
+        "true", BOOLEAN, "Never collect user ids, client addresses and secrets in URLs, and scrub log messages."
     )
     privacy_key: str = _option("", TEXT, "File with the key for hashes; created for this user if not set.")
     noise: str = _option("", TEXT, "YAML file with the counters that get noise, or these rules themselves.")

@@ -42,7 +42,7 @@ class Rule:
     @property
     def is_scrubbing(self) -> bool:
         """Whether the rule only replaces secrets within values, so that another rule decides about the attribute."""
-        return self.name == "scrub"
+        return self.name in ("scrub", "mask_query")
 
     def matches(self, key: str) -> bool:
         return self._pattern.match(key) is not None
@@ -62,7 +62,7 @@ class Rules:
 
     def __init__(self, rules: Sequence[Rule]) -> None:
         self.rules = tuple(rules)
-        self._text_rule = next((rule for rule in self.rules if rule.is_scrubbing), None)
+        self._text_rules = (*_first(self.rules, "mask_query"), *_first(self.rules, "scrub"))
         self._rules_by_key: dict[str, tuple[Rule, ...]] = {}
 
     @suppress_errors(default=None)
@@ -71,8 +71,8 @@ class Rules:
 
     @suppress_errors(default=MASK)
     def text(self, value: str) -> str:
-        """Replace secrets within a string, such as the name of a span, if any privacy rule has the action `scrub`."""
-        return str(self._text_rule.apply(value)) if self._text_rule else value
+        """Replace secrets within a string, such as the name of a span or the message of its status."""
+        return str(_apply_all(self._text_rules, value))
 
     def current(self) -> Rules:
         return self
@@ -102,19 +102,26 @@ class Rules:
         return {name: member for name, member in members.items() if member is not None or value[name] is None}
 
     def _select_rules(self, key: str) -> tuple[Rule, ...]:
-        """Return the rules for an attribute: one that replaces secrets if it stays readable, and one that decides."""
+        """Return the rules for an attribute: those that replace secrets if it stays readable, and one that decides."""
         matching = [rule for rule in self.rules if rule.matches(key)]
-        scrubbing = [rule for rule in matching if rule.is_scrubbing][:1]
         deciding = [rule for rule in matching if not rule.is_scrubbing]
         if any(rule.is_default for rule in deciding):
             deciding = [rule for rule in deciding if rule.is_default or key in rule.patterns]
         if deciding and deciding[0].name == "url" and key in _URL_SECRETS:
             deciding = [Rule("drop", (key,))]
-        rules = (*(scrubbing if not deciding or deciding[0].is_readable else ()), *deciding[:1])
+        rules = tuple(deciding[:1])
+        if not deciding or deciding[0].is_readable:
+            rules = (*_first(matching, "mask_query"), *_first(matching, "scrub"), *rules)
+        elif deciding[0].name == "keep" and key not in deciding[0].patterns:  # only the full name overrides a default
+            rules = (*_first(matching, "mask_query"), *rules)
         if len(self._rules_by_key) >= _MAX_CACHED_KEYS:
             self._rules_by_key.clear()
         self._rules_by_key[key] = rules
         return rules
+
+
+def _first(rules: Sequence[Rule], name: str) -> list[Rule]:
+    return [rule for rule in rules if rule.name == name][:1]
 
 
 def _apply_all(rules: tuple[Rule, ...], value: Any) -> Any:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from functools import cache, partial
 
+from spanhouse_instrumentation.privacy import query_secrets
 from spanhouse_instrumentation.privacy.censor import Censor, OpenCensor
 from spanhouse_instrumentation.privacy.rules import Rule, Rules
 from spanhouse_instrumentation.settings import Settings
@@ -47,7 +48,8 @@ def _create_rules(rules: list[Rule], settings: Settings) -> Censor:
 
 
 def _create_default_rules() -> list[Rule]:
-    return [Rule("drop", names, is_default=True) for names in DEFAULT_DROPS]
+    drops = [Rule("drop", names, is_default=True) for names in DEFAULT_DROPS]
+    return [*drops, Rule("mask_query", query_secrets.ATTRIBUTES, query_secrets.mask_query_secrets, is_default=True)]
 
 
 def _create_masking_rules() -> Rules:
