@@ -36,7 +36,7 @@ _POD_VARIABLES = {
 def build_resource(settings: Settings, environment: MutableMapping[str, str]) -> Resource:
     """Create the resource from OTEL_ variables, Spanhouse's detection and the SDK's, in this order of precedence."""
     configured_attributes = OTELResourceDetector().detect().attributes
-    program = parse_command_line(sys.orig_argv)
+    program = parse_command_line(sys.orig_argv or _read_command_line())
     attributes: dict[str, str] = {
         "telemetry.distro.name": _DISTRIBUTION,
         "telemetry.distro.version": version(_DISTRIBUTION),
@@ -52,6 +52,13 @@ def build_resource(settings: Settings, environment: MutableMapping[str, str]) ->
         {key: value for key, value in attributes.items() if value and key not in configured_attributes}
     )
     return Resource({"spanhouse.node.id": settings.node_id or _machine_id(resource)}).merge(resource)
+
+
+def _read_command_line() -> list[str]:
+    """Return the arguments of a program that embeds Python and does not pass them on, if it is uWSGI."""
+    if "uwsgi" not in sys.builtin_module_names:
+        return []
+    return _read(Path("/proc/self/cmdline")).split("\0")
 
 
 def _choose_name(guess: str, environment: MutableMapping[str, str]) -> str:

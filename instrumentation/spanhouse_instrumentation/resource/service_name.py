@@ -16,6 +16,7 @@ _GENERIC_NAMES = re.compile(
     re.IGNORECASE,
 )
 _DJANGO_SETTINGS = re.compile(r"""DJANGO_SETTINGS_MODULE["'],\s*["']([\w.]+)["']""")
+_APPLICATION_VARIABLES = ("FLASK_APP", "QUART_APP", "LITESTAR_APP", "UWSGI_MODULE", "DJANGO_SETTINGS_MODULE")
 _MAX_DIRECTORIES = 3
 
 
@@ -33,8 +34,16 @@ def _guess_application_name(program: Program, environment: Mapping[str, str], di
         if path.name == "manage.py" and (project := _find_django_project(path, environment)):
             return project
         return _strip_generic_names(path.stem) or _directory_name(path.parent) or path.stem
-    module = program.module or environment.get("FLASK_APP", "").partition(":")[0].removesuffix(".py")
+    module = program.module or _find_configured_module(environment)
+    # The role is added to the name anyway. Celery's services keep the names under which they have stored data.
+    if program.role and program.runner != "celery":
+        module = re.sub(r"(?:^|\.)(?:workers?|jobs|actors)$", "", module)
     return _strip_generic_names(module) or _directory_name(directory) or module or program.runner
+
+
+def _find_configured_module(environment: Mapping[str, str]) -> str:
+    application = next(filter(None, map(environment.get, _APPLICATION_VARIABLES)), "")
+    return application.partition(":")[0].removesuffix(".py").partition(".settings")[0]
 
 
 def _strip_generic_names(module: str) -> str:
