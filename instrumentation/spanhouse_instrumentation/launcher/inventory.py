@@ -9,13 +9,15 @@ from typing import Literal
 
 from opentelemetry.instrumentation.bootstrap_gen import default_instrumentations, libraries
 from opentelemetry.instrumentation.dependencies import get_dependency_conflicts, get_dist_dependency_conflicts
-from opentelemetry.util._importlib_metadata import EntryPoint, distributions, entry_points
+from opentelemetry.util._importlib_metadata import EntryPoint, entry_points
 
+from spanhouse_instrumentation.launcher.gaps import find_gaps, find_installed_packages
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.begin import disabled_names
 from spanhouse_instrumentation.startup.lazy import default_exclusion
 from spanhouse_instrumentation.startup.libraries import MODULES
 from spanhouse_instrumentation.startup.newer_versions import has_newer_version
+from spanhouse_instrumentation.startup.patches import OWN_INSTRUMENTATIONS
 
 # Upstream lists these packages because other instrumentations use them, or for a part of another library.
 _EXCLUDED_LIBRARIES = ("asgiref", "pydantic")
@@ -32,24 +34,32 @@ class InstrumentationStatus:
 
 def list_instrumentations(settings: Settings, environment: Mapping[str, str]) -> list[InstrumentationStatus]:
     """Return which instrumentations are active, also those that are not installed although their library is."""
-    disabled_instrumentations = disabled_names(environment.get("OTEL_PYTHON_DISABLED_INSTRUMENTATIONS", ""))
-    statuses = [
-        InstrumentationStatus(entry_point.name, "off", "disabled by OTEL_PYTHON_DISABLED_INSTRUMENTATIONS")
-        if disabled_instrumentations & {entry_point.name, "*"}
-        else _check_instrumentation(entry_point, settings, environment)
-        for entry_point in entry_points(group="opentelemetry_instrumentor")
-    ]
-    # Several packages can instrument one library, as for OpenAI's client.
-    installed_names = {status.name for status in statuses}
-    statuses += [status for status in _find_missing() if status.name not in installed_names]
-    return sorted(statuses, key=lambda status: status.name.lower())
+    # Later entries win. Several packages can instrument one library, as for OpenAI's client.
+    statuses = {status.name.lower(): status for status in _find_missing()}
+    for entry_point in entry_points(group="opentelemetry_instrumentor"):
+        statuses[entry_point.name] = _check_instrumentation(entry_point, settings, environment)
+    for name, patches in OWN_INSTRUMENTATIONS.items():
+        statuses[name] = InstrumentationStatus(name, "on" if any(map(_is_installed, patches)) else "absent")
+
+    disabled = disabled_names(environment.get("OTEL_PYTHON_DISABLED_INSTRUMENTATIONS", ""))
+    for name in statuses:
+        if disabled & {name, "*"}:
+            statuses[name] = InstrumentationStatus(name, "off", "disabled by OTEL_PYTHON_DISABLED_INSTRUMENTATIONS")
+
+    for name, gap in find_gaps(list(statuses)):
+        statuses[name] = InstrumentationStatus(name, "off", gap)
+    return sorted(statuses.values(), key=lambda status: status.name.lower())
+
+
+def _is_installed(module: str) -> bool:
+    return find_spec(module.partition(".")[0]) is not None
 
 
 def _check_instrumentation(
     entry_point: EntryPoint, settings: Settings, environment: Mapping[str, str]
 ) -> InstrumentationStatus:
     name = entry_point.name
-    if find_spec(MODULES.get(name, "sys").partition(".")[0]) is None:
+    if not _is_installed(MODULES.get(name, "sys")):
         return InstrumentationStatus(name, "absent")
     if reason := default_exclusion(name, settings, environment):
         return InstrumentationStatus(name, "off", reason)
@@ -65,12 +75,11 @@ def _check_instrumentation(
 
 
 def _find_missing() -> list[InstrumentationStatus]:
-    all_metadata = (distribution.metadata for distribution in distributions())
-    # The remains of an interrupted removal have no name.
-    installed_packages = {metadata["Name"].lower() for metadata in all_metadata if "Name" in metadata}
+    installed_packages = find_installed_packages()
     requirements = [
         (requirement.partition("==")[0].removeprefix("opentelemetry-instrumentation-"), requirement)
         for requirement in default_instrumentations
+        if "asyncio" not in requirement  # it would be off
     ]
     for row in libraries:
         library = row["library"].partition(" ")[0]

@@ -1,0 +1,83 @@
+"""Installed servers, clients, drivers and job queues for which no instrumentation is known."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass
+from importlib.metadata import Distribution, distributions
+
+
+@dataclass(frozen=True, slots=True)
+class _Kind:
+    gap: str  # what is missing in traces, and what to do
+    packages: str  # well-known packages that use no traced library
+    summary: str  # a pattern that finds other packages by their own description
+
+
+_SERVER = _Kind(
+    "its requests have no server spans, unless the framework is instrumented: use a traced server such as uvicorn "
+    "or gunicorn, or start a SERVER span with the context of peers.extract",
+    "bjoern fastwsgi meinheld mod-wsgi robyn sanic socketify twisted",
+    r"\b(?:http|web|[aw]sgi) ?server\b",
+)
+_CLIENT = _Kind(
+    "its calls have no spans and pass on no context: start a CLIENT span, and call peers.inject on the headers",
+    "aiosonic curl-cffi geventhttpclient grpclib niquests primp pycurl thrift thriftpy2 treq",
+    r"\b(?:http|rpc) client\b",
+)
+_DRIVER = _Kind(
+    "its queries have no spans: use it through SQLAlchemy, or start a CLIENT span with db.system.name",
+    "aiomcache aiomysql aioredis apsw asyncmy clickhouse-driver coredis cx-oracle duckdb ldap3 mariadb neo4j "
+    "oracledb pg8000 pylibmc pyodbc pysqlite3 pysqlite3-binary python-memcached valkey valkey-glide",
+    r"\b(?:database|\w*sql|postgres|\w+db|clickhouse|redis|memcached?)\b.{0,20}\b(?:driver|client|connector)\b"
+    r"|\b(?:driver|client|connector) for .{0,20}(?:database|sql|postgres|db\b)|\bdb-?api\b",
+)
+_QUEUE = _Kind(
+    "its messages do not continue the sender's trace: call peers.inject in the sender and peers.extract in the "
+    "receiver",
+    "aiomqtt django-q2 django-tasks huey nats-py paho-mqtt procrastinate pulsar-client pyzmq saq stomp-py taskiq "
+    "websockets",
+    r"\b(?:task|job|work|message) queue\b|\bbackground (?:tasks|jobs)\b|\b(?:mqtt|stomp|nats) client\b",
+)
+_KINDS = (_SERVER, _CLIENT, _DRIVER, _QUEUE)
+# These are parts of traced libraries, or their packages have other names than their instrumentations.
+_COVERED = re.compile(
+    r"(?:opentelemetry|spanhouse|types|pytest|psycopg2?|httpcore2?|aiohttp|mysql-connector)(?:-.*)?"
+    r"|aiosqlite|cassandra-driver|hiredis|httplib2|motor|scylla-driver"
+)
+
+
+def find_gaps(instrumented_names: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield the name of each installed package that is not traced, with the consequence and the remedy."""
+    instrumented = {_normalize(name) for name in instrumented_names}
+    for name, package in find_installed_packages().items():
+        if name in instrumented or _COVERED.fullmatch(name):
+            continue
+        if kind := next((kind for kind in _KINDS if name in kind.packages.split()), None):
+            yield name, kind.gap
+        elif kind := _guess_kind(package, instrumented):
+            yield name, f"probably {kind.gap}"
+
+
+def find_installed_packages() -> dict[str, Distribution]:
+    packages = {}
+    for package in distributions():
+        metadata = package.metadata
+        if "Name" in metadata:  # the remains of an interrupted removal have no name
+            packages[_normalize(metadata["Name"])] = package
+    return packages
+
+
+def _guess_kind(package: Distribution, instrumented: set[str]) -> _Kind | None:
+    summary = " ".join(package.metadata.get_all("Summary") or ())
+    kind = next((kind for kind in _KINDS if re.search(kind.summary, summary, re.IGNORECASE)), None)
+    requirements = [requirement for requirement in package.requires or () if "extra ==" not in requirement]
+    dependencies = {_normalize(re.split(r"[^\w.-]", requirement)[0]) for requirement in requirements}
+    # A client that is built on a traced one has its spans. A queue that is built on Redis still loses the context.
+    carriers = {"celery", "dramatiq", "rq"} if kind is _QUEUE else instrumented - {"click", "jinja2", "structlog"}
+    return None if dependencies & carriers else kind
+
+
+def _normalize(name: str) -> str:
+    return re.sub(r"[-_.]+", "-", name).lower()

@@ -1,0 +1,30 @@
+import sys
+
+import pytest
+from spanhouse_instrumentation.launcher.gaps import find_gaps
+
+
+@pytest.mark.parametrize(
+    ("name", "metadata", "gap"),
+    [
+        ("curl_cffi", "", "its calls have no spans"),
+        ("pyodbc", "", "its queries have no spans"),
+        ("other", "Summary: A fast WSGI server", "probably its requests have no server spans"),
+        ("other", "Summary: A MySQL driver\nRequires-Dist: urllib3; extra == 'test'", "probably its queries"),
+        ("other", "Summary: A task queue\nRequires-Dist: redis>=5", "probably its messages do not continue"),
+        ("other", "Summary: An HTTP client\nRequires-Dist: urllib3>=2", None),
+        ("other", "Summary: Parses dates", None),
+        ("Valkey", "", None),
+    ],
+)
+def test_package_without_an_instrumentation_is_named(name, metadata, gap, tmp_path, monkeypatch):
+    (tmp_path / f"{name}-1.dist-info").mkdir()
+    (tmp_path / f"{name}-1.dist-info/METADATA").write_text(f"Name: {name}\n{metadata}\n")
+    monkeypatch.setattr(sys, "path", [str(tmp_path)])
+
+    gaps = dict(find_gaps(["redis", "urllib3", "valkey"]))
+
+    if gap:
+        assert gaps[name.replace("_", "-")].startswith(gap)
+    else:
+        assert gaps == {}
