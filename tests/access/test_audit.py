@@ -11,7 +11,7 @@ from spanhouse_storage.rows import insert_rows
 
 from tests.access.installation import DAY, HOUR, roles
 
-pytestmark = [pytest.mark.slow, pytest.mark.anyio]
+pytestmark = pytest.mark.anyio
 ALICE = Identity("alice", "password", "192.0.2.1", roles("editor@shop"))
 
 
@@ -31,6 +31,7 @@ async def verify_with(process, store, records, heads=()):
     return (await process.owner.verify_audit_log(heads)).faults
 
 
+@pytest.mark.slow
 async def test_verification_finds_each_kind_of_change(start, shared_store):
     first, second = start(), start()
     await write(first, 4)
@@ -67,6 +68,7 @@ async def test_retention_is_no_fault(start, shared_store, clock):
     assert await verify_with(first, shared_store, retained) == []
 
 
+@pytest.mark.slow
 async def test_chains_longer_than_a_page_verify(start):
     processes = [start() for _ in range(3)]
     for process in processes * 4:
@@ -79,6 +81,7 @@ async def test_chains_longer_than_a_page_verify(start):
     assert result.records > 2 * verification._PAGE
 
 
+@pytest.mark.slow
 async def test_insert_with_a_lost_response_keeps_the_chain_whole_and_prevents_the_change(start, monkeypatch):
     process = start()
 
@@ -96,6 +99,7 @@ async def test_insert_with_a_lost_response_keeps_the_chain_whole_and_prevents_th
     assert await process.owner.verify_audit_log() == verification.Verification(2, 1, [])
 
 
+@pytest.mark.slow
 async def test_reads_share_one_record_for_each_user_and_tenant(start, clock):
     process = start()
     for path in ("/a", "/b", "/c"):
@@ -107,6 +111,7 @@ async def test_reads_share_one_record_for_each_user_and_tenant(start, clock):
     assert (record.actor, record.action, record.tenant, record.count) == ("alice", "read", "shop", 3)
 
 
+@pytest.mark.slow
 async def test_refusals_cannot_fill_the_log(start, shared_store):
     process = start()
     for number in range(1200):
@@ -126,6 +131,7 @@ async def test_refusals_cannot_fill_the_log(start, shared_store):
     assert [(each.actor, each.count) for each in records if "limit" in each.target] == [("alice", 1), ("alice", 200)]
 
 
+@pytest.mark.slow
 async def test_installation_without_events_writes_nothing(start, shared_store):
     process = start(is_required=False)
     await process.authorization.authorize(await process.identify(), Action.READ, "default", "/")

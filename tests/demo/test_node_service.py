@@ -6,6 +6,8 @@ from spanhouse_demo.topology import Edge
 from tests.demo.calls import calls_between_services
 from tests.demo.node_service import FAILS_EVERY, SOURCE
 
+pytestmark = pytest.mark.timeout(600)
+
 TRACES = 20
 CALL = Edge("node-web", "node-api")
 

@@ -45,6 +45,8 @@ from tests.support.polling import eventually
 from tests.support.spans import SECOND, segment
 from tests.system.api import query_promql
 
+pytestmark = pytest.mark.timeout(600)
+
 ORDERS = 4
 HOST_RULES = {"HostCpuHigh", "HostCpuExhausted", "HostMemoryHigh", "HostDiskSpaceLow"}
 # The newest engine has optional functions. Without the native module, it also forbids them.

@@ -12,6 +12,7 @@ from tests.schedule.runner import Plan, print_plan, run_plan
 from tests.schedule.units import find_slow_units, find_units
 
 # In seconds after the start of CI. The rest of its 35 minutes is for cleanup and the report.
+LAST_DUE_START = 26 * 60  # so that the tests of a change get some time on a slow machine too
 LAST_START = 30 * 60
 LAST_END = 34 * 60 + 30
 
@@ -24,10 +25,14 @@ def plan_changed(root, options):
 
 def plan_ci(root, options):
     plan = plan_changed(root, options)
+    near = plan.reasons
     due = dict.fromkeys(select_due(find_slow_units(root), read_commit_time(root)), "due by rotation")
-    plan.reasons = due | {unit: reason for unit, reason in plan.reasons.items() if unit not in due}
+    plan.reasons = due | {unit: reason for unit, reason in near.items() if unit not in due}
     if options.started is not None:
-        plan.last_start = options.started + LAST_START
+        plan.last_starts = dict.fromkeys(plan.reasons, options.started + LAST_START)
+        if near:
+            unchanged = [unit for unit in due if near.get(unit) != CHANGED]
+            plan.last_starts |= dict.fromkeys(unchanged, options.started + LAST_DUE_START)
         plan.last_end = options.started + LAST_END
     return plan
 

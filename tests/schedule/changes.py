@@ -11,18 +11,21 @@ _FORMAT_SOURCES = ("core/spanhouse_storage/schema/", "native/", "constraints")
 _FORMAT_TESTS = ("tests/engines/", "tests/native/", "tests/system/test_upgrade")
 # Other directories have the same name in `tests/`.
 _TEST_DIRECTORIES = {"ui": "web_page"} | dict.fromkeys([".ci", "constraints", "docs", "tools"], "packaging")
-_IMPORT = re.compile(r"^\s*(?:from|import) ([\w.]+)", re.MULTILINE)
+_IMPORT = re.compile(r"^ *(?:from|import) ([\w.]+)(?: import (\([^)]*|.*))?", re.MULTILINE)
 
 
 def select_near(root, units, changed_paths):
     """Return the reason of each unit that is near a change: the nearest first, and then in the order of the paths."""
     units = [unit for unit in units if unit.suite is not Suite.SHARDS]
-    imports = {unit: set(_IMPORT.findall((root / unit.path).read_text("utf-8"))) for unit in units}
+    texts = {unit: (root / unit.path).read_text("utf-8") for unit in units}
+    imports = {unit: set(_find_imports(text)) for unit, text in texts.items()}
 
     def same_file(path):
         return [unit for unit in units if unit.path == path]
 
     def tests_of_module(path):
+        if path.startswith("docs/"):  # some tests run the examples of a page
+            return [unit for unit in units if path in texts[unit]]
         namesake = f"{_find_test_directory(root, path)}/test_{PurePosixPath(path).name}"
         module = _module_name(path)
         return same_file(namesake) + [unit for unit in units if module in imports[unit]]
@@ -41,7 +44,7 @@ def select_near(root, units, changed_paths):
     rules = {
         CHANGED: same_file,
         "the schema, the native module or the pins changed": tests_of_format,
-        "uses a changed module": tests_of_module,
+        "uses a changed file": tests_of_module,
         "tests a changed directory": tests_of_directory,
     }
     reasons = {}
@@ -50,6 +53,12 @@ def select_near(root, units, changed_paths):
             for unit in select(path):
                 reasons.setdefault(unit, reason)
     return reasons
+
+
+def _find_imports(text):
+    for module, names in _IMPORT.findall(text):
+        yield module
+        yield from (f"{module}.{name}" for name in re.findall(r"\w+", names))
 
 
 def _strip_project(path):

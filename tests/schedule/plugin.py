@@ -1,6 +1,7 @@
 """The pytest plug-in that runs one stage of the schedule: in its order, and until its deadline."""
 
 import json
+import math
 import time
 from collections import Counter, defaultdict
 from dataclasses import dataclass
@@ -11,19 +12,19 @@ import pytest
 from tests.schedule.cases import keep_one_slow_case, path_of
 
 NOT_STARTED = "not started before the deadline"
-# A test with a timeout of its own is known to take minutes, so its deadline is this many seconds earlier.
-_LONG_TEST_MARGIN = 240
+# A test with a timeout of its own is known to take minutes, so it starts only if this many seconds remain.
+_LONG_TEST_SECONDS = 510
+_IS_LATE = pytest.StashKey[bool]()
 
 
 @dataclass
 class Stage:
     """What one run of pytest does. Times are in seconds since the epoch."""
 
-    paths: list[str]
+    last_starts: dict[str, float]  # by path, in the order of the run
     lap: int | None  # selects the case of each slow function; None runs all
     paths_with_all_cases: list[str]
-    last_start: float | None
-    last_end: float | None
+    last_end: float
     results_file: str
 
 
@@ -45,13 +46,14 @@ class _StageRunner:
     def pytest_collection_modifyitems(self, config, items):
         if self._stage.lap is not None:
             keep_one_slow_case(config, items, self._stage.lap, self._stage.paths_with_all_cases)
-        positions = {path: position for position, path in enumerate(self._stage.paths)}
+        positions = {path: position for position, path in enumerate(self._stage.last_starts)}
         items.sort(key=lambda item: positions[path_of(item)])
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_runtest_protocol(self, item):
         """Let a test fail if it has not ended with the run. Many failures show as a wait without end."""
-        if self._stage.last_end is not None and not self._is_late(item):
+        item.stash[_IS_LATE] = self._is_late(item)
+        if math.isfinite(self._stage.last_end) and not item.stash[_IS_LATE]:
             marker = item.get_closest_marker("timeout")
             usual_seconds = float(marker.args[0] if marker else item.config.getini("timeout"))
             seconds = min(usual_seconds, self._stage.last_end - time.time())
@@ -60,7 +62,7 @@ class _StageRunner:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item):
-        if self._is_late(item):
+        if item.stash[_IS_LATE]:
             pytest.skip(NOT_STARTED)
 
     def pytest_runtest_logreport(self, report):
@@ -82,7 +84,6 @@ class _StageRunner:
             session.exitstatus = pytest.ExitCode.OK
 
     def _is_late(self, item):
-        if self._stage.last_start is None:
-            return False
-        margin = _LONG_TEST_MARGIN if item.get_closest_marker("timeout") else 0
-        return time.time() + margin > self._stage.last_start
+        now = time.time()
+        lacks_time = item.get_closest_marker("timeout") and now + _LONG_TEST_SECONDS > self._stage.last_end
+        return lacks_time or now > self._stage.last_starts[path_of(item)]

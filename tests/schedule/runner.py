@@ -1,6 +1,7 @@
 """Runs the selected units through their make targets, and reports what ran."""
 
 import json
+import math
 import shlex
 import subprocess
 import time
@@ -22,8 +23,8 @@ class Plan:
     is_release: bool = False
     lap: int | None = None
     paths_with_all_cases: list[str] = field(default_factory=list)
-    last_start: float | None = None
-    last_end: float | None = None
+    last_starts: dict[Unit, float] = field(default_factory=dict)
+    last_end: float = math.inf
 
 
 def run_plan(plan, pytest_arguments):
@@ -31,11 +32,12 @@ def run_plan(plan, pytest_arguments):
     outcomes, totals, has_passed = {}, Counter(), True
     for suite, group in groupby(plan.reasons, lambda unit: unit.suite):
         units = list(group)
-        if plan.last_start is not None and time.time() > plan.last_start:
+        last_starts = {unit.path: plan.last_starts.get(unit, math.inf) for unit in units}
+        if time.time() > max(last_starts.values()):
             outcomes |= dict.fromkeys(units, NOT_STARTED)
             continue
 
-        exit_code, results = _run_stage(plan, suite, [unit.path for unit in units], pytest_arguments)
+        exit_code, results = _run_stage(plan, suite, last_starts, pytest_arguments)
         has_passed &= exit_code == 0
         for unit in units:
             counts = results.get(unit.path, {})
@@ -46,6 +48,9 @@ def run_plan(plan, pytest_arguments):
     late_count = sum(NOT_STARTED in outcome for outcome in outcomes.values())
     if late_count:
         print(f"\n{late_count} of {len(outcomes)} modules have tests that were {NOT_STARTED}. This is no failure.")
+    if pytest_arguments and not totals and not late_count:
+        print(f"\nNo test ran with {shlex.join(pytest_arguments)}.")
+        has_passed = False
     if not has_passed:
         print("\nFAILED: see the output of pytest above.")
     print(f"\n{totals['passed']} passed, {totals['failed']} failed, {totals['skipped']} skipped")
@@ -60,12 +65,12 @@ def print_plan(plan, outcomes):
             print(f"{unit}: {outcomes[unit]}" if outcomes else unit)
 
 
-def _run_stage(plan, suite, paths, pytest_arguments):
+def _run_stage(plan, suite, last_starts, pytest_arguments):
     """Return the exit code, and the number of tests by path and outcome."""
-    print(f"\n== make {suite}, with {len(paths)} selected modules", flush=True)
+    print(f"\n== make {suite}, with {len(last_starts)} selected modules", flush=True)
     with TemporaryDirectory() as directory:
         stage_file, results_file = Path(directory, "stage.json"), Path(directory, "results.json")
-        stage = Stage(paths, plan.lap, plan.paths_with_all_cases, plan.last_start, plan.last_end, str(results_file))
+        stage = Stage(last_starts, plan.lap, plan.paths_with_all_cases, plan.last_end, str(results_file))
         stage_file.write_text(json.dumps(asdict(stage)))
         results_file.write_text("{}")
 
@@ -74,7 +79,7 @@ def _run_stage(plan, suite, paths, pytest_arguments):
         variables = {
             "ARGS": shlex.join(arguments),
             "CI_RELEASE": "1" if plan.is_release else "",
-            "PATHS": shlex.join(sorted(paths)),
+            "PATHS": shlex.join(sorted(last_starts)),
             "TIER": "-m slow" if is_slow_only else "",
         }
         command = ["make", "--silent", suite, *(f"{name}={value}" for name, value in variables.items())]

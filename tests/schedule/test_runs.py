@@ -116,12 +116,23 @@ def test_deadline_stops_a_running_stage():
     assert f"{CART}: 1 passed, 2 not started before the deadline" in result.stdout
 
 
+def test_last_minute_is_for_short_tests_of_the_change():
+    now = time.time()
+    Path("conftest.py").write_text(f"import time\ntime.time = lambda: {now + LAST_START - 60}\n")
+    write_test(CART, "pass\n@pytest.mark.slow\n@pytest.mark.timeout(600)\ndef test_long(): ...")
+
+    output = make("test-scheduled", f"STARTED={now}").stdout
+
+    assert f"{STOCK}: 1 not started before the deadline" in output
+    assert f"{CART}: 3 passed, 1 not started before the deadline" in output
+
+
 def test_test_that_waits_at_the_end_of_the_run_fails(capfd):
     now = time.time()
     Path("conftest.py").write_text(f"import time\ntime.time = lambda: {now}\n")
     write_test(CART, "time.sleep(500)")
 
-    assert not run_plan(Plan({CART: "changed"}, lap=0, last_start=now + HOUR, last_end=now + 1), [])
+    assert not run_plan(Plan({CART: "changed"}, lap=0, last_end=now + 1), [])
     assert "Timeout (>1.0s)" in capfd.readouterr().out
 
 

@@ -69,6 +69,14 @@ def test_changed_tests_come_first_and_then_the_tests_of_a_changed_schema(units):
     assert "tests/storage" in directories
 
 
-def test_change_selects_tests_of_other_directories_that_import_it(units):
-    reasons = select_near(ROOT, units, ["tests/support/earlier_version.py"])
-    assert reasons[Unit(Suite.MAIN, "tests/system/test_upgrade_with_state.py")] == "uses a changed module"
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize(
+    ("changed_path", "selected_path"),
+    [
+        ("tests/support/earlier_version.py", "tests/system/test_upgrade_with_state.py"),
+        ("tests/system/test_upgrade_with_logs.py", "tests/system/test_upgrade_with_secrets.py"),
+        ("docs/start/tutorial.md", "tests/system/test_tutorial.py"),
+    ],
+)
+def test_change_selects_the_tests_that_use_it(units, changed_path, selected_path):
+    assert select_near(ROOT, units, [changed_path])[Unit(Suite.MAIN, selected_path)] == "uses a changed file"

@@ -26,7 +26,7 @@ from tests.support.schema import copy_schema
 from tests.support.shard_servers import SHARD_DATABASE
 from tests.support.spans import CLIENT, SECOND, request, segment, span
 
-pytestmark = [pytest.mark.anyio, pytest.mark.slow]
+pytestmark = [pytest.mark.anyio, pytest.mark.slow, pytest.mark.timeout(600)]
 
 ROWS = 20
 DAY = 86_400

@@ -15,7 +15,7 @@ from tests.support.logs import logs_request, record
 from tests.support.polling import eventually
 from tests.system.senders.java import run_java
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 
 @pytest.fixture(scope="module")

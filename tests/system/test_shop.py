@@ -18,7 +18,7 @@ from tests.support.polling import eventually
 from tests.support.spans import MILLISECOND, request, span
 from tests.system.api import get_spans, is_log_empty, list_traces, query_promql
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 JOURNEYS = 20
 SEED = 11

@@ -11,7 +11,6 @@ import pytest
 from tests.access.installation import PASSWORD
 from tests.support.command import RunningServer, running_server
 from tests.support.earlier_version import SECOND_COMMIT, build_earlier_native, extract_earlier_source
-from tests.support.effort import IS_RELEASE
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.support.programs import require_program
 from tests.support.spans import request
@@ -21,8 +20,6 @@ from tests.system.upgrade_data import CALLS, METRIC_TOTALS, calls_on_map, create
 # The fixture builds a native module and starts four servers.
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
-# The built-in rules would also run for the telemetry of the server itself.
-EARLIER_FLAGS = () if IS_RELEASE else ("--no-self-metrics", "--no-self-tracing")
 SILENCE = {
     "matchers": [{"name": "alertname", "value": "Backlog", "isRegex": False}],
     **{"startsAt": "2020-01-01T00:00:00Z", "endsAt": "2100-01-01T00:00:00Z", "createdBy": "ada", "comment": "move"},
@@ -121,14 +118,14 @@ def upgrade(tmp_path_factory, pytestconfig):
     data = directory / "data"
     earlier = {"cold": True, "PYTHONPATH": extract_earlier_source(directory / "source", SECOND_COMMIT)}
     require_program("cargo")
-    with running_server("up", data, *EARLIER_FLAGS, **earlier) as server:
+    with running_server("up", data, **earlier) as server:
         assert "created the database schema (version 18)" in server.log
         assert not uses_native(server)
         upgrade.store(server, 1)
         store_state(server, upgrade)
         assert server.stop() == 0
     build_earlier_native(directory / "source", pytestconfig.cache.mkdir("spanhouse-earlier-native"))
-    with running_server("up", data, *EARLIER_FLAGS, **earlier) as server:
+    with running_server("up", data, **earlier) as server:
         assert uses_native(server)
         upgrade.store(server, 2)
         wait_for_rollup(server)

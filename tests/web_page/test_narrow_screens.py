@@ -17,7 +17,7 @@ from tests.web_page.conftest import PROTOBUF, exception_event
 from tests.web_page.page_checks import fits
 from tests.web_page.servers import NO_SELF_TELEMETRY
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 SERVICE = "inventory-synchronization-for-the-warehouses-of-the-north-and-the-south-" + "x" * 60
 OPERATION = "SELECT " + ", ".join(f"column_{number}" for number in range(40)) + " FROM stock"

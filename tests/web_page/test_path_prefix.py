@@ -22,7 +22,7 @@ from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.page_checks import choose, share
 from tests.web_page.servers import NO_SELF_TELEMETRY
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 SERVER_BLOCK = """server {{
     listen 127.0.0.1:{port};

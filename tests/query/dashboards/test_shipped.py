@@ -16,6 +16,8 @@ from tests.support.metrics import DELTA, counter, gauge, metrics_request, number
 from tests.support.polling import eventually
 from tests.support.spans import request, span
 
+pytestmark = pytest.mark.timeout(600)
+
 SECOND = 10**9
 SELECTED = {"service": "shop", "host": "web-1", "check": "home", "queue": "orders", "database": "postgresql"}
 # The path and the field with the data, for panels without PromQL.

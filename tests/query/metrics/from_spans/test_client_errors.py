@@ -5,8 +5,6 @@ import pytest
 from tests.query.metrics.from_spans.asking import API, START, at, query_number, query_numbers
 from tests.support.spans import CLIENT, SERVER, request, span
 
-pytestmark = pytest.mark.slow
-
 METRIC = "traces_spanmetrics_client_errors_total"
 
 

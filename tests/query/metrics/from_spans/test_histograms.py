@@ -11,8 +11,6 @@ from tests.query.service_map.instances import Instance, Traffic
 from tests.support.spans import CLIENT, SECOND, request, span
 from tests.support.spans import SERVER as SERVER_KIND
 
-pytestmark = pytest.mark.slow
-
 WEB, CART = Instance("web"), Instance("cart")
 DURATIONS = [round(2_000_000 * 1.02**n) for n in range(300)]
 """Nanoseconds from 2 ms to 750 ms, in three minutes."""
@@ -37,6 +35,7 @@ def expected_quantile(quantile):
     return DURATIONS[math.ceil(quantile * len(DURATIONS)) - 1] / 1e9
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quantile", QUANTILES)
 def test_quantiles_of_native_histograms_are_within_the_documented_error(service, tenant, quantile):
     for rate in (
@@ -48,6 +47,7 @@ def test_quantiles_of_native_histograms_are_within_the_documented_error(service,
         assert value == pytest.approx(expected_quantile(quantile), rel=0.014)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quantile", QUANTILES)
 def test_quantiles_of_classic_histograms_are_within_their_bucket(service, tenant, quantile):
     query = f'histogram_quantile({quantile}, sum(rate({SERVER}_bucket{{server="cart"}}[3m])) by (le, client, server))'
@@ -59,6 +59,7 @@ def test_quantiles_of_classic_histograms_are_within_their_bucket(service, tenant
     assert bounds[above - 1] * 0.999 <= value <= bounds[above] * 1.001
 
 
+@pytest.mark.slow
 def test_classic_buckets_are_exact(service, tenant):
     for name in (f"{SERVER}_bucket", "traces_service_graph_request_client_seconds_bucket"):
         increases = query_numbers(service, tenant, f'increase({name}{{server="cart"}}[3m])', 3)
@@ -80,6 +81,7 @@ def test_matchers_select_bounds(service, tenant):
     assert counts == {"0.0335544": sum(duration <= 2**25 for duration in DURATIONS), "+Inf": len(DURATIONS)}
 
 
+@pytest.mark.slow
 def test_sums_and_counts_of_durations(service, tenant):
     total = sum(DURATIONS) / 1e9
     of_server = '{service="cart", span_kind="SPAN_KIND_SERVER"}'
@@ -99,6 +101,7 @@ def test_sums_and_counts_of_durations(service, tenant):
     assert query_number(service, tenant, sums, 3) == pytest.approx(total, rel=0.011)
 
 
+@pytest.mark.slow
 def test_peers_without_spans_have_the_durations_of_their_clients(service, tenant):
     of_database = '{server="postgresql"}'
 
@@ -106,6 +109,7 @@ def test_peers_without_spans_have_the_durations_of_their_clients(service, tenant
     assert query_number(service, tenant, f"increase({SERVER}_sum{of_database}[3m])", 3) == pytest.approx(0.002)
 
 
+@pytest.mark.slow
 def test_quantiles_agree_with_the_native_api(service, tenant):
     time_range = {"from": START, "to": START + 3 * MINUTE}
     edges = service.get("/api/v1/service-map", time_range, tenant=tenant)["edges"]
@@ -121,6 +125,7 @@ def test_quantiles_agree_with_the_native_api(service, tenant):
         assert value == pytest.approx(operation["latency_ns"][name] / 1e9, rel=0.014 + 0.011 + 0.02)
 
 
+@pytest.mark.slow
 def test_range_query_returns_a_native_histogram_for_each_minute(service, tenant):
     (series,) = query_range(service, tenant, f'increase({SERVER}{{server="cart"}}[1m])', (1, 3), 60)
 
@@ -143,6 +148,7 @@ def test_samples_of_native_histograms_are_cumulative(service, tenant):
     assert len(counts) == 3
 
 
+@pytest.mark.slow
 def test_sampled_spans_are_weighted(service):
     new_tenant = fresh_tenant()
     client = span(kind=CLIENT, start=START, parent=b"\1" * 8, duration=20_000_000)
