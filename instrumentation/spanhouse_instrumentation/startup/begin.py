@@ -7,7 +7,7 @@ import signal
 import sys
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.startup.environment import prepare_environment
@@ -25,6 +25,10 @@ def begin() -> None:
     is_resource_tracker = any("multiprocessing.resource_tracker" in argument for argument in sys.orig_argv)
     if _has_begun or _BEGINNING in os.environ or is_resource_tracker:
         return
+    # Python aborts when a subinterpreter ends that has background threads. Only these servers keep theirs.
+    is_web_server = {"mod_wsgi", "uwsgi"} & set(sys.builtin_module_names) or "uwsgi" in " ".join(sys.orig_argv[:2])
+    if _is_subinterpreter() and not is_web_server:
+        return
     _has_begun = True
     # Resource detectors start child processes. With telemetry, each of them would start the next one.
     os.environ[_BEGINNING] = "1"
@@ -37,6 +41,16 @@ def begin() -> None:
             _set_up()
     finally:
         del os.environ[_BEGINNING]
+
+
+def _is_subinterpreter() -> bool:
+    # No function tells this before Python 3.12, but `signal` checks it before it rejects an invalid handler.
+    try:
+        with suppress(TypeError):
+            signal.signal(signal.SIGINT, None)
+    except ValueError:
+        return True
+    return False
 
 
 def _set_up() -> None:
