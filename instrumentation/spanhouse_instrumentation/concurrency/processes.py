@@ -11,6 +11,7 @@ from opentelemetry.context import Context
 from opentelemetry.propagate import extract, inject
 
 from spanhouse_instrumentation.concurrency.threads import call_in, enter_job_context, run_in
+from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.import_hooks import when_imported
 
 _CARRIER = "_otel_carrier"
@@ -26,7 +27,7 @@ class Job:
         self._carrier = _inject_current_context()
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
-        return call_in(extract(self._carrier, Context()), self._function, *args, **kwargs)
+        return call_in(_extract_context(self._carrier), self._function, *args, **kwargs)
 
 
 class QueueItem:
@@ -43,7 +44,7 @@ class QueueItem:
 
 
 def _unpickle_item(item: Any, carrier: Mapping[str, str]) -> Any:
-    enter_job_context(extract(carrier, Context()))
+    enter_job_context(_extract_context(carrier))
     return item
 
 
@@ -55,7 +56,8 @@ def propagate_context_to_processes() -> None:
         lambda module: _wrap_jobs(module.Pool, "apply_async", "_map_async", "imap", "imap_unordered"),
     )
     when_imported("multiprocessing.process", _patch_processes)
-    when_imported("multiprocessing.queues", _patch_queues)
+    when_imported("multiprocessing.queues", lambda module: _patch_queue(module.Queue))
+    when_imported("multiprocessing.queues", lambda module: _patch_queue(module.JoinableQueue))
 
 
 def _wrap_jobs(pool_class: Any, *methods: str) -> None:
@@ -88,25 +90,31 @@ def _patch_processes(module: ModuleType) -> None:
 
     @wraps(original_bootstrap)
     def bootstrap(self: Any, *args: Any, **kwargs: Any) -> Any:
-        run_in(extract(getattr(self, _CARRIER, {}), Context()))
+        run_in(_extract_context(getattr(self, _CARRIER, {})))
         return original_bootstrap(self, *args, **kwargs)
 
     process_class.start, process_class._bootstrap = start, bootstrap
 
 
-def _patch_queues(module: ModuleType) -> None:
-    original_put = module.Queue.put
+def _patch_queue(queue_class: Any) -> None:
+    original_put = queue_class.put
 
     @wraps(original_put)
     def put(self: Any, obj: Any, *args: Any, **kwargs: Any) -> None:
         # The queues of process pools are subclasses, whose jobs already have a context.
-        carrier = _inject_current_context() if type(self) in (module.Queue, module.JoinableQueue) else {}
+        carrier = _inject_current_context() if type(self) is queue_class else {}
         original_put(self, QueueItem(obj, carrier) if carrier else obj, *args, **kwargs)
 
-    module.Queue.put = put
+    queue_class.put = put
 
 
-def _inject_current_context() -> Mapping[str, str]:
+@suppress_errors(default=Context())
+def _extract_context(carrier: Mapping[str, str]) -> Context:
+    return extract(carrier, Context())
+
+
+@suppress_errors(default=dict[str, str]())
+def _inject_current_context() -> dict[str, str]:
     carrier: dict[str, str] = {}
     inject(carrier)
     return carrier

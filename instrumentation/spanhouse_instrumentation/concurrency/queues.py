@@ -23,6 +23,13 @@ _INTERMEDIATE_MODULES = {"queue", "asyncio.queues", "spanhouse_instrumentation.e
 _LIBRARIES = {module.partition(".")[0] for module in MODULES.values()} | {"httpcore", "psycopg_pool"}
 
 
+class _Contexts(deque[Context]):
+    """The contexts of a queue's items. A copied or pickled queue has None instead, because spans contain locks."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(None), ()
+
+
 def propagate_context_through_queues() -> None:
     """Patch queues, except those with another order such as PriorityQueue, to pass trace context to consumers."""
     _store_contexts(queue.Queue, "queue", enter_job_context)
@@ -40,7 +47,7 @@ def _store_contexts(queue_class: Any, items_attribute: str, enter: Callable[[Con
 
     @suppress_errors(default=None)
     def add_context(self: Any) -> None:
-        contexts = self.__dict__.setdefault(_CONTEXTS, deque())
+        contexts = self.__dict__[_CONTEXTS] = self.__dict__.get(_CONTEXTS) or _Contexts()
         if len(contexts) >= len(getattr(self, items_attribute)):  # items were removed without `get`
             contexts.clear()
         # Libraries use queues for connections, not for jobs.

@@ -9,7 +9,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable
-from functools import wraps
+from functools import update_wrapper, wraps
 from typing import Any, TypeVar
 
 from opentelemetry import trace
@@ -22,13 +22,38 @@ T = TypeVar("T")
 _START_CONTEXT = "_otel_context"  # upstream's attribute of a thread for the context in which it was started
 
 
+class _Sleep:
+    """A wrapper of `time.sleep` that, like a built-in function, binds no `self` and is pickled by its name."""
+
+    def __init__(self, sleep: Callable[..., None]) -> None:
+        update_wrapper(self, sleep)
+        self._sleep = sleep
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> None:
+        self._sleep(*args, **kwargs)
+        leave_ended_trace()
+
+    def __reduce__(self) -> str:
+        return "sleep"
+
+    def __repr__(self) -> str:
+        return repr(self._sleep)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._sleep, name)
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:  # for `inspect.isroutine`
+        return type(self._sleep)
+
+
 def separate_thread_jobs() -> None:
     """Patch waiting functions, so that a worker thread leaves a trace that ended while the thread waited.
 
     Only daemon threads leave their trace, because they wait for further jobs. Other threads end with their only
     job, which belongs to the trace in which they were started.
     """
-    original_wait, original_sleep = threading.Event.wait, time.sleep
+    original_wait = threading.Event.wait
 
     @wraps(original_wait)
     def wait(self: threading.Event, timeout: float | None = None) -> bool:
@@ -39,15 +64,8 @@ def separate_thread_jobs() -> None:
             if timeout is not None:
                 leave_ended_trace()
 
-    @wraps(original_sleep)
-    def sleep(*args: Any, **kwargs: Any) -> None:
-        try:
-            original_sleep(*args, **kwargs)
-        finally:
-            leave_ended_trace()
-
     threading.Event.wait = wait  # type: ignore[method-assign]
-    time.sleep = sleep
+    time.sleep = _Sleep(time.sleep)
     _separate_timers()
 
 
@@ -76,9 +94,12 @@ def enter_job_context(context: Context) -> None:
 @suppress_errors(default=None)
 def leave_ended_trace() -> None:
     """Remove the current thread from its trace if the trace has ended and the thread waits for its next job."""
+    # First, because `current_thread` adds threads that `threading` did not start to `threading.enumerate()`.
+    if not _has_ended_span(get_current()):
+        return
     thread = threading.current_thread()
     is_worker = thread.daemon and not isinstance(thread, threading.Timer)
-    if is_worker and _is_between_jobs() and _has_ended_span(get_current()):
+    if is_worker and _is_between_jobs():
         run_in(Context())
 
 

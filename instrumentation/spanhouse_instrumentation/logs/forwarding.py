@@ -22,6 +22,7 @@ from uuid import UUID
 from opentelemetry.instrumentation.utils import is_instrumentation_enabled
 
 from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.logs.correlation import TRACE_FIELDS
 from spanhouse_instrumentation.logs.provider import is_exporting
 from spanhouse_instrumentation.otel_logs import SeverityNumber, get_logger
 from spanhouse_instrumentation.otel_variables import read_variable
@@ -34,8 +35,7 @@ _ACCESS_LOGGERS = frozenset(
 )
 # The other fields of a record are from `extra`. uvicorn repeats each message with colors.
 _STANDARD_FIELDS = frozenset(
-    {*vars(logging.LogRecord("", 0, "", 0, "", None, None)), "asctime", "message", "color_message"}
-    | {"otelServiceName", "otelSpanID", "otelTraceID", "otelTraceSampled"}
+    {*vars(logging.LogRecord("", 0, "", 0, "", None, None)), "asctime", "message", "color_message", *TRACE_FIELDS}
 )
 _SEVERITY_TEXTS = {"WARNING": "WARN", "CRITICAL": "FATAL"}
 _MAX_DEPTH = 5  # of nested values
@@ -100,7 +100,7 @@ def _send(record: logging.LogRecord, *, with_code: bool) -> None:
 
 def _to_body(record: logging.LogRecord) -> Any:
     if isinstance(record.msg, dict) and not record.args:
-        return _to_value(record.msg)
+        return to_value(record.msg)
     try:
         return _to_text(record.getMessage())
     except Exception:  # the program's handlers report that the arguments do not fit
@@ -117,18 +117,18 @@ def _to_attributes(record: logging.LogRecord, *, with_code: bool) -> dict[str, A
         fields["exception.type"] = f"{type(error).__module__}.{type(error).__qualname__}".removeprefix("builtins.")
         fields["exception.message"] = error
         fields["exception.stacktrace"] = "".join(traceback.format_exception(*record.exc_info))
-    attributes: dict[str, Any] = _to_value(fields)
+    attributes: dict[str, Any] = to_value(fields)
     return attributes
 
 
-def _to_value(value: Any, depth: int = _MAX_DEPTH) -> Any:
+def to_value(value: Any, depth: int = _MAX_DEPTH) -> Any:
     """Convert a value to the types of OTLP. The SDK would log a warning, or lose the whole batch."""
     if value is None or type(value) in (bool, float, bytes) or (type(value) is int and -(2**63) <= value < 2**63):
         return value
     if depth and isinstance(value, dict):
-        return {_to_text(key) or "_": _to_value(member, depth - 1) for key, member in list(value.items())}
+        return {_to_text(key) or "_": to_value(member, depth - 1) for key, member in list(value.items())}
     if depth and isinstance(value, (list, tuple, set, frozenset)):
-        return [_to_value(item, depth - 1) for item in value]
+        return [to_value(item, depth - 1) for item in value]
     return _to_text(value) if isinstance(value, _PLAIN_TYPES) else f"<{type(value).__name__}>"
 
 

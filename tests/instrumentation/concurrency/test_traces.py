@@ -16,6 +16,7 @@ REQUESTS_BY_JOB = {
     "thread pool": "thread pool",
     "thread": "thread",
     "process": "process",
+    "joinable queue": "joinable queue",
     "own process": "own process",
     "asyncio executor": "asyncio executor",
     "asyncio queue": "asyncio queue",

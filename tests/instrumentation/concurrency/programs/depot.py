@@ -145,6 +145,7 @@ if __name__ == "__main__":
     use_pools()
     use_queue("thread", queue.Queue(), queue.Queue(), threading.Thread)
     use_queue("process", FORK.Queue(), FORK.Queue(), FORK.Process)
+    use_queue("joinable queue", FORK.JoinableQueue(), FORK.Queue(), FORK.Process)
     requests("own process", start_process)
     use_asyncio()
     repeat_work()
