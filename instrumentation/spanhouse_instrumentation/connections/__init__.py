@@ -1,1 +1,1 @@
-"""Spans for slow and failed waits for a database connection."""
+"""Spans for database statements, and for slow and failed waits for a connection."""

@@ -2,37 +2,48 @@
 
 from __future__ import annotations
 
+import sys
 from types import ModuleType
 
 from spanhouse_instrumentation.connections.asyncpg import trace_asyncpg_waits
-from spanhouse_instrumentation.connections.dbapi import trace_driver_waits
+from spanhouse_instrumentation.connections.descriptions import accept_any_statement, add_fallbacks
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.sampling.internal_calls import replace_driver_spans
 
 INSTRUMENTATIONS: dict[str, dict[str, str]] = {}
 
+_DBAPI_DRIVERS = ("aiopg", "mysql", "mysqlclient", "psycopg", "psycopg2", "pymssql", "pymysql", "sqlite3")
+_TORTOISE_CLIENTS = {"asyncpg": "AsyncpgDBClient", "mysql": "MySQLClient", "sqlite": "SqliteClient"}
+
 
 def adjust(instrumentation: str, upstream: ModuleType) -> None:
     """Correct one of OpenTelemetry's instrumentations after it is loaded."""
+    if instrumentation in _DBAPI_DRIVERS:
+        from spanhouse_instrumentation.connections.dbapi import adjust_driver
+
+        adjust_driver(instrumentation, upstream)
     match instrumentation:
         case "asyncpg":
             trace_asyncpg_waits()
-        case "mysql" | "mysqlclient" | "pymysql":
-            trace_driver_waits(upstream.dbapi.DatabaseApiIntegration)
-        case "psycopg":
-            trace_driver_waits(upstream.DatabaseApiIntegration, upstream.DatabaseApiAsyncIntegration)
-        case "psycopg2":
-            trace_driver_waits(upstream.DatabaseApiIntegration)
+            accept_any_statement(upstream.asyncpg.Connection, traces_blank=True)
+        case "pymemcache":
+            add_fallbacks(upstream, _get_query_string="")
+        case "redis":
+            add_fallbacks(upstream, _build_span_name="redis", _build_span_meta_data_for_pipeline=([], "", "redis"))
+            add_fallbacks(upstream, _format_command_args="", _set_connection_attributes=None)
+            add_fallbacks(upstream, _add_create_attributes=None, _add_search_attributes=None)
         case "sqlalchemy":
-            from spanhouse_instrumentation.connections.sqlalchemy import trace_engine_waits
+            from spanhouse_instrumentation.connections.sqlalchemy import guard_listeners, trace_engine_waits
 
             trace_engine_waits()
             replace_driver_spans("sqlalchemy")
+            guard_listeners(upstream.engine)
         case "sqlite3":
-            from spanhouse_instrumentation.frameworks import sqlite
+            from spanhouse_instrumentation.connections.aiosqlite import propagate_context_to_aiosqlite
 
-            sqlite.trace_connection_queries()
-            trace_driver_waits(upstream.dbapi.DatabaseApiIntegration)
-            when_imported("aiosqlite.core", sqlite.propagate_context_to_aiosqlite)
+            when_imported("aiosqlite.core", propagate_context_to_aiosqlite)
         case "tortoiseorm":
             replace_driver_spans("tortoiseorm")
+            for backend, name in _TORTOISE_CLIENTS.items():
+                if module := sys.modules.get(f"tortoise.backends.{backend}.client"):
+                    accept_any_statement(getattr(module, name), traces_blank=False)

@@ -1,4 +1,4 @@
-"""Waits for a connection of a SQLAlchemy engine, which asynchronous engines use too."""
+"""Waits for a connection of a SQLAlchemy engine, which asynchronous engines use too, and repairs of its spans."""
 
 from __future__ import annotations
 
@@ -11,12 +11,33 @@ from opentelemetry.instrumentation.utils import unwrap
 from sqlalchemy.engine import Engine
 
 from spanhouse_instrumentation.connections.database import Database, describe_psycopg
+from spanhouse_instrumentation.connections.descriptions import add_fallbacks, with_fallback
 from spanhouse_instrumentation.connections.wait import ConnectionWait
 from spanhouse_instrumentation.errors import suppress_errors
 
 # If the URL has no host, the spans of statements take it from a synchronous connection of psycopg. The key is the
 # dialect, which an engine shares with its copies.
 _connected_databases: WeakKeyDictionary[Any, Database] = WeakKeyDictionary()
+
+
+def guard_listeners(upstream: Any) -> None:
+    """Keep the errors of OpenTelemetry's event listeners from the program."""
+    start_span = with_fallback(None)(upstream.EngineTracer._before_cur_exec)
+    end_failed_span = upstream._handle_error
+
+    def before_execute(self: Any, connection: Any, cursor: Any, statement: Any, parameters: Any, *args: Any) -> Any:
+        return start_span(self, connection, cursor, statement, parameters, *args) or (statement, parameters)
+
+    @with_fallback(None)
+    def handle_error(context: Any) -> None:
+        # If fetching the rows fails, the span has already ended.
+        if context.execution_context._otel_span.is_recording():
+            end_failed_span(context)
+
+    upstream.EngineTracer._before_cur_exec = before_execute
+    upstream._handle_error = handle_error
+    add_fallbacks(upstream.EngineTracer, __init__=None)  # a mock engine has no events
+    add_fallbacks(upstream, _get_db_name_from_cursor_or_conn=None)
 
 
 def trace_engine_waits() -> None:
