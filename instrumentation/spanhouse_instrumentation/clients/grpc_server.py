@@ -154,7 +154,8 @@ class _ServerCall:
 def _read_status(servicer_context: Any) -> tuple[grpc.StatusCode | None, str | None]:
     if not hasattr(servicer_context, "code"):
         return None, None  # a synchronous handler in `grpc.aio`
-    code, details = servicer_context.code(), servicer_context.details()
+    code = servicer_context.code() or None  # older versions of `grpc.aio` return 0 if no code is set
+    details = servicer_context.details()
     if isinstance(details, bytes):
         details = details.decode(errors="replace")
     return _CODES_BY_NUMBER.get(code, code), details
