@@ -154,7 +154,7 @@ class _ServerCall:
 def _read_status(servicer_context: Any) -> tuple[grpc.StatusCode | None, str | None]:
     if not hasattr(servicer_context, "code"):
         return None, None  # a synchronous handler in `grpc.aio`
-    code = servicer_context.code() or None  # older versions of `grpc.aio` return 0 if no code is set
+    code: Any = servicer_context.code() or None  # older versions of `grpc.aio` return 0 if no code is set
     details = servicer_context.details()
     if isinstance(details, bytes):
         details = details.decode(errors="replace")
