@@ -14,12 +14,13 @@ PYTHON_SOURCES := constraints/demo.txt $(PROJECTS) $(shell git ls-files ui 2>/de
 NATIVE_SOURCES := $(wildcard native/Cargo.* native/pyproject.toml native/*.pyi native/src/*.rs native/src/*/*.rs)
 HAS_CARGO := cargo --version >/dev/null 2>&1
 PACKAGES := agent alerting collector core demo instrumentation monitors query server
-IN_RANGE := import sys, venv, ensurepip; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 13))
+IS_USABLE := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))
+HAS_WHEELS := import sys; sys.exit(sys.version_info >= (3, 15) or "t" in sys.abiflags)
 
 # Use the first working interpreter that has a supported version and the venv module. `make PYTHON=…` overrides it.
 ifndef PYTHON
-PYTHON := $(shell for p in python3.13 python3.12 python3.11 python3 python; do \
-	"$$p" -c '$(IN_RANGE)' >/dev/null 2>&1 && { echo "$$p"; break; }; done)
+PYTHON := $(shell for p in python3.14 python3.13 python3.12 python3.11 python3 python python3.15; do \
+	"$$p" -c '$(IS_USABLE)' >/dev/null 2>&1 && { echo "$$p"; break; }; done)
 endif
 
 .PHONY: help
@@ -39,13 +40,26 @@ endef
 # Print the pin of one package with its hashes.
 PIN = awk '/^$(1)==/ {pin = 1} pin {print} pin && !/\\$$/ {exit}' constraints/dev.txt
 
+define CREATE_VENV
+	"$(1)" -m venv --clear $(VENV) \
+	&& $(call PIN,uv) >$(VENV)/uv.txt \
+	&& $(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(VENV)/uv.txt
+endef
+
+FIND_WHEELS = $(INSTALL) --dry-run --target $(VENV)/empty --only-binary :all: --require-hashes -r constraints/dev.txt
+
+# A new or free-threaded Python is used if the pins have wheels for it on this machine. Otherwise uv gets another one.
 $(UV): constraints/dev.txt
-	@[ -n "$(PYTHON)" ] && "$(PYTHON)" -c '$(IN_RANGE)' || { \
-		echo "No usable Python: Spanhouse needs Python 3.11, 3.12 or 3.13 with the venv and ensurepip modules" \
-			"(found: '$(PYTHON)'). Install one, or name it: make PYTHON=/path/to/python3.12" >&2; exit 1; }
-	"$(PYTHON)" -m venv --clear $(VENV)
-	$(call PIN,uv) >$(VENV)/uv.txt
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(VENV)/uv.txt
+	@[ -n "$(PYTHON)" ] && "$(PYTHON)" -c '$(IS_USABLE)' || { \
+		echo "No usable Python: Spanhouse needs Python 3.11 or newer with the venv and ensurepip modules" \
+			"(found: '$(PYTHON)'). Install one, or name it: make PYTHON=/path/to/python3.14" >&2; exit 1; }
+	@echo "Creating $(VENV) with $(PYTHON)"; $(call CREATE_VENV,$(PYTHON))
+	@"$(PYTHON)" -c '$(HAS_WHEELS)' || ($(FIND_WHEELS)) 2>/dev/null || { \
+		echo "Some dependencies have no wheels for $(PYTHON) on this machine; getting Python 3.14 with uv"; \
+		$(UV) python install --no-bin 3.14 \
+		&& python=$$($(UV) python find --system --managed-python 3.14+gil) \
+		&& $(call CREATE_VENV,$$python); } || { \
+		echo "Cannot get Python 3.14. Install it, for example with: uv python install 3.14" >&2; rm -f $@; exit 1; }
 	@touch $@
 
 $(STAMP): $(UV) $(PYTHON_SOURCES) $(NATIVE_SOURCES)
@@ -130,6 +144,10 @@ test-all: test ## Run all tests, also the slow ones
 test-release: $(TOOLS) $(if $(PART)$(ARGS),,check) ## Run the checks and all tests with more inputs, also on engines and shards; PART=1/6 runs a sixth of the tests
 	@$(SCHEDULE) release $(if $(PART),--part '$(PART)') $(ARGS)
 
+.PHONY: test-suites
+test-suites: $(TOOLS) ## Run test suites of other projects with and without spanhouse-run, and compare the results
+	$(BIN)/python -m tests.instrumentation.suites $(ARGS)
+
 .PHONY: test-kafka
 test-kafka: $(TOOLS) ## Test the agent's Kafka checks with a real broker, which Maven downloads; needs Java 17
 	$(BIN)/python -m pytest tests/agent/checks/kafka_broker.py $(ARGS)
@@ -187,7 +205,19 @@ soak-alerts: $(TOOLS) ## Kill one of three evaluators ROUNDS times (default 200,
 	@$(BIN)/python -m tests.system.soak_alerts --rounds $(or $(ROUNDS),200) $(ARGS)
 
 .PHONY: check
-check: test-deploy types lint page ## Run the static checks of CI: test-deploy, types, lint and page
+check: test-deploy types lint page pins ## Run the static checks of CI: test-deploy, types, lint, page and pins
+
+# For Python 3.15, the wheels of orjson need glibc 2.39, and those of google-re2 need macOS 15.
+.PHONY: pins
+pins: $(TOOLS) ## Check that the pins have wheels for each Python, on Linux and macOS with x86-64 and arm64
+	@for python in 3.11 3.12 3.13 3.14 3.15; do \
+		if [ $$python = 3.15 ]; then glibc=2_39 macos=15.0; else glibc=2_28 macos=13.0; fi; \
+		export MACOSX_DEPLOYMENT_TARGET=$$macos; \
+		for platform in x86_64-manylinux_$$glibc aarch64-manylinux_$$glibc x86_64-apple-darwin aarch64-apple-darwin; do \
+			$(FIND_WHEELS) -r constraints.txt --python-version $$python --python-platform $$platform \
+				|| { echo "Cannot install the pins for Python $$python on $$platform" >&2; exit 1; }; \
+		done; \
+	done
 
 .PHONY: lint
 lint: $(TOOLS) ## Check style, formatting, import directions, YAML, workflows and Rust
@@ -287,7 +317,7 @@ WITHOUT_PANDAS := --no-emit-package pandas --no-emit-package pyarrow
 .PHONY: lock
 lock: $(UV) ## Update the constraints files from pyproject.toml; UPGRADE=1 also upgrades the existing pins
 	$(COMPILE) $(if $(UPGRADE),--upgrade) --no-emit-package pyarrow --extra demo --extra all --extra kafka --group dev \
-		--output-file constraints/dev.txt $(PROJECTS)
+		--constraints constraints/platforms.in --output-file constraints/dev.txt $(PROJECTS)
 	$(PINNED) $(WITHOUT_PANDAS) --extra demo --extra all --extra kafka --output-file constraints/demo.txt $(PROJECTS)
 	$(PINNED) --output-file constraints.txt pyproject.toml
 	$(PINNED) $(WITHOUT_PANDAS) --no-emit-package chdb --no-emit-package chdb-core --output-file constraints-cluster.txt pyproject.toml

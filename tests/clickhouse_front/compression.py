@@ -5,10 +5,13 @@ import io
 import shutil
 import tempfile
 import zlib
+from contextlib import suppress
 from typing import IO, Protocol, cast
 
-import lz4.frame
-from backports import zstd
+from tests.support.zstandard import zstd
+
+with suppress(ImportError):  # from Python 3.14, the driver neither installs nor requests it
+    import lz4.frame
 
 from tests.clickhouse_front.errors import CANNOT_DECOMPRESS, NOT_IMPLEMENTED, QueryError
 

@@ -7,11 +7,11 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import lz4.frame
 import pytest
-from backports import zstd
 from clickhouse_connect.driver.client import Client
 from clickhouse_connect.driver.exceptions import DatabaseError
+
+from tests.support.zstandard import zstd
 
 pytestmark = pytest.mark.slow
 
@@ -106,7 +106,7 @@ def test_truncated_segment_stores_nothing(pipeline: Client) -> None:
     [
         ("gzip", gzip.compress),
         ("zstd", lambda data: zstd.compress(data[:5]) + zstd.compress(data[5:])),
-        ("lz4", lz4.frame.compress),
+        ("lz4", lambda body: pytest.importorskip("lz4.frame").compress(body)),
         ("deflate", zlib.compress),
     ],
 )

@@ -1,6 +1,7 @@
 """Queries of the real driver over HTTP."""
 
 from concurrent.futures import ThreadPoolExecutor
+from importlib.util import find_spec
 from urllib.parse import quote
 
 import pytest
@@ -16,12 +17,14 @@ def test_driver_negotiates_protocol_and_compression(front: str) -> None:
     with connect(front) as client:
         assert client.ping()
         assert client.protocol_version == 54405
-        assert client.compression == "lz4,zstd,gzip,deflate"
+        assert client.compression == ("lz4,zstd,gzip,deflate" if find_spec("lz4") else "zstd,gzip,deflate")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("compress", [True, False, "lz4", "zstd", "gzip"])
 def test_query_returns_inserted_rows(front: str, client: Client, compress: bool | str) -> None:
+    if compress == "lz4":
+        pytest.importorskip("lz4")
     client.command("CREATE TABLE t (id UInt64, text LowCardinality(String), tags Map(String, String)) ORDER BY id")
     rows = [(1, "a'b", {"k": "v"}), (2, "täb\t", {})]
     with connect(front, database=client.database, compress=compress) as other:

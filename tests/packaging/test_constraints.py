@@ -7,7 +7,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 ROOT = Path(__file__).parents[2]
-SUPPORTED = ["3.11", "3.12", "3.13"]
+SUPPORTED = ["3.11", "3.12", "3.13", "3.14", "3.15"]
 AGENT, SERVER, CLUSTER, BUILD, DEMO, EVERYTHING = FILES = [
     "constraints-agent.txt",
     "constraints.txt",
@@ -85,6 +85,7 @@ def test_direct_dependencies_are_pinned_in_their_range(python):
         f"{requirement} ({table}) against {available[file].get(canonicalize_name(requirement.name))} in {file}"
         for table, requirements in direct_dependencies().items()
         for requirement in requirements
+        if requirement.marker is None or requirement.marker.evaluate({"python_version": python})
         for file in FILES_BY_TABLE.get(table, [EVERYTHING])
         if not requirement.specifier.contains(available[file].get(canonicalize_name(requirement.name), "0"))
     ]

@@ -75,7 +75,7 @@ def test_missing_python_is_reported(checkout, programs):
     write_script(programs / "python3", "exit 1")
     result = make(checkout, "install", path=f"{programs}")
     assert result.returncode != 0
-    assert "Spanhouse needs Python 3.11, 3.12 or 3.13" in result.stderr
+    assert "Spanhouse needs Python 3.11 or newer" in result.stderr
     assert "make PYTHON=" in result.stderr
 
 
@@ -83,6 +83,27 @@ def test_unsuitable_python_variable_is_reported(checkout):
     result = make(checkout, "install", "PYTHON=/nowhere/python")
     assert result.returncode != 0
     assert "'/nowhere/python'" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("failing_commands", "last_python"), [("none", "python3"), ("pip", "managed"), ("pip|python", None)]
+)
+def test_newer_python_is_replaced_if_it_lacks_wheels(checkout, programs, failing_commands, last_python):
+    for name in ("cp", "mkdir", "rm", "touch"):
+        (programs / name).symlink_to(shutil.which(name))
+    write_script(checkout / "uv", f"case $1 in {failing_commands}) exit 1;; esac; echo {programs}/managed")
+    create_venv = 'mkdir -p .venv/bin; cp uv .venv/bin; cp "$0" .venv/bin/python; echo "${0##*/}" >creator'
+    for name in ("python3", "managed"):
+        write_script(programs / name, f'case "$2" in *abiflags*) exit 1;; venv) {create_venv};; esac')
+
+    result = make(checkout, ".venv/bin/uv", path=f"{programs}")
+
+    if last_python:
+        assert (result.returncode, (checkout / "creator").read_text().strip()) == (0, last_python)
+    else:
+        assert result.returncode != 0
+        assert "uv python install 3.14" in result.stderr
+        assert not (checkout / ".venv/bin/uv").exists()
 
 
 def test_install_is_repeated_only_after_changes(checkout):
@@ -197,4 +218,4 @@ def test_targets_in_readme_and_ci_exist():
     ci_targets = re.findall(r"^ *run((?: [a-z][a-z-]*)+)", (ROOT / ".ci/run").read_text(), re.MULTILINE)
     assert {"check", "test", "test-scheduled"} <= set(" ".join(ci_targets).split()) <= listed_targets()
     checks = re.search(r"^check:(.*)##", (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
-    assert {"lint", "types"} <= set(checks.split())
+    assert {"lint", "pins", "types"} <= set(checks.split())

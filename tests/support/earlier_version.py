@@ -39,6 +39,8 @@ def extract_earlier_source(directory: Path, commit: str = FIRST_COMMIT) -> str:
     (installed / f"spanhouse-{version}.dist-info").mkdir(parents=True)
     (installed / f"spanhouse-{version}.dist-info/METADATA").write_text(f"Name: spanhouse\nVersion: {version}\n")
     (installed / "spanhouse_native.py").write_text("raise ModuleNotFoundError('spanhouse_native')\n")
+    if sys.version_info >= (3, 14):  # versions up to 0.3.0 import a backport that exists only for older Pythons
+        (installed / "backports.py").write_text("from compression import zstd\n")
     parents = {package.parents[1] for package in directory.glob("*/spanhouse_*/__init__.py")}
     return os.pathsep.join(map(str, [installed, *sorted(parents)]))
 
