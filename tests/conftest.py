@@ -6,7 +6,6 @@ import gc
 import logging
 import os
 import re
-import resource
 import secrets
 import subprocess
 from collections import Counter
@@ -17,6 +16,7 @@ from pathlib import Path
 
 import pytest
 from hypothesis import settings
+from spanhouse_server.process_tuning import raise_file_limit
 from spanhouse_storage import EmbeddedConfig, ServerConfig, Store, StoreConfig, migrate, open_store
 
 from tests.clickhouse_front.process import running_front
@@ -36,8 +36,7 @@ settings.register_profile("spanhouse", deadline=None, derandomize=not IS_FUZZING
 settings.load_profile("spanhouse")
 
 # Each module opens an embedded engine, which leaks some file descriptors.
-_, max_open_files = resource.getrlimit(resource.RLIMIT_NOFILE)
-resource.setrlimit(resource.RLIMIT_NOFILE, (max_open_files, max_open_files))
+raise_file_limit()
 
 # The threads of OpenBLAS spin after they start. This applies to workers and other children.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")

@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from spanhouse_instrumentation.export.spool_file import sync_file
+
 
 def replace_file(path: Path, text: str, *, is_durable: bool = True) -> None:
     """Write a private file so that readers see its old or its new content. is_durable: also after a power failure."""
@@ -15,5 +17,5 @@ def replace_file(path: Path, text: str, *, is_durable: bool = True) -> None:
         file.write(text)
         if is_durable:
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
     temporary_path.replace(path)

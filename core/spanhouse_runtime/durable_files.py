@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import errno
+import fcntl
 import os
+import sys
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -17,7 +20,7 @@ def write_durably(path: Path, parts: Iterable[bytes | memoryview]) -> None:
         with os.fdopen(descriptor, "wb") as file:
             file.writelines(parts)
             file.flush()
-            os.fsync(descriptor)
+            sync_file(descriptor)
         temporary.replace(path)
     except OSError:
         temporary.unlink(missing_ok=True)
@@ -25,10 +28,22 @@ def write_durably(path: Path, parts: Iterable[bytes | memoryview]) -> None:
     sync_directory(path.parent)
 
 
+def sync_file(descriptor: int) -> None:
+    """Make what was written to a file survive a power failure. Raises OSError."""
+    os.fsync(descriptor)
+    if sys.platform == "darwin":  # where fsync leaves the data in the cache of the drive
+        try:
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+        except OSError as error:
+            # Some file systems, such as those on a network, offer no more than fsync.
+            if error.errno not in (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL):
+                raise
+
+
 def sync_directory(directory: Path) -> None:
     """Make created, renamed and removed files in a directory survive a power failure. Raises OSError."""
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        os.fsync(descriptor)
+        sync_file(descriptor)
     finally:
         os.close(descriptor)

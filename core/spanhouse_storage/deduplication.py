@@ -13,6 +13,8 @@ import logging
 import os
 from pathlib import Path
 
+from spanhouse_runtime.durable_files import sync_file
+
 from spanhouse_storage.part_names import PartName, parse_part_names
 
 logger = logging.getLogger(__name__)
@@ -69,7 +71,7 @@ def _repair(log: Path, part_names: list[str]) -> None:
             file.seek(0, os.SEEK_END)
             file.writelines(f"{_DROPPED}\t{part}\t{block}\n".encode() for part, block in missing)
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
 
 
 def _exists(part: str, existing: list[PartName]) -> bool:

@@ -14,6 +14,7 @@ from spanhouse_runtime.resources import own_resources
 
 _MIB = 1 << 20
 _SWITCH_SECONDS = 0.0002
+_MACOS_OPEN_MAX = 10_240
 _BLAS_THREADS = "OPENBLAS_NUM_THREADS"
 
 # Parameters of mallopt(3) by their numbers in malloc.h. They reduce the page faults of a service map with recent calls
@@ -77,6 +78,8 @@ def switch_threads_sooner() -> None:
 def raise_file_limit() -> None:
     """Raise the limit of open files. The usual 1,024 are too few if many clients keep idle connections."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    with suppress(ValueError, OSError):  # macOS reports a higher maximum than it accepts
-        if soft != hard:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    # macOS starts with 256, and can report a higher maximum than it accepts.
+    for limit in (hard, max(soft, _MACOS_OPEN_MAX)):
+        with suppress(ValueError, OSError):
+            resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))
+            return

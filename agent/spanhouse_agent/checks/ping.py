@@ -6,6 +6,7 @@ import asyncio
 import os
 import socket
 import struct
+import sys
 from contextlib import suppress
 
 from spanhouse_agent.checks.attempt import Attempt
@@ -33,7 +34,8 @@ async def _ping(address: Address) -> socket.socket:
         sock.setblocking(False)
         sock.connect(socket_address(address, 0))
         connection, token = Connection(sock), os.urandom(16)
-        has_ip_header = sock.type == socket.SOCK_RAW and address.version == 4
+        # Only the datagram sockets of Linux remove the header of IPv4.
+        has_ip_header = address.version == 4 and (sock.type == socket.SOCK_RAW or sys.platform != "linux")
         sequence = 0
         while True:
             sequence = (sequence + 1) % 0x10000

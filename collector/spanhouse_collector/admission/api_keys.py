@@ -18,6 +18,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from spanhouse_runtime.durable_files import sync_file
 from spanhouse_runtime.reloadable_file import ReloadableFile
 from spanhouse_storage import tenant
 
@@ -142,7 +143,7 @@ def _append(path: Path, text: str) -> None:
                 text = "\n" + text
             file.write(text.encode())
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
     except OSError as error:
         raise ApiKeyError(f"cannot write {path}: {error.strerror}") from error
 

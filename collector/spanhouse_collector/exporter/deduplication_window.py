@@ -14,7 +14,7 @@ import time
 from collections import deque
 from pathlib import Path
 
-from spanhouse_runtime.durable_files import sync_directory
+from spanhouse_runtime.durable_files import sync_directory, sync_file
 
 from spanhouse_collector.write_ahead_log import Segment
 
@@ -84,7 +84,7 @@ class DeduplicationWindow:
             file = os.open(self._overtaking_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
             try:
                 os.write(file, segment.token.encode())
-                os.fsync(file)
+                sync_file(file)
             finally:
                 os.close(file)
             if is_new:
@@ -112,7 +112,7 @@ class DeduplicationWindow:
         """Sync the events to disk after a failed insert, because many segments may be stored before the retry."""
         try:
             if self._file is not None:
-                os.fsync(self._file)
+                sync_file(self._file)
         except OSError as error:
             self._warn(error)
 
@@ -176,7 +176,7 @@ class DeduplicationWindow:
         try:
             self._file = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_APPEND, 0o600)
             os.write(self._file, "".join(f"{event}\n" for event in self._current_events()).encode())
-            os.fsync(self._file)
+            sync_file(self._file)
             temporary.replace(self._path)
         except OSError as error:
             self._warn(error)

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from spanhouse_runtime.durable_files import sync_directory
+from spanhouse_runtime.durable_files import sync_directory, sync_file
 from spanhouse_storage import native
 from spanhouse_storage.frame import SEGMENT_SUFFIX
 
@@ -114,7 +114,7 @@ def find_read_error(path: Path) -> OSError | None:
 class OpenSegment:
     """The file that requests are appended to. The constructor raises OSError."""
 
-    def __init__(self, directory: Path, fsync: Callable[[int], None] = os.fsync) -> None:
+    def __init__(self, directory: Path, fsync: Callable[[int], None] = sync_file) -> None:
         self.path = directory / f"{create_token()}{SEGMENT_SUFFIX}"
         self.size = 0
         self.items = 0
@@ -145,7 +145,7 @@ class OpenSegment:
         except BaseException:
             with suppress(OSError):
                 os.ftruncate(self._file, self.size)
-                os.fsync(self._file)
+                sync_file(self._file)
             raise
         self.size += size
         self.items += items

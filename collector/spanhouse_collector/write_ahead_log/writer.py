@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
 import threading
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+
+from spanhouse_runtime.durable_files import sync_file
 
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
@@ -191,7 +192,7 @@ class SegmentWriter:
 
     def _fsync(self, file: int) -> None:
         with self._metrics.shared.fsync_seconds.time():
-            os.fsync(file)
+            sync_file(file)
 
     def _update_error(self, error: Exception | None) -> None:
         """Remember whether the last write succeeded. Only the first of several failures and the recovery are logged."""

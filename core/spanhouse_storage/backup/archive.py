@@ -16,7 +16,7 @@ from typing import IO, Annotated, Any, NamedTuple, TypeVar
 from zipfile import ZIP_DEFLATED, ZIP_STORED, BadZipFile, ZipFile, ZipInfo
 
 from pydantic import Field, TypeAdapter, ValidationError
-from spanhouse_runtime.durable_files import sync_directory
+from spanhouse_runtime.durable_files import sync_directory, sync_file
 
 from spanhouse_storage import part_names
 from spanhouse_storage.config import MIB
@@ -214,12 +214,12 @@ def write_archive(
                         for chunk in progress.read(content, source.size):
                             member.write(chunk)
                             if file.tell() - synced >= _SYNC_BYTES:
-                                os.fsync(file.fileno())
+                                sync_file(file.fileno())
                                 synced = file.tell()
                 files = {entry.filename: entry.CRC for entry in archive.infolist()}
                 archive.writestr(_MANIFEST, json.dumps(asdict(replace(manifest, files=files))))
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
         with open_archive(partial) as written:
             written.verify(report)
             written.read_settings()

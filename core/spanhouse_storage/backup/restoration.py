@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from spanhouse_runtime.durable_files import sync_directory, write_durably
+from spanhouse_runtime.durable_files import sync_directory, sync_file, write_durably
 
 from spanhouse_storage.backup.archive import DIRECTORIES, Archive, BackupError, Report, require_space
 from spanhouse_storage.backup.snapshot import list_files
@@ -130,5 +130,5 @@ def _sync_tree(directory: Path) -> None:
     for parent, _, names in os.walk(directory):
         for name in names:
             with Path(parent, name).open("rb") as file:
-                os.fsync(file.fileno())
+                sync_file(file.fileno())
         sync_directory(Path(parent))

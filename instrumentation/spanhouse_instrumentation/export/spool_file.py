@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import stat
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -75,12 +76,22 @@ def write_file(
             file.write(compressed_body)
             if is_durable:
                 file.flush()
-                os.fsync(file.fileno())
+                sync_file(file.fileno())
         temporary_path.rename(path)
     except OSError:
         with suppress(OSError):
             temporary_path.unlink()
         raise
+
+
+def sync_file(descriptor: int) -> None:
+    """Make what was written to a file survive a power failure."""
+    os.fsync(descriptor)
+    if sys.platform == "darwin":  # where fsync leaves the data in the cache of the drive
+        import fcntl
+
+        with suppress(OSError):  # not every file system can do this
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
 
 
 def list_files(directory: Path, *, abandoned_before: float, prefix: str = "") -> Iterator[SpoolFile]:
