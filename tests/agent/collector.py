@@ -69,7 +69,7 @@ class Collector:
             self.points.extend(points)
         elif path == "/v1/traces":
             for resource in ExportTraceServiceRequest.FromString(gzip.decompress(body)).resource_spans:
-                self.spans.extend(resource.scope_spans[0].spans)
+                self.spans.extend(span for scope in resource.scope_spans for span in scope.spans)
         elif self.assignment is None:
             return 404, {}, b""
         else:

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import logging
+import sys
 import time
 from collections.abc import Callable
 from functools import partial
 
 _TOLERANCE = 1_000_000_000
-# Unlike CLOCK_MONOTONIC on Linux, it keeps running while the machine sleeps.
-_STEADY = partial(time.clock_gettime_ns, getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
+# Unlike `time.monotonic` on Linux and macOS, it keeps running while the machine sleeps.
+if sys.platform == "win32":
+    _STEADY = time.monotonic_ns
+else:
+    _STEADY = partial(time.clock_gettime_ns, getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
 logger = logging.getLogger(__name__)
 

@@ -25,6 +25,7 @@ Opener: TypeAlias = Callable[[Address], Awaitable[socket.socket]]
 MAX_RESPONSE_BYTES = 1024 * 1024
 _MAX_DIALOGUE_BYTES = 16 * 1024
 _NEXT_ADDRESS_SECONDS = 0.25  # RFC 8305
+_CONNECTING = getattr(errno, "WSAEWOULDBLOCK", errno.EINPROGRESS)  # Windows has a code of its own
 _NO_IPV6 = frozenset({errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL, errno.ENETUNREACH})
 
 
@@ -143,7 +144,7 @@ async def open_stream(address: Address, port: int) -> socket.socket:
         sock.setblocking(False)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         code = sock.connect_ex(socket_address(address, port))
-        if code == errno.EINPROGRESS:
+        if code == _CONNECTING:
             await wait_until_ready(sock, is_write=True)
             code = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
         if code:

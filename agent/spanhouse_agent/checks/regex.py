@@ -15,9 +15,14 @@ from spanhouse_agent.checks.failure import Failure
 
 # The child limits itself, so it also ends if the agent is killed.
 _PROGRAM = """
-import marshal, re, resource, signal, sys
-signal.setitimer(signal.ITIMER_PROF, 1)
+import marshal, re, signal, sys
+if sys.platform == "win32":  # has no timer for CPU time
+    import faulthandler
+    faulthandler.dump_traceback_later(1, exit=True)
+else:
+    signal.setitimer(signal.ITIMER_PROF, 1)
 if sys.platform == "linux":
+    import resource
     resource.setrlimit(resource.RLIMIT_DATA, (64 << 20, 64 << 20))
 pattern, texts = marshal.loads(sys.stdin.buffer.read())
 match = next(filter(None, (re.search(pattern, text) for text in texts)), None)
@@ -41,7 +46,11 @@ def _search(pattern: str, texts: Sequence[str]) -> str | None:
         child = subprocess.run(command, input=data, capture_output=True, check=False)  # noqa: S603
     except OSError as error:
         raise Failure("resources", f"the agent cannot start a process: {str(error.strerror).lower()}") from None
-    if child.returncode == -signal.SIGPROF or b"MemoryError" in child.stderr:
+    if sys.platform == "win32":
+        is_too_slow = child.stderr.startswith(b"Timeout")
+    else:
+        is_too_slow = child.returncode == -signal.SIGPROF
+    if is_too_slow or b"MemoryError" in child.stderr:
         raise Failure("invalid", "the regular expression needs more than 1 s of CPU time or 64 MiB; simplify it")
     if child.returncode:
         reason = child.stderr.decode(errors="replace").strip().rpartition("\n")[2] or f"status {child.returncode}"

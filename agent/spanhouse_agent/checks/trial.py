@@ -25,7 +25,9 @@ def try_check(check: Mapping[str, Any], targets: Sequence[str], *, as_json: bool
     except ValueError as error:
         print(f"cannot run the check: {error}", file=sys.stderr)
         return _UNKNOWN
-    asyncio.run(probe(attempt))
+    # Checks need `add_reader`, which the default event loop of Windows lacks.
+    with asyncio.Runner(loop_factory=asyncio.SelectorEventLoop) as runner:
+        runner.run(probe(attempt))
     for line in [_encode(attempt)] if as_json else _describe(attempt):
         print("".join(character if character.isprintable() else "?" for character in line))
     return _UP if attempt.failure is None else _DOWN if attempt.is_down else _UNKNOWN

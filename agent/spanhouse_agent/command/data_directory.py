@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 import uuid
 from contextlib import suppress
 from pathlib import Path
@@ -12,6 +13,7 @@ from spanhouse_agent.command.options import CannotStart
 from spanhouse_agent.files import replace_file
 
 _ID = re.compile(r"[\w.-]{1,128}", re.ASCII)
+_LOCKED_BYTE = 1024  # after the content, because Windows denies access to locked bytes
 
 
 def lock_directory(directory: Path) -> None:
@@ -19,7 +21,7 @@ def lock_directory(directory: Path) -> None:
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     descriptor = os.open(directory / "lock", os.O_CREAT | os.O_RDWR, 0o600)
     try:
-        os.lockf(descriptor, os.F_TLOCK, 0)
+        _lock(descriptor)
     except (BlockingIOError, PermissionError):
         os.close(descriptor)
         raise CannotStart(f"another agent uses {directory}; stop it, or set another data_dir") from None
@@ -48,10 +50,24 @@ def is_locked(directory: Path) -> bool:
         return False
     with file:
         try:
-            os.lockf(file.fileno(), os.F_TEST, 0)
+            _lock(file.fileno(), is_test=True)
         except (BlockingIOError, PermissionError):
             return True
     return False
+
+
+def _lock(descriptor: int, *, is_test: bool = False) -> None:
+    """Lock a file, or only test whether that is possible. Raises BlockingIOError or PermissionError if it is not."""
+    if sys.platform == "win32":
+        import msvcrt
+
+        os.lseek(descriptor, _LOCKED_BYTE, os.SEEK_SET)
+        msvcrt.locking(descriptor, msvcrt.LK_NBLCK, 1)
+        if is_test:
+            msvcrt.locking(descriptor, msvcrt.LK_UNLCK, 1)
+        os.lseek(descriptor, 0, os.SEEK_SET)
+    else:
+        os.lockf(descriptor, os.F_TEST if is_test else os.F_TLOCK, 0)
 
 
 def read_id(directory: Path) -> str:

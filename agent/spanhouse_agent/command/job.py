@@ -6,6 +6,7 @@ import logging
 import os
 import signal
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -20,8 +21,13 @@ from spanhouse_instrumentation.export.response import explain_wrong_port
 from spanhouse_agent.command.options import CannotStart, Options
 from spanhouse_agent.delivery.access import CollectorAccess, bypass_proxy_for_loopback, visible_url
 
-_FROM_TERMINAL = (signal.SIGINT, signal.SIGQUIT)
-_FORWARDED = (*_FROM_TERMINAL, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
+if sys.platform == "win32":
+    _FROM_TERMINAL = _INTERRUPTING = _FORWARDED = (signal.SIGINT, signal.SIGBREAK)
+else:
+    _FROM_TERMINAL = (signal.SIGINT, signal.SIGQUIT)
+    _INTERRUPTING = (*_FROM_TERMINAL, signal.SIGTERM, signal.SIGHUP)
+    _FORWARDED = (*_INTERRUPTING, signal.SIGUSR1, signal.SIGUSR2)
+_MAX_REPORTED_CODE = 255  # Windows has larger exit codes than a heartbeat accepts
 # Long enough for a restart of Spanhouse.
 _RETRY_SECONDS, _RETRY_PAUSE = 30.0, 2.0
 # As in shells.
@@ -57,7 +63,9 @@ class _Run:
         self.has_ended.set()
 
     def _forward(self, number: int, frame: object) -> None:
-        self.is_interrupted |= number not in (signal.SIGUSR1, signal.SIGUSR2)
+        self.is_interrupted |= number in _INTERRUPTING
+        if sys.platform == "win32":  # the console sends them to both processes
+            return
         if self._process is None:
             self._early_signals.append(number)
         elif number not in _FROM_TERMINAL or not _is_in_foreground():  # a terminal sends them to both processes
@@ -98,7 +106,7 @@ def _report_run(name: str, run: _Run, collectors: Sequence[str], access: Collect
     run.has_ended.wait()
     deadline = time.monotonic() + _RETRY_SECONDS
     while True:
-        problem, is_temporary = _send(f"{path}/{run.exit_code}", collectors, access)
+        problem, is_temporary = _send(f"{path}/{min(run.exit_code, _MAX_REPORTED_CODE)}", collectors, access)
         if not is_temporary or run.is_interrupted or time.monotonic() >= deadline:
             break
         time.sleep(_RETRY_PAUSE)

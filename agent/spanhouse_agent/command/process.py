@@ -7,6 +7,7 @@ import logging
 import os
 import signal
 import ssl
+import sys
 import threading
 from collections.abc import Callable
 from contextlib import suppress
@@ -32,7 +33,8 @@ def run_agent(options: Options, *, stop_with_stdin: bool) -> NoReturn:
         raise CannotStart(str(error)) from None
     except OSError as error:
         raise CannotStart(f"cannot use the data directory {options.data_dir}: {error}") from None
-    exit_code = asyncio.new_event_loop().run_until_complete(_run(agent, stop_with_stdin=stop_with_stdin))
+    # Checks need `add_reader`, which the default event loop of Windows lacks.
+    exit_code = asyncio.SelectorEventLoop().run_until_complete(_run(agent, stop_with_stdin=stop_with_stdin))
     # A normal exit would wait for threads that resolve names or read file systems, which cannot be cancelled.
     os._exit(exit_code)
 
@@ -40,10 +42,14 @@ def run_agent(options: Options, *, stop_with_stdin: bool) -> NoReturn:
 async def _run(agent: Agent, *, stop_with_stdin: bool) -> int:
     loop = asyncio.get_running_loop()
     is_stopping = asyncio.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, is_stopping.set)
+    stop = partial(loop.call_soon_threadsafe, is_stopping.set)
+    if sys.platform == "win32":
+        for number in (signal.SIGBREAK, signal.SIGINT):
+            signal.signal(number, lambda *_: stop())
+    else:
+        for number in (signal.SIGTERM, signal.SIGINT):
+            loop.add_signal_handler(number, is_stopping.set)
     if stop_with_stdin:
-        stop = partial(loop.call_soon_threadsafe, is_stopping.set)
         threading.Thread(target=_wait_for_end_of_input, args=(stop,), daemon=True).start()
     task = asyncio.create_task(agent.run())
     task.add_done_callback(lambda _: is_stopping.set())

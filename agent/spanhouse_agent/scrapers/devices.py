@@ -52,8 +52,8 @@ class NetworkScraper:
     def __call__(self, now: int) -> Iterator[Point]:
         interfaces = {name: counters for name, counters in self._read().items() if any(counters)}
         names = [name for name in interfaces if _is_physical(self._root / "sys/class/net", name)]
-        # A container has only virtual interfaces, and macOS has no /sys.
-        names = names or [name for name in interfaces if name.startswith(("eth", "en"))]
+        # A container has only virtual interfaces, and macOS and Windows have no /sys.
+        names = names or [name for name in interfaces if name.startswith(("eth", "en", "Ethernet", "Wi-Fi", "WLAN"))]
         start, deltas = self._deltas.update({name: interfaces[name] for name in names}, now)
         if not deltas:
             return

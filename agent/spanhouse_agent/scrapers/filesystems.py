@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
@@ -136,6 +137,9 @@ def _measure(path: Path) -> tuple[_Usage, _Usage]:
     """Return the bytes and the inodes, as `df` does."""
     if path.is_file():  # Container runtimes mount single files of the host, such as /etc/hosts.
         return _Usage(), _Usage()
+    if sys.platform == "win32":
+        usage = psutil.disk_usage(str(path))
+        return _Usage(usage.used, usage.free), _Usage()
     status = os.statvfs(path)
     space = _Usage((status.f_blocks - status.f_bfree) * status.f_frsize, status.f_bavail * status.f_frsize)
     return space, _Usage(status.f_files - status.f_ffree, status.f_ffree)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Iterator
 
@@ -53,7 +52,7 @@ class CpuScraper:
 
 
 def scrape_load(now: int) -> Iterator[Point]:
-    for metric, load in zip(_LOADS, os.getloadavg(), strict=True):
+    for metric, load in zip(_LOADS, psutil.getloadavg(), strict=True):
         yield Point(metric, now, load)
 
 

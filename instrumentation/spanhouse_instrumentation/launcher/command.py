@@ -15,6 +15,7 @@ from spanhouse_instrumentation.launcher.target import (
     NotFoundError,
     create_environment,
     find_isolating_option,
+    hand_over,
     resolve_command,
 )
 
@@ -123,10 +124,10 @@ def _escape_unprintable_characters() -> None:
 
 
 def _execute(command: list[str]) -> int:
-    """Replace this process with the instrumented program; return an exit code only if that fails."""
+    """Run the instrumented program; return an exit code unless it has replaced this process."""
     program = command[0]
     try:
-        return os.execve(program, command, create_environment(os.environ))  # noqa: S606
+        return hand_over(command, create_environment(os.environ))
     except OSError as error:
         if error.errno == ENOEXEC and program.endswith(".py"):  # a script without a `#!` line
             return _execute([sys.executable, *command])

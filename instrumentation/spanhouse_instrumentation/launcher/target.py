@@ -45,6 +45,22 @@ def create_environment(environment: Mapping[str, str]) -> dict[str, str]:
     }
 
 
+def hand_over(command: list[str], environment: Mapping[str, str]) -> int:
+    """Replace this process with a program. Windows cannot, so there wait for a child and return its exit code."""
+    if sys.platform == "win32":
+        import ctypes
+        import signal
+        import subprocess
+
+        # The console sends these to both processes, and the program decides whether it ends.
+        for number in (signal.SIGINT, signal.SIGBREAK):
+            signal.signal(number, lambda *_: None)
+        exit_code = subprocess.call(command, env=environment, close_fds=False)  # noqa: S603
+        # Windows reports codes such as 0xC000013A without a sign, but `sys.exit` needs a signed number of 32 bits.
+        return ctypes.c_int32(exit_code).value
+    return os.execve(command[0], command, environment)  # noqa: S606
+
+
 def find_isolating_option(command: Sequence[str]) -> str:
     """Return the option by which a Python command ignores PYTHONPATH or `sitecustomize`, or an empty string."""
     if not Path(command[0]).name.startswith("python"):
