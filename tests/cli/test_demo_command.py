@@ -2,9 +2,9 @@ import json
 import re
 import signal
 from contextlib import closing
-from pathlib import Path
 from socket import create_server
 
+import psutil
 import pytest
 from spanhouse_demo import console
 from spanhouse_demo.fault import FAULTS
@@ -134,7 +134,6 @@ def test_killed_demo_leaves_no_processes_and_files(temporary_dir, tmp_path):
 
 def is_alive(process):
     try:
-        state = Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()[0]
-    except FileNotFoundError:
+        return psutil.Process(int(process)).status() != psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
         return False
-    return state != "Z"

@@ -2,7 +2,6 @@
 
 import os
 import time
-from pathlib import Path
 
 import pytest
 
@@ -16,14 +15,14 @@ pytestmark = pytest.mark.anyio
 
 
 @pytest.fixture
-def syncs(monkeypatch):
+def syncs(monkeypatch, tmp_path):
     """Return a list that gets the path of a segment for each fsync."""
     original_fsync, paths = os.fsync, []
 
     def fsync(descriptor):
         original_fsync(descriptor)
-        if (path := Path(f"/proc/self/fd/{descriptor}").readlink()).suffix == ".frames":
-            paths.append(path)
+        status = os.fstat(descriptor)
+        paths.extend(path for path in tmp_path.rglob("*.frames") if os.path.samestat(path.stat(), status))
 
     monkeypatch.setattr(os, "fsync", fsync)
     return paths

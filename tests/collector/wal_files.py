@@ -2,6 +2,7 @@ import asyncio
 from contextlib import suppress
 from pathlib import Path
 
+import pytest
 from prometheus_client import CollectorRegistry
 from spanhouse_collector import CollectorConfig
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics, SignalMetrics
@@ -42,6 +43,8 @@ async def close_and_read(log):
 
 def open_files_in(directory):
     """Return the files that this process has open in a directory, including removed ones."""
+    if not Path("/proc/self/fd").exists():
+        pytest.skip("needs /proc")
     paths = []
     for descriptor in Path("/proc/self/fd").iterdir():
         with suppress(FileNotFoundError):  # closed by another thread meanwhile

@@ -53,5 +53,6 @@ def test_environment_variables_override_the_allocator_settings(name, value):
     assert int(run(ALLOCATE_REPEATEDLY, **{name: value})) > 10 * PAGES_PER_ROUND
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="macOS may refuse its own maximum")
 def test_file_limit_is_raised_to_the_maximum():
     assert run(RAISE_LIMIT) == "True\n"

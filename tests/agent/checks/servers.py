@@ -7,6 +7,7 @@ import ssl
 import threading
 from contextlib import contextmanager, suppress
 
+import pytest
 from spanhouse_agent.checks.attempt import Attempt
 from spanhouse_agent.checks.check import Check
 from spanhouse_agent.checks.probe import probe
@@ -59,6 +60,7 @@ def serving(handler, host="127.0.0.1", certificate=None, cipher=None):
             with suppress(OSError), context.wrap_socket(request, server_side=True) if certificate else request as sock:
                 handler(sock, address, self)
 
+    require_address(host)
     with Server((host, 0), handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         try:
@@ -85,9 +87,19 @@ def replying(*parts, reads_first=True, stays=False):
 @contextmanager
 def closed_port(host="127.0.0.1", port=0):
     """Reserve a port that refuses connections."""
+    require_address(host)
     with socket.socket() as sock:
         sock.bind((host, port))
         yield sock.getsockname()[1]
+
+
+def require_address(host):
+    """Skip the test if it cannot listen on an address. Of 127.0.0.0/8, macOS has only 127.0.0.1."""
+    if host.startswith("127.") and host != "127.0.0.1":
+        try:
+            socket.create_server((host, 0)).close()
+        except OSError:
+            pytest.skip(f"this machine does not have the address {host}")
 
 
 def has_ipv6():

@@ -6,6 +6,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import psutil
+import pytest
 
 CpuTimes = namedtuple("CpuTimes", "user nice system idle iowait irq softirq steal guest")
 GIB = 1 << 30
@@ -15,6 +16,8 @@ class SimulatedHost:
     """psutil reads /proc of `root`, except for CPU and memory, which cannot be put under load here."""
 
     def __init__(self, root, monkeypatch):
+        if not psutil.LINUX:
+            pytest.skip("psutil reads /proc only on Linux")
         self.root = root
         self.cpus, self.times, self.used_memory = 4, dict.fromkeys(CpuTimes._fields, 1000.0), 0.5
         self.used_space, self.used_inodes = {}, {}
