@@ -15,12 +15,13 @@ from typing import Any
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.lifecycle.exit_flush import ExitFlush
+from spanhouse_instrumentation.lifecycle.immediate_exit import ImmediateExit
 from spanhouse_instrumentation.lifecycle.sigterm import SigtermHandler, SigtermWatcher, block_sigterm_during_fork
 
 
 @suppress_errors(default=None)
 def flush_on_exit(flush: Callable[[float], None], timeout: float) -> None:
-    """Export the last telemetry data when this process or a forked child ends, except by `os._exit` or SIGKILL.
+    """Export the last telemetry data when this process or a forked child ends, except by SIGKILL.
 
     flush: exports everything within a number of seconds. timeout: seconds that the whole exit may take for this.
     """
@@ -29,6 +30,7 @@ def flush_on_exit(flush: Callable[[float], None], timeout: float) -> None:
     watcher = SigtermWatcher(handler)
 
     atexit.register(_preserve_interrupt(exit_flush))
+    os._exit = ImmediateExit(timeout)
     handler.install()
     if hasattr(os, "register_at_fork"):
         watcher.start()

@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from weakref import WeakSet
 
 from opentelemetry.sdk.environment_variables import (
     OTEL_BSP_MAX_EXPORT_BATCH_SIZE,
@@ -29,6 +30,8 @@ _DEFAULT_QUEUE_SIZE = 8192
 _DEFAULT_BATCH_SIZE, _DEFAULT_DELAY = 512, 5.0
 _THREAD = "thread"
 _BRIEF_TIMEOUT = 0.1
+
+_processors: WeakSet[SpanhouseSpanProcessor] = WeakSet()
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,6 +100,12 @@ class SpanhouseSpanProcessor(SpanProcessor):
         # Holds at most one thread. `dict.setdefault` decides without a lock which of two threads was first.
         self._threads: dict[str, ExportThread] = {}
         reset_in_children(self._reset)
+        _processors.add(self)
+
+    @property
+    def is_active(self) -> bool:
+        """Whether spans of this process wait in the queue, or may be on their way to an endpoint."""
+        return bool(self._queue or (self._threads and not self._exporter.is_closed))
 
     def on_end(self, span: ReadableSpan) -> None:
         context = span.get_span_context()
@@ -204,3 +213,7 @@ class SpanhouseSpanProcessor(SpanProcessor):
         self.counts.failed += len(spans) - batch.spans
         if batch.spans:
             self._exporter.export(batch)
+
+
+def find_active_processors() -> list[SpanhouseSpanProcessor]:
+    return [processor for processor in _processors if processor.is_active]

@@ -105,6 +105,7 @@ WITH_COLLECTOR = {
     "script gets SIGTERM": script("wait", stop=terminate, status=SIGTERM_STATUS),
     "script gets SIGTERM during a library call": script("compute", stop=terminate, status=SIGTERM_STATUS),
     "script gets SIGTERM with gevent": script("wait_in_greenlets", stop=terminate, status=SIGTERM_STATUS),
+    "script calls os._exit": script("exit_immediately", status=3),
     "script raises": script("fail", status=1),
     "script exits in a thread": script("exit_in_thread", spans=5),
     "script installs SIGTERM handler later": script("handle_later", spans=5, stop=terminate, status=4),
@@ -153,5 +154,5 @@ WITHOUT_COLLECTOR = {
     "script gets SIGTERM": script("wait", stop=terminate, status=SIGTERM_STATUS, **SILENT_COLLECTOR),
     "uvicorn": uvicorn("", stop=terminate_server, status=SIGTERM_STATUS, **SILENT_COLLECTOR),
     "multiprocessing pool": Scenario(command=f"-m {PROGRAMS}.pool fork", spans=7, **SILENT_COLLECTOR),
-    "script calls os._exit": script("exit_immediately", status=3),
+    "script calls os._exit": script("exit_immediately", status=3, **SILENT_COLLECTOR),
 }
