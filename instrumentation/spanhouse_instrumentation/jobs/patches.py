@@ -4,8 +4,20 @@ from __future__ import annotations
 
 from types import ModuleType
 
-INSTRUMENTATIONS: dict[str, dict[str, str]] = {}
+INSTRUMENTATIONS: dict[str, dict[str, str]] = {
+    "arq": {"arq": "jobs.arq:trace_jobs"},
+    "dramatiq": {"dramatiq": "jobs.dramatiq:trace_jobs"},
+    "rq": {"rq": "jobs.rq:trace_jobs"},
+}
 
 
 def adjust(instrumentation: str, upstream: ModuleType) -> None:
     """Correct one of OpenTelemetry's instrumentations after it is loaded."""
+    if instrumentation == "redis":
+        from spanhouse_instrumentation.jobs.polling import hide_polling
+
+        hide_polling(upstream)
+    elif instrumentation in ("aio-pika", "aiokafka", "boto3", "confluent_kafka", "kafka"):
+        from spanhouse_instrumentation.jobs.brokers import repair
+
+        repair(instrumentation, upstream)
