@@ -38,6 +38,8 @@ def create_environment(environment: Mapping[str, str]) -> dict[str, str]:
     path = environment.get("PYTHONPATH", "")
     directories = [entry for entry in path.split(os.pathsep) if entry != str(SITE_DIRECTORY)] if path else []
     return {
+        # uWSGI reads this before it starts Python. Without it, workers run no fork hooks and hang when they exit.
+        "UWSGI_PY_CALL_UWSGI_FORK_HOOKS": "1",
         **environment,
         "PYTHONPATH": os.pathsep.join([str(SITE_DIRECTORY), *directories]),
         "OTEL_PYTHON_DISTRO": "spanhouse",
