@@ -37,10 +37,18 @@ def pytest_configure(config):
     config.pluginmanager.register(_StageRunner(stage))
 
 
+def _read_timeout(item):
+    marker = item.get_closest_marker("timeout")
+    if marker is None:
+        return float(item.config.getini("timeout"))
+    return marker.args[0] if marker.args else marker.kwargs["timeout"]
+
+
 class _StageRunner:
     def __init__(self, stage):
         self._stage = stage
         self._results = defaultdict(Counter)
+        self._has_internal_error = False
 
     @pytest.hookimpl(trylast=True)
     def pytest_collection_modifyitems(self, config, items):
@@ -54,9 +62,7 @@ class _StageRunner:
         """Let a test fail if it has not ended with the run. Many failures show as a wait without end."""
         item.stash[_IS_LATE] = self._is_late(item)
         if math.isfinite(self._stage.last_end) and not item.stash[_IS_LATE]:
-            marker = item.get_closest_marker("timeout")
-            usual_seconds = float(marker.args[0] if marker else item.config.getini("timeout"))
-            seconds = min(usual_seconds, self._stage.last_end - time.time())
+            seconds = min(_read_timeout(item), self._stage.last_end - time.time())
             item.add_marker(pytest.mark.timeout(seconds), append=False)
         return (yield)
 
@@ -76,11 +82,16 @@ class _StageRunner:
         if not report.passed:
             self._results[path_of(report)][report.outcome] += 1
 
+    def pytest_internalerror(self):
+        self._has_internal_error = True
+
     def pytest_sessionfinish(self, session, exitstatus):
         if hasattr(session.config, "workerinput"):  # the controller receives the reports of all workers
             return
         Path(self._stage.results_file).write_text(json.dumps(self._results))
-        if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:  # for example, no selected module uses a store
+        if self._has_internal_error:  # pytest-xdist can report success after one in a worker
+            session.exitstatus = pytest.ExitCode.INTERNAL_ERROR
+        elif exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:  # for example, no selected module uses a store
             session.exitstatus = pytest.ExitCode.OK
 
     def _is_late(self, item):

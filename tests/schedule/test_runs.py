@@ -148,3 +148,12 @@ def test_invalid_arguments_are_named():
     assert "'3/2' is not a part" in make("test-release", "PART=3/2").stdout
     assert "cannot find the changed files" in make("test-changed", "SINCE=nowhere").stdout
     assert "make test ARGS=PATH" in make("test-changed", "ARGS=tests/shop").stdout
+
+
+def test_crash_of_a_worker_fails_once():
+    write_test(CART, "import os; os._exit(1)")
+
+    result = make("test-changed")
+
+    assert result.returncode != 0
+    assert f"{CART}: 1 failed" in result.stdout
