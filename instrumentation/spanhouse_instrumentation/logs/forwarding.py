@@ -16,6 +16,7 @@ from enum import Enum
 from functools import cache, partial
 from numbers import Number
 from pathlib import PurePath
+from types import FunctionType
 from typing import Any
 from uuid import UUID
 
@@ -62,9 +63,10 @@ def forward_logging(settings: Settings, environment: Mapping[str, str]) -> None:
         if record.levelno >= level and not is_own and not (settings.privacy_defaults and _is_access_log(record)):
             send(record)
 
-    # The report of a logging error shows the stack up to the first frame in the directory of `logging`.
-    call_handlers.__code__ = call_handlers.__code__.replace(co_filename=f"{logging.__path__[0]}{os.sep}<spanhouse>")
-    logging.Logger.callHandlers = call_handlers  # type: ignore[method-assign]
+    # To find the place of a log call, handlers skip the frames with the file or the module name of `logging`.
+    code = call_handlers.__code__.replace(co_filename=logging.__file__, co_firstlineno=original.__code__.co_firstlineno)
+    wrapper = FunctionType(code, globals() | {"__name__": "logging"}, closure=call_handlers.__closure__)
+    logging.Logger.callHandlers = wrapper  # type: ignore[method-assign]
 
 
 def _parse_level(name: str) -> int:

@@ -10,7 +10,7 @@ from tests.instrumentation.running import environment, run
 pytestmark = [pytest.mark.slow, pytest.mark.packaging]
 
 PROGRAM = """
-import pickle, structlog
+import logging, pickle, sys, structlog
 from opentelemetry import trace
 from structlog.processors import CallsiteParameter, CallsiteParameterAdder, KeyValueRenderer
 
@@ -32,6 +32,13 @@ json_log = structlog.wrap_logger(None, [structlog.processors.JSONRenderer()]).bi
 pickle.loads(pickle.dumps(json_log)).info("pickled")
 structlog.wrap_logger(None, [KeyValueRenderer(), lambda _, method, line: line.upper()]).info("rendered early")
 
+handler = logging.StreamHandler(sys.stdout)
+handler.setFormatter(structlog.stdlib.ProcessorFormatter(processors=[
+    structlog.stdlib.ProcessorFormatter.remove_processors_meta, *processors
+]))
+logging.getLogger().addHandler(handler)
+logging.warning("from logging")
+
 from opentelemetry.instrumentation.structlog import StructlogInstrumentor
 StructlogInstrumentor().instrument()
 structlog.get_logger().info("instrumented by the program")
@@ -47,7 +54,7 @@ def test_events_are_sent_once_and_printed_as_without_tracing(tmp_path):
         traced = run(["--logs", *command], tmp_path, variables, launcher=programs / "spanhouse-run")
 
     assert (traced.stdout, traced.stderr) == (plain, "")
-    assert sorted(log.body for log in sink.logs) == ["instrumented by the program", "pickled", "sold"]
+    assert sorted(log.body for log in sink.logs) == ["from logging", "instrumented by the program", "pickled", "sold"]
     (sale,) = [log for log in sink.logs if log.body == "sold"]
     assert sale.attributes.items() >= {"item": "lamp", "cart": "<Cart>", "exception.type": "KeyError"}.items()
     assert sale.record.span_id == sink.spans[0].span.span_id
