@@ -8,6 +8,7 @@ import signal
 import threading
 from collections.abc import Callable
 from contextvars import copy_context
+from functools import wraps
 
 from opentelemetry.context import Context, attach
 from opentelemetry.instrumentation.utils import suppress_instrumentation
@@ -17,6 +18,19 @@ _PROGRAM_SIGNALS = frozenset(
     for name in ("SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGCHLD", "SIGALRM")
     if hasattr(signal, name)
 )
+_THREAD_NAMES = ("spanhouse-", "OtelBatch", "OtelPeriodic")
+
+
+def hide_background_threads() -> None:
+    """Omit the threads of telemetry from those that `threading` lists. A program may wait for all of these to end."""
+    original_enumerate = threading.enumerate
+
+    @wraps(original_enumerate)
+    def list_threads() -> list[threading.Thread]:
+        return [thread for thread in original_enumerate() if not str(thread.name).startswith(_THREAD_NAMES)]
+
+    threading.enumerate = list_threads
+    threading.active_count = wraps(threading.active_count)(lambda: len(list_threads()))
 
 
 def start_without_signals(start: Callable[[], object]) -> None:
@@ -48,13 +62,18 @@ def run_in_background(function: Callable[[], object]) -> Callable[[float], bool]
         finally:
             completion_lock.release()
 
+    def run_in_thread() -> None:
+        run()
+        # A log call registers the thread with `threading`, which before Python 3.13 would list it forever.
+        threading._active.pop(_thread.get_ident(), None)  # type: ignore[attr-defined]
+
     def wait(timeout: float) -> bool:
         if has_ended := completion_lock.acquire(timeout=max(0.0, timeout)):
             completion_lock.release()
         return has_ended
 
     try:
-        start_without_signals(lambda: _thread.start_new_thread(run, ()))
+        start_without_signals(lambda: _thread.start_new_thread(run_in_thread, ()))
     except RuntimeError:  # Python 3.12.0 and 3.12.1 start no thread after the main thread has ended
         run()
     return wait

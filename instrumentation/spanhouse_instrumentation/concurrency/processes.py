@@ -68,7 +68,7 @@ def _wrap_jobs(pool_class: Any, *methods: str) -> None:
 
 def _wrap_submit(original: Callable[..., Any]) -> Callable[..., Any]:
     @wraps(original)
-    def submit(self: Any, *args: Any, **kwargs: Any) -> Any:
+    def submit(self: Any, /, *args: Any, **kwargs: Any) -> Any:
         if args:
             args = (Job(args[0]), *args[1:])
         elif "func" in kwargs:

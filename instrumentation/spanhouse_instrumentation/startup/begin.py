@@ -56,9 +56,13 @@ def _is_subinterpreter() -> bool:
 def _set_up() -> None:
     from opentelemetry.util._importlib_metadata import entry_points
 
+    from spanhouse_instrumentation.concurrency.random_numbers import separate_random_numbers
     from spanhouse_instrumentation.startup.configurator import SpanhouseConfigurator
     from spanhouse_instrumentation.startup.distro import SpanhouseDistro
+    from spanhouse_instrumentation.threads import hide_background_threads
 
+    hide_background_threads()
+    separate_random_numbers()
     distro = SpanhouseDistro()
     distro.configure()
     SpanhouseConfigurator().configure()

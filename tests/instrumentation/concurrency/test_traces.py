@@ -45,6 +45,10 @@ def test_job_is_child_of_its_request(spans, job_type, request_type):
         assert (job.span.trace_id, job.span.parent_span_id) == (request.span.trace_id, request.span.span_id)
 
 
+def test_forked_processes_have_their_own_span_ids(spans):
+    assert len({span.span.span_id for span in spans}) == len(spans)
+
+
 def test_job_without_request_has_own_trace(spans):
     (job,) = find_spans(spans, "job alone 0")
     assert job.span.parent_span_id == b""

@@ -8,15 +8,17 @@ import gc
 import inspect
 import json
 import logging
+import multiprocessing
 import pickle
 import queue
+import random
 import threading
 import time
 import warnings
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from unittest import mock
 
-from opentelemetry import trace
+from opentelemetry import metrics, trace
 
 results = {}
 
@@ -83,11 +85,33 @@ def executor_passes_any_keyword():
 
 
 @case
+def process_executor_passes_any_keyword():
+    with warnings.catch_warnings(), ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as executor:
+        warnings.simplefilter("ignore", DeprecationWarning)  # of a fork with threads
+        return executor.submit(dict, self=1, fn=2, func=3).result()
+
+
+@case
+def only_threads_of_the_program_are_listed():
+    return [threading.active_count(), [thread.name for thread in threading.enumerate()]]
+
+
+@case
 def executor_reports_missing_function():
     try:
         ThreadPoolExecutor(1).submit(fn=print)
     except TypeError as error:
         return str(error)
+
+
+@case
+def seed_gives_the_same_numbers():
+    random.seed(1)
+    trace.get_tracer("unchanged").start_span("never ended")
+    counter = metrics.get_meter("unchanged").create_counter("sales")
+    for _ in range(3):
+        counter.add(1)  # chooses an exemplar
+    return random.random()
 
 
 @case
