@@ -68,7 +68,7 @@ def main():
         sys.exit(f"cannot find the changed files: {error}")
 
     if not plan.reasons:
-        print("No slow test is selected.")
+        print("No test is selected.")
     elif options.list:
         print_plan(plan, outcomes={})
     elif not run_plan(plan, pytest_arguments):

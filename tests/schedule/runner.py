@@ -83,7 +83,12 @@ def _run_stage(plan, suite, last_starts, pytest_arguments):
             "TIER": "-m slow" if is_slow_only else "",
         }
         command = ["make", "--silent", suite, *(f"{name}={value}" for name, value in variables.items())]
-        exit_code = subprocess.call(command)
+        with subprocess.Popen(command) as process:
+            try:
+                exit_code = process.wait()
+            except KeyboardInterrupt:  # pytest has received it too, and needs the directory until it ends
+                process.wait()
+                raise SystemExit(130) from None
         return exit_code, json.loads(results_file.read_text())
 
 

@@ -91,7 +91,7 @@ def test_each_lap_runs_another_case():
 
 
 def test_uncommitted_module_that_cannot_be_imported_fails():
-    assert "No slow test is selected" in make("test-changed").stdout
+    assert "No test is selected" in make("test-changed").stdout
     write_test(CART, "(")
 
     result = make("test-changed")
