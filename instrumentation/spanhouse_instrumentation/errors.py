@@ -13,6 +13,7 @@ from spanhouse_instrumentation.privacy.scrubbing import remove_secrets
 
 P = ParamSpec("P")
 T = TypeVar("T")
+D = TypeVar("D")
 
 _CONTROL_CHARACTERS = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]+")
 
@@ -20,15 +21,15 @@ logger = logging.getLogger("spanhouse")
 _logged_messages: set[str] = set()
 
 
-def suppress_errors(default: T) -> Callable[[Callable[P, T]], Callable[P, T]]:
+def suppress_errors(default: D) -> Callable[[Callable[P, T]], Callable[P, T | D]]:
     """Decorate a function to log each type of exception once, and to return `default` instead of raising it.
 
     Exceptions are raised only in Spanhouse's own tests.
     """
 
-    def decorate(function: Callable[P, T]) -> Callable[P, T]:
+    def decorate(function: Callable[P, T]) -> Callable[P, T | D]:
         @functools.wraps(function)
-        def call(*args: P.args, **kwargs: P.kwargs) -> T:
+        def call(*args: P.args, **kwargs: P.kwargs) -> T | D:
             try:
                 return function(*args, **kwargs)
             except Exception as error:

@@ -39,7 +39,8 @@ def _call(invoke: Callable[..., Any], multi_callable: Any, args: Any, kwargs: An
 
 
 def _create_aio_call(init: Callable[..., None], call: Any, args: Any, kwargs: Any) -> None:
-    span = _start(path=args[6])
+    # This constructor is private, so another version of gRPC can call it differently.
+    span = _start(path=args[6]) if len(args) > 6 else None
     if span is None:
         init(*args, **kwargs)
         return

@@ -58,7 +58,7 @@ class StrategyPoller:
         stop_event = self._stop_event
         while not stop_event.is_set():
             self._poll(update)
-            stop_event.wait(self._interval * random.uniform(0.9, 1.1))  # noqa: S311 - so that processes spread out
+            stop_event.wait(self._interval * random.SystemRandom().uniform(0.9, 1.1))  # so that processes spread out
 
     @suppress_errors(default=None)
     def _poll(self, update: Callable[[Strategies], None]) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any
 
 from opentelemetry.baggage.propagation import W3CBaggagePropagator
@@ -26,10 +27,14 @@ class MultiFormatPropagator(TextMapPropagator):
 
     def extract(self, carrier: Any, context: Context | None = None, getter: Any = default_getter) -> Context:
         context = Context() if context is None else context
-        new_context = self._w3c.extract(carrier, context, getter)
-        if new_context is context:
-            new_context = self._extract_alternative(carrier, context, getter)
-        return self._baggage.extract(carrier, new_context, getter)
+        new_context = context
+        # A header of a message can be a number or invalid UTF-8. The consumer must get the message anyway.
+        with suppress(AttributeError, TypeError, ValueError):
+            new_context = self._w3c.extract(carrier, context, getter)
+            if new_context is context:
+                new_context = self._extract_alternative(carrier, context, getter)
+            new_context = self._baggage.extract(carrier, new_context, getter)
+        return new_context
 
     def _extract_alternative(self, carrier: Any, context: Context, getter: Any) -> Context:
         # Check the names first, because most getters search all headers for each name.

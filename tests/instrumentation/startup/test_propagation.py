@@ -67,3 +67,9 @@ def test_any_headers_give_valid_context_or_none(headers):
     span_context = extract_span_context(headers)
 
     assert span_context.is_valid or span_context == trace.INVALID_SPAN_CONTEXT
+
+
+@pytest.mark.parametrize("name", ["traceparent", "b3", "baggage"])
+@pytest.mark.parametrize("value", [7, b"\xff"])
+def test_header_that_is_no_text_is_ignored(name, value):
+    assert MultiFormatPropagator().extract({name: [value]}) == {}
