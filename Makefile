@@ -116,6 +116,8 @@ run: $(STAMP) ## Start Spanhouse, with OTLP on ports 4317 and 4318, and the web 
 	@exec $(BIN)/spanhouse up
 
 PATHS :=
+# With these schedulers, pytest-xdist hangs or repeats a test after a worker has crashed.
+WORKERS = -n $(or $(JOBS),2) --max-worker-restart=0
 # Slow tests run with TEST_EFFORT=full, or if ARGS names a path.
 TIER = $(if $(filter full,$(TEST_EFFORT))$(filter tests tests/% ./tests/%,$(ARGS)),,-m "not slow")
 
@@ -123,7 +125,7 @@ TIER = $(if $(filter full,$(TEST_EFFORT))$(filter tests tests/% ./tests/%,$(ARGS
 # uv installs no bytecode. Without it, each process that a test starts compiles its imports for some seconds.
 test: export PYTHONDONTWRITEBYTECODE :=
 test: $(TOOLS) ## Run the main tests, or all in ARGS=PATH, in JOBS (2) processes; COVERAGE=1 reports coverage
-	$(BIN)/python -m pytest -n $(or $(JOBS),2) --dist loadfile --no-loadscope-reorder $(TIER) \
+	$(BIN)/python -m pytest $(WORKERS) --dist loadfile --no-loadscope-reorder $(TIER) \
 		$(if $(COVERAGE),--cov --cov-report=term) $(PATHS) $(ARGS)
 
 SCHEDULE := $(BIN)/python -m tests.schedule
@@ -178,7 +180,7 @@ $(ENGINE_STAMPS): $(VENV)/engines/%/.installed: tests/engines/requirements/%.txt
 .PHONY: test-engines
 test-engines: export PYTHONDONTWRITEBYTECODE :=
 test-engines: $(TOOLS) $(ENGINE_STAMPS) ## Test on ClickHouse 26.1, 26.3 and the newest release of chdb-core, as a restricted user
-	$(BIN)/python -m pytest $(or $(PATHS),tests/engines) -n $(or $(JOBS),2) $(ARGS)
+	$(BIN)/python -m pytest $(or $(PATHS),tests/engines) $(WORKERS) $(ARGS)
 
 .PHONY: test-deploy
 test-deploy: $(TOOLS) ## Install the manifests and the chart at a Kubernetes API server, and check the Compose file; starts no pods
