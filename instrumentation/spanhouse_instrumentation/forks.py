@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import os
+import re
+import threading
+import warnings
 import weakref
 from collections.abc import Callable
 from importlib import import_module
 from threading import Lock
-from typing import TypeVar
+from typing import Any, TypeVar
 
 T = TypeVar("T")
 
@@ -15,6 +18,8 @@ T = TypeVar("T")
 _FORK_DELAY_SECONDS = 10.0
 # Modules that `requests` imports for its first request only.
 _LAZY_IMPORTS = ("encodings.idna", "netrc")
+_OWN_THREADS = ("spanhouse-", "Otel", "Dummy-")  # Python gives the last name to those of `run_in_background`
+_THREAD_WARNING_FILTER = ("ignore", re.compile(r"This process .* is multi-threaded"), DeprecationWarning, None, 0)
 
 
 class ForkLock:
@@ -71,3 +76,13 @@ def reset_in_children(reset: Callable[[], None]) -> None:
             method()
 
     os.register_at_fork(after_in_child=call)
+
+
+def filter_thread_warning() -> None:
+    """Hide Python's warning about the next fork of a process with threads, unless the program has started some."""
+    # Not through `filterwarnings`, after which Python repeats the warnings that it shows only once.
+    filters: Any = warnings.filters
+    filters[:] = [entry for entry in filters if entry is not _THREAD_WARNING_FILTER]
+    program_threads = [thread for thread in threading.enumerate() if not thread.name.startswith(_OWN_THREADS)]
+    if len(program_threads) <= 1:
+        filters.insert(0, _THREAD_WARNING_FILTER)

@@ -30,7 +30,7 @@ class ImmediateExit:
         atexit.register(self._complete)
         reset_in_children(self._reset)
 
-    def __call__(self, status: int) -> NoReturn:
+    def __call__(self, status: Any) -> NoReturn:
         if not isinstance(status, int) or status.bit_length() > 31:
             self._exit(status)  # raises the usual error
         try:

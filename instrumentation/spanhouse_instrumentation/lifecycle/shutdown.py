@@ -13,6 +13,7 @@ from types import FrameType, ModuleType
 from typing import Any
 
 from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.forks import filter_thread_warning
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.lifecycle.exit_flush import ExitFlush
 from spanhouse_instrumentation.lifecycle.immediate_exit import ImmediateExit
@@ -38,6 +39,8 @@ def flush_on_exit(flush: Callable[[float], None], timeout: float) -> None:
         os.register_at_fork(after_in_child=exit_flush.reset)
         os.register_at_fork(after_in_child=watcher.stop)
         block_sigterm_during_fork(handler)
+        if sys.version_info >= (3, 12):
+            os.register_at_fork(before=filter_thread_warning)
     flush_in_workers(exit_flush, start=watcher.start)
 
 

@@ -27,3 +27,4 @@ def test_children_deliver_their_telemetry_and_keep_their_exit_code(tmp_path):
     assert json.loads(process.stdout) == dict.fromkeys(children, 3), process.stderr
     assert [entry.span.name for entry in sink.spans] == [*WITH_SPAN, "parent"]
     assert [log.body for log in sink.logs] == ["last words"]
+    assert "multi-threaded" not in process.stderr  # a warning of Python 3.12 and later
