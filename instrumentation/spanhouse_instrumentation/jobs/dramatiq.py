@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from typing import Any
 
-from wrapt import ObjectProxy, wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.jobs import spans
@@ -13,7 +13,7 @@ from spanhouse_instrumentation.jobs import spans
 
 def trace_jobs(dramatiq: Any) -> None:
     def construct_broker(init: Any, broker: Any, args: Any, kwargs: Any) -> None:
-        if not isinstance(type(broker).enqueue, ObjectProxy):
+        if getattr(type(broker).enqueue, "_self_wrapper", None) is not send:
             wrap_function_wrapper(type(broker), "enqueue", send)
         init(*args, **kwargs)
 
