@@ -6,7 +6,6 @@ import os
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import cache, partial
-from importlib import import_module
 from typing import Any
 
 from opentelemetry import trace
@@ -15,6 +14,7 @@ from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.jobs import spans
 from spanhouse_instrumentation.lifecycle.immediate_exit import find_logger_provider
+from spanhouse_instrumentation.spans.processor import start_exporters
 
 _CONTEXT = "_spanhouse_context"  # an attribute of jobs that were sent, or read from Redis
 _batch_span: ContextVar[trace.Span | None] = ContextVar("batch_span", default=None)
@@ -107,9 +107,8 @@ def _fork(fork: Any, _worker: Any, args: Any, kwargs: Any) -> Any:
 @cache
 @suppress_errors(default=None)
 def _prepare_children(_worker_pid: int) -> None:
-    """Keep the child process of each job from importing the exporter again, and from counting as a new instance."""
-    import_module("spanhouse_instrumentation.export.transport")
-    import_module("spanhouse_instrumentation.export.http_endpoint")
+    start_exporters()
+    # The children get the worker's resource. Otherwise each job would be a new instance of the service.
     providers: list[Any] = [trace.get_tracer_provider(), find_logger_provider()]
     for provider in providers:
         if hasattr(provider, "_update_resource") and hasattr(os, "register_at_fork"):

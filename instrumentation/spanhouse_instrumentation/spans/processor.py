@@ -217,3 +217,13 @@ class SpanhouseSpanProcessor(SpanProcessor):
 
 def find_active_processors() -> list[SpanhouseSpanProcessor]:
     return [processor for processor in _processors if processor.is_active]
+
+
+def start_exporters() -> None:
+    """Start the exporters of a process that leaves all spans to short-lived children.
+
+    The children then need not import them, and this process sends the spans that they store during an outage.
+    """
+    for processor in _processors:
+        if replay := processor._exporter._transport().replay:
+            replay.start()

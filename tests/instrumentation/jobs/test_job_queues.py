@@ -159,6 +159,21 @@ def test_queue_is_on_the_service_map(bakery, library, tmp_path):
             assert eventually(fetch_calls) == {("shop", "oven"): attempts - 1, ("oven", "baker"): attempts}
 
 
+def test_rq_worker_sends_spans_that_its_children_stored_during_an_outage(bakery, sink, tmp_path, monkeypatch):
+    def disconnect(*_):
+        raise ConnectionError
+
+    spool = tmp_path / "spool"
+    bakery.variables |= {"SPANHOUSE_OTEL_SPOOL_DIR": str(spool), "OTEL_BSP_SCHEDULE_DELAY": "900000"}
+    bakery.variables["OTEL_METRICS_EXPORTER"] = "none"
+    bakery.run("with_rq.py", "send", traced=False)
+    monkeypatch.setattr(sink, "keep", disconnect)
+    with bakery.worker("rq"):
+        eventually(lambda: sum(path.is_file() for path in spool.rglob("*")) >= count_attempts("rq"))
+        monkeypatch.delattr(sink, "keep")
+        eventually(lambda: len(spans_of(sink, Span.SPAN_KIND_CONSUMER)) >= count_attempts("rq"))
+
+
 def test_celery_on_redis_has_only_spans_of_its_task(bakery, sink):
     with bakery.worker("celery"):
         bakery.run("with_celery.py")
