@@ -1,1 +1,1 @@
-"""Corrections of OpenTelemetry's instrumentations for web frameworks and SQLite."""
+"""Corrections of OpenTelemetry's instrumentations for web frameworks."""

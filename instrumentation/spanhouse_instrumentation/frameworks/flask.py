@@ -1,29 +1,28 @@
-"""Spans of Flask requests that last until a streaming response ends."""
+"""Spans of Flask requests that last until a streaming response ends, and have no ids in their names."""
 
 from __future__ import annotations
 
 from contextlib import ExitStack
-from functools import wraps
 from typing import Any
 
 import flask
 from opentelemetry.instrumentation import flask as upstream
 
 from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.frameworks.calls import call_after
 from spanhouse_instrumentation.frameworks.stream import StreamParts, StreamSpan
 
 
 def trace_flask_streams() -> None:
-    """Patch OpenTelemetry's Flask class, so that new applications keep spans open during streaming."""
-    application: Any = upstream._InstrumentedFlask
-    original = application.__init__
+    """Patch Flask, so that new applications keep spans open during streaming."""
+    call_after(flask.Flask, "__init__", lambda application, _: application.after_request(_trace_stream))
 
-    @wraps(original)
-    def init(self: Any, *args: Any, **kwargs: Any) -> None:
-        original(self, *args, **kwargs)
-        self.after_request(_trace_stream)
 
-    application.__init__ = init
+def hide_unknown_paths() -> None:
+    """Patch OpenTelemetry, which names a request without a route after its path, with any ids in it."""
+    module: Any = upstream
+    find_name = module.get_default_span_name
+    module.get_default_span_name = lambda: find_name() if flask.request.url_rule else find_name().partition(" ")[0]
 
 
 def _trace_stream(response: flask.Response) -> flask.Response:

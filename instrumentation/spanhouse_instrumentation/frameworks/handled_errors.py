@@ -15,6 +15,7 @@ from opentelemetry.trace import Status
 from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
 from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.frameworks.calls import call_before
 
 _SERVER_ERROR = 500
 
@@ -35,7 +36,7 @@ def correct_django_status() -> None:
                 request.META[middleware._environ_span_key].record_exception(error)
 
     module = "opentelemetry.instrumentation.django.middleware.otel_middleware"
-    _call_before(module, "_DjangoMiddleware.process_response", remove_exception)
+    call_before(module, "_DjangoMiddleware.process_response", remove_exception)
 
 
 def correct_falcon_status(upstream: ModuleType) -> None:
@@ -48,7 +49,7 @@ def correct_falcon_status(upstream: ModuleType) -> None:
         if int(response.status[:3]) < _SERVER_ERROR:
             request.env.pop(upstream._ENVIRON_EXC, None)
 
-    _call_before(upstream, "_TraceMiddleware.process_response", remove_exception)
+    call_before(upstream, "_TraceMiddleware.process_response", remove_exception)
 
 
 def correct_fastapi_status() -> None:
@@ -62,11 +63,11 @@ def correct_fastapi_status() -> None:
         if span.status.description == f"{type(error).__name__}: {error}":
             span._status = Status()
 
-    _call_before("opentelemetry.instrumentation.asgi", "set_status_code", reset_status)
+    call_before("opentelemetry.instrumentation.asgi", "set_status_code", reset_status)
 
 
 def correct_flask_status(upstream: ModuleType) -> None:
-    """Patch OpenTelemetry's Flask class, which sets the error status whatever the program's handler for 500 answers."""
+    """Patch Flask, for which OpenTelemetry sets the error status whatever the program's handler for 500 answers."""
     import flask
 
     @suppress_errors(default=None)
@@ -80,17 +81,7 @@ def correct_flask_status(upstream: ModuleType) -> None:
 
     def handle_exception(handle: Callable[..., Any], _application: Any, args: Any, kwargs: Any) -> Any:
         response = handle(*args, **kwargs)
-        remove_exception(response, args[-1])
+        remove_exception(response, *args[-1:], *kwargs.values())
         return response
 
-    wrap_function_wrapper(upstream, "_InstrumentedFlask.handle_exception", handle_exception)
-
-
-def _call_before(module: ModuleType | str, name: str, hook: Callable[..., None]) -> None:
-    safe_hook = suppress_errors(default=None)(hook)
-
-    def call(function: Callable[..., Any], instance: Any, args: Any, kwargs: Any) -> Any:
-        safe_hook(instance, *args, **kwargs)
-        return function(*args, **kwargs)
-
-    wrap_function_wrapper(module, name, call)
+    wrap_function_wrapper(flask, "Flask.handle_exception", handle_exception)

@@ -2,17 +2,39 @@
 
 from __future__ import annotations
 
+import sys
 from types import ModuleType
 
-from spanhouse_instrumentation.frameworks import handled_errors
+from spanhouse_instrumentation.frameworks import classes, handled_errors
 
-INSTRUMENTATIONS: dict[str, dict[str, str]] = {}
+_PATCH_ATTRIBUTE = "servers.hooks:patch_attribute"
+_GRANIAN_MODULES = ("granian.asgi", "granian.asgi.impl", "granian.wsgi", "granian.wsgi.impl")
+
+INSTRUMENTATIONS: dict[str, dict[str, str]] = {
+    "cheroot": {"cheroot.wsgi": _PATCH_ATTRIBUTE},
+    "daphne": {"daphne.server": _PATCH_ATTRIBUTE},
+    "granian": dict.fromkeys(_GRANIAN_MODULES, "servers.hooks:patch_granian"),
+    "gunicorn": {f"gunicorn.workers.{name}": _PATCH_ATTRIBUTE for name in ("base_async", "gasgi", "gthread", "sync")},
+    "hypercorn": {"hypercorn.utils": "servers.hooks:patch_hypercorn"},
+    "uvicorn": {"uvicorn.config": _PATCH_ATTRIBUTE},
+    "uwsgi": {"pyuwsgi": "servers.uwsgi:patch_pyuwsgi"},
+    "waitress": {"waitress.server": _PATCH_ATTRIBUTE},
+    "werkzeug": {"werkzeug.serving": _PATCH_ATTRIBUTE},
+    "wsgiref": {"wsgiref.simple_server": "servers.hooks:patch_wsgiref"},
+}
+if "uwsgi" in sys.builtin_module_names:  # uWSGI embeds this Python, so there is no import to wait for
+    INSTRUMENTATIONS["uwsgi"] = {"sys": "servers.uwsgi:watch_start"}
+
+loaded_instrumentations: set[str] = set()
 
 
 def adjust(instrumentation: str, upstream: ModuleType) -> None:
     """Correct one of OpenTelemetry's instrumentations after it is loaded."""
+    loaded_instrumentations.add(instrumentation)
     # The modules for frameworks import these frameworks, which only a program that uses them should load.
     match instrumentation:
+        case "aiohttp-server":
+            classes.restore_aiohttp_class(upstream)
         case "django":
             from spanhouse_instrumentation.frameworks.django import trace_django_streams
 
@@ -20,14 +42,26 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
             handled_errors.correct_django_status()
         case "falcon":
             handled_errors.correct_falcon_status(upstream)
+            if hasattr(upstream.falcon, "App"):  # since version 3
+                classes.restore_falcon_class(upstream)
         case "fastapi" | "starlette":
             from spanhouse_instrumentation.frameworks.mounts import trace_mounted_applications
 
             trace_mounted_applications(upstream)
             if instrumentation == "fastapi":
                 handled_errors.correct_fastapi_status()
+                classes.restore_class(upstream.fastapi, "FastAPI", upstream.FastAPIInstrumentor())
+            else:
+                classes.restore_class(upstream.applications, "Starlette", upstream.StarletteInstrumentor())
         case "flask":
-            from spanhouse_instrumentation.frameworks.flask import trace_flask_streams
+            from spanhouse_instrumentation.frameworks.flask import hide_unknown_paths, trace_flask_streams
 
+            classes.restore_class(upstream.flask, "Flask", upstream.FlaskInstrumentor())
+            hide_unknown_paths()
             trace_flask_streams()
             handled_errors.correct_flask_status(upstream)
+        case "tornado":
+            from spanhouse_instrumentation.frameworks.tornado import complete_tornado_routes, count_tornado_errors_once
+
+            complete_tornado_routes(upstream)
+            count_tornado_errors_once(upstream)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Callable, Mapping
+from functools import cache
 from types import ModuleType
 from typing import Any
 
@@ -14,6 +15,7 @@ from wrapt import register_post_import_hook, wrap_function_wrapper  # type: igno
 
 from spanhouse_instrumentation.connections.psycopg_pool import trace_pool_waits
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
+from spanhouse_instrumentation.frameworks.calls import call_before
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.exporters import exporter_names
@@ -119,17 +121,17 @@ def _arguments(name: str) -> dict[str, Any]:
 
 @suppress_errors(default=None)
 def _instrument_django(handlers: ModuleType, entry_point: EntryPoint) -> None:
-    # OpenTelemetry changes Django's settings, which may not be available before a request handler loads its middleware.
-    is_instrumented = False
-
-    def load_middleware(load: Callable[..., Any], _handler: Any, args: Any, kwargs: Any) -> Any:
-        nonlocal is_instrumented
-        if not is_instrumented:
-            is_instrumented = True
+    # Not before a request handler loads its middleware, so that the program can call OpenTelemetry with its own hooks.
+    @cache
+    def instrument_once() -> None:
+        try:
+            from spanhouse_instrumentation.frameworks.django_middleware import add_middleware
+        except ImportError:  # an old version of Django or asgiref
             instrument(entry_point)
-        return load(*args, **kwargs)
+        else:
+            add_middleware(handlers, lambda: instrument(entry_point))
 
-    wrap_function_wrapper(handlers, "BaseHandler.load_middleware", load_middleware)
+    call_before(handlers, "BaseHandler.load_middleware", lambda *_, **__: instrument_once())
 
 
 def disable_message_spans() -> None:

@@ -46,10 +46,10 @@ def test_unused_libraries_are_not_imported(tmp_path):
 
 @pytest.mark.slow
 def test_disabled_instrumentation_is_not_loaded(tmp_path):
-    program = "import flask, jinja2; print(flask.Flask.__module__, type(jinja2.Template.render).__name__)"
+    program = "import flask, jinja2; print(type(flask.Flask.__init__).__name__, type(jinja2.Template.render).__name__)"
     variables = environment(None, **SILENT, OTEL_PYTHON_DISABLED_INSTRUMENTATIONS="flask, sqlite3")
 
-    assert run(["python", "-c", program], tmp_path, variables).stdout == "flask.app BoundFunctionWrapper\n"
+    assert run(["python", "-c", program], tmp_path, variables).stdout == "function BoundFunctionWrapper\n"
 
 
 SHARED_MODULE = """

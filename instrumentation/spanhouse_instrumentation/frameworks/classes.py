@@ -1,0 +1,68 @@
+"""Tracing of applications through their framework's own class, which OpenTelemetry replaces with a subclass."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from typing import Any
+
+from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+
+from spanhouse_instrumentation.frameworks.calls import call_after, call_before
+
+
+def restore_class(module: Any, name: str, instrumentor: Any, instrument: Callable[[Any], None] | None = None) -> None:
+    """Put the original class back into its module, and instrument each new application instead."""
+    original = next(base for base in getattr(module, name).__mro__ if not _is_replacement(base))
+    setattr(module, name, original)
+
+    def instrument_application(application: Any, _result: None) -> None:
+        # The program can turn the instrumentation off, and on again with OpenTelemetry's subclass.
+        if instrumentor.is_instrumented_by_opentelemetry and not any(map(_is_replacement, type(application).__mro__)):
+            (instrument or instrumentor.instrument_app)(application)
+
+    call_after(original, "__init__", instrument_application)
+
+
+def _is_replacement(application_class: type) -> bool:
+    return application_class.__module__.startswith("opentelemetry.")
+
+
+def restore_aiohttp_class(upstream: Any) -> None:
+    trace = upstream.create_aiohttp_middleware()
+
+    async def trace_once(request: Any, handler: Any) -> Any:
+        is_nested = request.app is not request.match_info.apps[0]
+        return await (handler(request) if is_nested else trace(request, handler))
+
+    def instrument(application: Any) -> None:
+        application.middlewares.insert(0, upstream.web.middleware(trace_once))
+
+    restore_class(upstream.web, "Application", upstream.AioHttpServerInstrumentor(), instrument)
+
+
+def restore_falcon_class(upstream: Any) -> None:
+    """Give each application a twin of OpenTelemetry's class, which traces the requests and passes them back."""
+    original = upstream._InstrumentedFalconAPI.__base__
+    original_call = original.__call__
+    forwarder = type("Forwarder", (original,), {"__call__": lambda twin, *args: original_call(twin.application, *args)})
+    twin_class = type("Twin", (upstream._InstrumentedFalconAPI, forwarder), {})
+
+    def instrument(application: Any) -> None:
+        if not application._ASGI:
+            twin = twin_class()
+            middleware = twin._middlewares_list[0]
+            twin.application, middleware.twin = application, twin  # the application accepts no new attributes
+            application._unprepared_middleware.insert(0, middleware)
+            application.add_middleware([])
+
+    def call(function: Any, application: Any, args: Any, kwargs: Any) -> Any:
+        tracers = (entry for entry in application._unprepared_middleware if type(entry) is upstream._TraceMiddleware)
+        return getattr(next(tracers, None), "twin", function)(*args, **kwargs)
+
+    def store_exception(_application: Any, request: Any, *_: Any, **__: Any) -> None:
+        request.env[upstream._ENVIRON_EXC] = sys.exc_info()[1]
+
+    restore_class(upstream.falcon, "App", upstream.FalconInstrumentor(), instrument)
+    wrap_function_wrapper(original, "__call__", call)
+    call_before(original, "_handle_exception", store_exception)

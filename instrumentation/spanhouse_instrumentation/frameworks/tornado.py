@@ -1,0 +1,32 @@
+"""Corrections of the routes and metrics of Tornado's requests."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from spanhouse_instrumentation.servers.routes import simplify_regex
+
+
+def complete_tornado_routes(upstream: Any) -> None:
+    """Patch OpenTelemetry, which finds no route in a pattern with nested groups or other special characters."""
+    original = upstream.route_from_rule
+
+    def route_from_rule(rule: Any, handler: Any) -> Any:
+        with suppress(Exception):  # as for an HTTP method that the handler does not know
+            if route := original(rule, handler):
+                return route
+        return simplify_regex(rule.matcher.regex.pattern) if hasattr(rule.matcher, "regex") else None
+
+    upstream.route_from_rule = route_from_rule
+
+
+def count_tornado_errors_once(upstream: Any) -> None:
+    """Patch OpenTelemetry, which counts a request when it fails, and again when it finishes."""
+    original = upstream._record_on_finish_metrics
+
+    def record(histograms: Any, handler: Any, error: Any, *args: Any) -> None:
+        if error is None or isinstance(handler, upstream.tornado.websocket.WebSocketHandler):
+            original(histograms, handler, error, *args)
+
+    upstream._record_on_finish_metrics = record

@@ -1,0 +1,1 @@
+"""Server spans for ASGI and WSGI applications whose framework has no instrumentation."""
