@@ -12,6 +12,7 @@ MAX_PAUSE = 60.0
 MAX_RETRY_AFTER = 3600.0
 _MAX_DOUBLINGS = 6  # 2**6 seconds are more than MAX_PAUSE
 _PROBE_CHECK_INTERVAL = 0.5
+_RANDOM = random.SystemRandom()  # the program may have seeded the shared generator
 
 
 class BreakerState(IntEnum):
@@ -34,7 +35,7 @@ class CircuitBreaker:
     """
 
     def __init__(
-        self, *, clock: Callable[[], float] = time.monotonic, random_fraction: Callable[[], float] = random.random
+        self, *, clock: Callable[[], float] = time.monotonic, random_fraction: Callable[[], float] = _RANDOM.random
     ) -> None:
         self._clock = clock
         self._random_fraction = random_fraction
