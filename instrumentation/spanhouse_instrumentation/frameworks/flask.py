@@ -1,4 +1,4 @@
-"""Spans of Flask requests that last until a streaming response ends, and have no ids in their names."""
+"""Corrections of the spans of Flask requests."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from typing import Any
 
 import flask
 from opentelemetry.instrumentation import flask as upstream
+from werkzeug.exceptions import HTTPException
+from wrapt import ObjectProxy  # type: ignore[import-untyped]
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.frameworks.calls import call_after
@@ -23,6 +25,30 @@ def hide_unknown_paths() -> None:
     module: Any = upstream
     find_name = module.get_default_span_name
     module.get_default_span_name = lambda: find_name() if flask.request.url_rule else find_name().partition(" ")[0]
+
+
+def accept_invalid_hosts() -> None:
+    """Patch OpenTelemetry, which reads each request's URL, although that fails if the host is not trusted."""
+    module: Any = upstream
+    if module._excluded_urls_from_env._excluded_urls:
+        module.flask = _FlaskModule(flask)
+    else:
+        module._excluded_urls_from_env = None  # then it needs no URL
+
+
+class _FlaskModule(ObjectProxy):  # type: ignore[misc]
+    @property
+    def request(self) -> Any:
+        return _Request(flask.request) if flask.has_request_context() else flask.request
+
+
+class _Request(ObjectProxy):  # type: ignore[misc]
+    @property
+    def url(self) -> str:
+        try:
+            return flask.request.url
+        except HTTPException:
+            return flask.request.path
 
 
 def _trace_stream(response: flask.Response) -> flask.Response:

@@ -54,11 +54,12 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
             else:
                 classes.restore_class(upstream.applications, "Starlette", upstream.StarletteInstrumentor())
         case "flask":
-            from spanhouse_instrumentation.frameworks.flask import hide_unknown_paths, trace_flask_streams
+            from spanhouse_instrumentation.frameworks import flask
 
             classes.restore_class(upstream.flask, "Flask", upstream.FlaskInstrumentor())
-            hide_unknown_paths()
-            trace_flask_streams()
+            flask.accept_invalid_hosts()
+            flask.hide_unknown_paths()
+            flask.trace_flask_streams()
             handled_errors.correct_flask_status(upstream)
         case "tornado":
             from spanhouse_instrumentation.frameworks.tornado import complete_tornado_routes, count_tornado_errors_once
