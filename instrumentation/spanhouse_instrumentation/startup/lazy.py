@@ -34,6 +34,8 @@ _is_stopped = False
 # The modules of instrumentations that are being loaded, with further entry points in the same module whose libraries
 # this imports: the instrumentation of httpx2 imports httpx too.
 _loading: dict[str, list[EntryPoint]] = {}
+# Entry points that wait for the end of their module's import, because that has imported their library.
+_deferred: dict[str, list[EntryPoint]] = {}
 
 
 def instrument_when_imported(entry_point: EntryPoint, settings: Settings) -> None:
@@ -50,6 +52,7 @@ def instrument_when_imported(entry_point: EntryPoint, settings: Settings) -> Non
         register_post_import_hook(lambda module: _instrument_django(module, entry_point), MODULES[name])
     else:
         register_post_import_hook(lambda module: _instrument_module(module, entry_point), MODULES[name])
+        when_imported(entry_point.module, _instrument_deferred)
 
 
 def _instrument_module(module: ModuleType, entry_point: EntryPoint) -> None:
@@ -57,7 +60,16 @@ def _instrument_module(module: ModuleType, entry_point: EntryPoint) -> None:
     if package in sys.modules:
         # Python does this too, but only after this hook.
         setattr(sys.modules[package], name, module)
-    instrument(entry_point)
+    upstream = sys.modules.get(entry_point.module)
+    if upstream and not hasattr(upstream, entry_point.attr):
+        _deferred.setdefault(entry_point.module, []).append(entry_point)
+    else:
+        instrument(entry_point)
+
+
+def _instrument_deferred(upstream: ModuleType) -> None:
+    for entry_point in _deferred.pop(upstream.__name__, []):
+        _instrument_module(upstream, entry_point)
 
 
 def default_exclusion(name: str, settings: Settings, environment: Mapping[str, str]) -> str:
@@ -66,7 +78,7 @@ def default_exclusion(name: str, settings: Settings, environment: Mapping[str, s
         return "would put all requests of a server into one trace; enable with SPANHOUSE_OTEL_COMMAND_SPANS=true"
     if name == "asyncio" and not any(environment.get(variable) for variable in _ASYNCIO_VARIABLES):
         return f"changes how tasks and futures behave; enable with {_ASYNCIO_VARIABLES[0]}"
-    if name == "exceptions" and not exporter_names("logs", environment):
+    if name in ("exceptions", "structlog") and not exporter_names("logs", environment):
         return "it sends logs; enable with --logs"
     return ""
 
@@ -113,10 +125,7 @@ def _arguments(name: str) -> dict[str, Any]:
     if name != "logging":
         return {}
     # Upstream's log handler would change what the program prints. `forward_logging` replaces it.
-    arguments = {"enable_log_auto_instrumentation": False}
-    if os.environ.get("OTEL_PYTHON_LOG_CORRELATION", "").strip().lower() != "false":
-        arguments["inject_trace_context"] = True
-    return arguments
+    return {"enable_log_auto_instrumentation": False}
 
 
 @suppress_errors(default=None)

@@ -13,7 +13,8 @@ import flask
 from opentelemetry import trace
 from opentelemetry.propagate import get_global_textmap
 resource = trace.get_tracer_provider().resource
-print(resource.attributes["telemetry.distro.name"], flask.Flask.__name__, type(get_global_textmap()).__name__)
+is_traced = flask.Flask("shop")._is_instrumented_by_opentelemetry
+print(resource.attributes["telemetry.distro.name"], is_traced, type(get_global_textmap()).__name__)
 """
 
 
@@ -24,4 +25,4 @@ def test_opentelemetry_instrument_loads_distro_and_configurator():
 
     process = subprocess.run(command, env=variables, capture_output=True, text=True)
 
-    assert process.stdout == "spanhouse-instrumentation _InstrumentedFlask MultiFormatPropagator\n", process.stderr
+    assert process.stdout == "spanhouse-instrumentation True MultiFormatPropagator\n", process.stderr

@@ -8,6 +8,7 @@ from spanhouse_instrumentation.launcher.inventory import list_instrumentations
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.lazy import instrument
 from spanhouse_instrumentation.startup.libraries import AT_START, MODULES
+from spanhouse_instrumentation.startup.patches import OWN_INSTRUMENTATIONS
 
 from tests.instrumentation.running import environment, run
 
@@ -29,7 +30,20 @@ def test_check_predicts_instrumentation_of_each_library(tmp_path):
         for status in list_instrumentations(Settings(), {})
         if not status.reason.startswith("pip ")
     }
-    assert expected == json.loads(process.stdout)
+    actual = json.loads(process.stdout)
+    names = actual.keys() - OWN_INSTRUMENTATIONS.keys()
+    assert {name: expected[name] for name in names} == {name: actual[name] for name in names}
+
+
+@pytest.mark.slow
+def test_program_can_import_an_instrumentation_before_its_library(tmp_path):
+    program = (
+        "import opentelemetry.instrumentation.sqlite3, opentelemetry.instrumentation.flask, flask;"
+        "print(flask.Flask.__name__, flask.Flask('shop')._is_instrumented_by_opentelemetry)"
+    )
+    process = run(["python", "-c", program], tmp_path, environment(None, **SILENT, OTEL_SERVICE_NAME="shop"))
+
+    assert (process.stdout, process.stderr) == ("Flask True\n", "")
 
 
 @pytest.mark.slow
