@@ -44,7 +44,7 @@ _KINDS = (_SERVER, _CLIENT, _DRIVER, _QUEUE)
 # These are parts of traced libraries, or their packages have other names than their instrumentations.
 _COVERED = re.compile(
     r"(?:opentelemetry|spanhouse|types|pytest|psycopg2?|httpcore2?|aiohttp|mysql-connector)(?:-.*)?"
-    r"|aiosqlite|cassandra-driver|hiredis|httplib2|motor|scylla-driver"
+    r"|aiosqlite|cassandra-driver|hiredis|httplib2|motor|pyuwsgi|scylla-driver"
 )
 
 
