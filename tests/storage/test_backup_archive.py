@@ -49,12 +49,12 @@ def test_backup_that_cannot_be_read_back_replaces_nothing(tmp_path):
     path = tmp_path / "backup.zip"
     write_archive(path, Manifest(1, {}), {}, {}, print)
     earlier = path.read_bytes()
-    (tmp_path / "file").write_bytes(b"first" * 10_000)
+    (tmp_path / "file").write_bytes(b"first" * 100_000)
 
     def damage_the_new_file(sentence):
         if sentence.startswith("Checking"):
             with archive.partial_path(path).open("r+b") as file:
-                file.seek(30_000)
+                file.seek(300_000)  # beyond what the reader has buffered
                 file.write(b"other")
 
     with pytest.raises(BackupError, match="Bad CRC"):

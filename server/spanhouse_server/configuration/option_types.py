@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -91,8 +92,15 @@ def _parse_path(text: str) -> Path:
     return path
 
 
+def _require_access(path: Path) -> None:
+    """Raise OSError if a path cannot be examined. From Python 3.14, `exists` and `is_dir` hide such errors."""
+    with suppress(FileNotFoundError, NotADirectoryError):
+        path.stat()
+
+
 def _parse_directory(text: str) -> Path:
     path = _parse_path(text)
+    _require_access(path)
     if path.exists() and not path.is_dir():
         raise ValueError("not a directory")
     return path
@@ -100,6 +108,7 @@ def _parse_directory(text: str) -> Path:
 
 def _parse_file(text: str) -> Path:
     path = _parse_path(text)
+    _require_access(path)
     if path.is_dir():
         raise ValueError("a directory")
     return path

@@ -103,7 +103,7 @@ def test_unknown_and_overwritten_fields_are_removed(span):
         ("GET /a?page=2&user.id=a&b 200", "GET /a?page=2& 200"),
         (b"user.id=7 ok", b"ok"),
         ({"user": {"id": 7}, "message": "user.id=7 ok"}, {"user": {}, "message": "ok"}),
-        ('{"user": {"id": 7}, "deep": ' + "[" * 5000 + "]" * 5000 + "}", "***"),
+        ('{"user": {"id": 7}, "deep": ' + "[" * 200_000 + "]" * 200_000 + "}", "***"),
     ],
     ids=count(),
 )
