@@ -134,7 +134,7 @@ def test_service_of_a_container_is_found(path, line, service):
         (OTLP[:-1], JSON, "not JSON"),
         (OTLP[:-1], CURL, "not JSON"),
         ('[{"a": 1},', JSON, "not JSON"),
-        pytest.param("[" * 200_000, JSON, "nested too deeply", id="deep"),
+        pytest.param("[".ljust(16) * 200_000, JSON, "nested too deeply", id="deep"),
         ('{"resourceSpans": [{}]}', JSON, 'only "resourceSpans"'),
         ('{"scopeLogs": []}', JSON, 'no "resourceLogs"'),
         (json_push({}, ["1", "a"]), JSON, "send it to /loki/api/v1/push"),

@@ -59,7 +59,7 @@ def test_backup_that_cannot_be_read_back_replaces_nothing(tmp_path):
 
     with pytest.raises(BackupError, match="Bad CRC"):
         write_archive(
-            path, Manifest(2, {}), {}, {"log/file": archive.Source(tmp_path / "file", 50_000)}, damage_the_new_file
+            path, Manifest(2, {}), {}, {"log/file": archive.Source(tmp_path / "file", 500_000)}, damage_the_new_file
         )
 
     assert path.read_bytes() == earlier
