@@ -36,7 +36,7 @@ def add_trace_fields(upstream: ModuleType) -> None:
         for name, value in zip(TRACE_FIELDS, (*ids, span.trace_flags.sampled, service_name), strict=True):
             vars(self).setdefault(name, value)
 
-    logging.LogRecord.__init__ = init  # type: ignore[method-assign]
+    logging.LogRecord.__init__ = init  # type: ignore[method-assign, assignment]
     wrap_function_wrapper(logging.Logger, "makeRecord", _make_record)
 
 

@@ -20,6 +20,8 @@ def forward_structlog(upstream: ModuleType) -> None:
 
     @suppress_errors(default=None)
     def send(logger: Any, method: str, event: dict[str, Any]) -> None:
+        if not isinstance(getattr(logger, "name", ""), str):  # the whole batch could not be encoded
+            logger = None
         emit(logger, method, to_value(event) | {"exc_info": event.get("exc_info")})
 
     def process(logger: Any, method: str, event: Any) -> Any:
@@ -30,7 +32,7 @@ def forward_structlog(upstream: ModuleType) -> None:
     def get_processors(logger: Any) -> Any:
         processors = vars(logger).get("_processors")
         if sys._getframe(1).f_code.co_name == "_process_event":
-            processors = list(processors)  # type: ignore[arg-type]
+            processors = list(processors)
             if not any(isinstance(processor, upstream.StructlogProcessor) for processor in processors):
                 processors.insert(-1, process)
         return processors

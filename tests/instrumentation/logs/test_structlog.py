@@ -31,6 +31,7 @@ with trace.get_tracer("shop").start_as_current_span("sale"):
 json_log = structlog.wrap_logger(None, [structlog.processors.JSONRenderer()]).bind()
 pickle.loads(pickle.dumps(json_log)).info("pickled")
 structlog.wrap_logger(None, [KeyValueRenderer(), lambda _, method, line: line.upper()]).info("rendered early")
+structlog.wrap_logger(structlog.testing.CapturingLogger()).info("with a method as name")
 
 handler = logging.StreamHandler(sys.stdout)
 handler.setFormatter(structlog.stdlib.ProcessorFormatter(processors=[
@@ -54,7 +55,8 @@ def test_events_are_sent_once_and_printed_as_without_tracing(tmp_path):
         traced = run(["--logs", *command], tmp_path, variables, launcher=programs / "spanhouse-run")
 
     assert (traced.stdout, traced.stderr) == (plain, "")
-    assert sorted(log.body for log in sink.logs) == ["from logging", "instrumented by the program", "pickled", "sold"]
+    messages = ["from logging", "instrumented by the program", "pickled", "sold", "with a method as name"]
+    assert sorted(log.body for log in sink.logs) == messages
     (sale,) = [log for log in sink.logs if log.body == "sold"]
     assert sale.attributes.items() >= {"item": "lamp", "cart": "<Cart>", "exception.type": "KeyError"}.items()
     assert sale.record.span_id == sink.spans[0].span.span_id
