@@ -15,7 +15,7 @@ class _ProcessRandom(Random):
     _pid = 0
 
     def getrandbits(self, bits: int, /) -> int:
-        # uWSGI forks without calling the hooks of `os.register_at_fork`.
+        # Servers that fork in C may not call the hooks of `os.register_at_fork`.
         if self._pid != os.getpid():
             self.seed()
             self._pid = os.getpid()

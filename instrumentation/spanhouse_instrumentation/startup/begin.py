@@ -8,6 +8,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from typing import Any
 
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.startup.environment import prepare_environment
@@ -57,12 +58,14 @@ def _set_up() -> None:
     from opentelemetry.util._importlib_metadata import entry_points
 
     from spanhouse_instrumentation.concurrency.random_numbers import separate_random_numbers
+    from spanhouse_instrumentation.import_hooks import when_imported
     from spanhouse_instrumentation.startup.configurator import SpanhouseConfigurator
     from spanhouse_instrumentation.startup.distro import SpanhouseDistro
     from spanhouse_instrumentation.threads import hide_background_threads
 
     hide_background_threads()
     separate_random_numbers()
+    when_imported("opentelemetry.sdk.trace", _keep_warning_filters)
     distro = SpanhouseDistro()
     distro.configure()
     SpanhouseConfigurator().configure()
@@ -74,6 +77,12 @@ def _set_up() -> None:
             distro.load_instrumentor(entry_point)
     for hook in entry_points(group="opentelemetry_post_instrument"):
         hook.load()()
+
+
+def _keep_warning_filters(sdk: Any) -> None:
+    """Remove the warning that `get_tracer` gives and filters. After each new filter, Python repeats old warnings."""
+    sdk.InstrumentationInfo.__init__ = sdk.InstrumentationInfo.__init__.__wrapped__
+    sdk.filterwarnings = lambda *_, **__: None
 
 
 def disabled_names(value: str) -> set[str]:

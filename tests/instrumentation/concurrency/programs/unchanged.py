@@ -115,6 +115,16 @@ def seed_gives_the_same_numbers():
 
 
 @case
+def warning_is_shown_once():
+    with warnings.catch_warnings(record=True) as records:
+        warnings.simplefilter("default")
+        for _ in range(2):
+            warnings.warn("old", stacklevel=1)
+            trace.get_tracer("unchanged")  # as for each database connection
+    return len(records)
+
+
+@case
 def queue_can_be_copied():
     original = asyncio.Queue()
     original.put_nowait(1)
