@@ -15,7 +15,7 @@ NATIVE_SOURCES := $(wildcard native/Cargo.* native/pyproject.toml native/*.pyi n
 HAS_CARGO := cargo --version >/dev/null 2>&1
 PACKAGES := agent alerting collector core demo instrumentation monitors query server
 IS_USABLE := import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))
-HAS_WHEELS := import sys; sys.exit(sys.version_info >= (3, 15) or "t" in sys.abiflags)
+RUNS_SERVER := import sys; sys.exit(sys.version_info >= (3, 15) or "t" in sys.abiflags)
 
 # Use the first working interpreter that has a supported version and the venv module. `make PYTHON=…` overrides it.
 ifndef PYTHON
@@ -46,16 +46,14 @@ define CREATE_VENV
 	&& $(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(VENV)/uv.txt
 endef
 
-FIND_WHEELS = $(INSTALL) --dry-run --target $(VENV)/empty --only-binary :all: --require-hashes -r constraints/dev.txt
-
-# A new or free-threaded Python is used if the pins have wheels for it on this machine. Otherwise uv gets another one.
+# The server runs neither on a newer Python nor on a free-threaded one, but uv does, and gets another.
 $(UV): constraints/dev.txt
 	@[ -n "$(PYTHON)" ] && "$(PYTHON)" -c '$(IS_USABLE)' || { \
 		echo "No usable Python: Spanhouse needs Python 3.11 or newer with the venv and ensurepip modules" \
 			"(found: '$(PYTHON)'). Install one, or name it: make PYTHON=/path/to/python3.14" >&2; exit 1; }
 	@echo "Creating $(VENV) with $(PYTHON)"; $(call CREATE_VENV,$(PYTHON))
-	@"$(PYTHON)" -c '$(HAS_WHEELS)' || ($(FIND_WHEELS)) 2>/dev/null || { \
-		echo "Some dependencies have no wheels for $(PYTHON) on this machine; getting Python 3.14 with uv"; \
+	@"$(PYTHON)" -c '$(RUNS_SERVER)' || { \
+		echo "Some dependencies do not support $(PYTHON) yet; getting Python 3.14 with uv"; \
 		$(UV) python install --no-bin 3.14 \
 		&& python=$$($(UV) python find --system --managed-python 3.14+gil) \
 		&& $(call CREATE_VENV,$$python); } || { \
@@ -209,14 +207,17 @@ soak-alerts: $(TOOLS) ## Kill one of three evaluators ROUNDS times (default 200,
 .PHONY: check
 check: test-deploy types lint page pins ## Run the static checks of CI: test-deploy, types, lint, page and pins
 
-# For Python 3.15, the wheels of orjson need glibc 2.39, and those of google-re2 need macOS 15.
+FIND_WHEELS = $(INSTALL) --dry-run --target $(VENV)/empty --only-binary :all: --require-hashes
+PLATFORMS := x86_64-manylinux_2_28 aarch64-manylinux_2_28 x86_64-apple-darwin aarch64-apple-darwin
+
 .PHONY: pins
+pins: export MACOSX_DEPLOYMENT_TARGET := 13.0
 pins: $(TOOLS) ## Check that the pins have wheels for each Python, on Linux and macOS with x86-64 and arm64
 	@for python in 3.11 3.12 3.13 3.14 3.15; do \
-		if [ $$python = 3.15 ]; then glibc=2_39 macos=15.0; else glibc=2_28 macos=13.0; fi; \
-		export MACOSX_DEPLOYMENT_TARGET=$$macos; \
-		for platform in x86_64-manylinux_$$glibc aarch64-manylinux_$$glibc x86_64-apple-darwin aarch64-apple-darwin; do \
-			$(FIND_WHEELS) -r constraints.txt --python-version $$python --python-platform $$platform \
+		files="-r constraints/dev.txt -r constraints.txt"; \
+		[ $$python != 3.15 ] || files="-r constraints-agent.txt"; \
+		for platform in $(PLATFORMS); do \
+			$(FIND_WHEELS) $$files --python-version $$python --python-platform $$platform \
 				|| { echo "Cannot install the pins for Python $$python on $$platform" >&2; exit 1; }; \
 		done; \
 	done

@@ -85,13 +85,11 @@ def test_unsuitable_python_variable_is_reported(checkout):
     assert "'/nowhere/python'" in result.stderr
 
 
-@pytest.mark.parametrize(
-    ("failing_commands", "last_python"), [("none", "python3"), ("pip", "managed"), ("pip|python", None)]
-)
-def test_newer_python_is_replaced_if_it_lacks_wheels(checkout, programs, failing_commands, last_python):
+@pytest.mark.parametrize(("failing_command", "last_python"), [("none", "managed"), ("python", None)])
+def test_newer_python_is_replaced_through_uv(checkout, programs, failing_command, last_python):
     for name in ("cp", "mkdir", "rm", "touch"):
         (programs / name).symlink_to(shutil.which(name))
-    write_script(checkout / "uv", f"case $1 in {failing_commands}) exit 1;; esac; echo {programs}/managed")
+    write_script(checkout / "uv", f"case $1 in {failing_command}) exit 1;; esac; echo {programs}/managed")
     create_venv = 'mkdir -p .venv/bin; cp uv .venv/bin; cp "$0" .venv/bin/python; echo "${0##*/}" >creator'
     for name in ("python3", "managed"):
         write_script(programs / name, f'case "$2" in *abiflags*) exit 1;; venv) {create_venv};; esac')
