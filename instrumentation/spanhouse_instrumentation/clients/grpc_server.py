@@ -35,6 +35,9 @@ def trace_aio_handlers(library: ModuleType) -> None:
 
 
 def _create_server(interceptor: object, init: Callable[..., None], _server: Any, args: Any, kwargs: Any) -> None:
+    if len(args) < 3:  # this constructor is private, so another version of gRPC can call it differently
+        init(*args, **kwargs)
+        return
     interceptors = list(args[2] or ())
     if not any(type(other).__module__.startswith("opentelemetry.instrumentation.grpc") for other in interceptors):
         interceptors.insert(0, interceptor)

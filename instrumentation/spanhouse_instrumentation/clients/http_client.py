@@ -6,12 +6,14 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any
 
+from opentelemetry.context import get_current
 from opentelemetry.instrumentation.utils import suppress_http_instrumentation
 from opentelemetry.trace import Span
 from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
 from spanhouse_instrumentation.clients.headers import context_headers, to_text
 from spanhouse_instrumentation.clients.http_span import end_span, start_span
+from spanhouse_instrumentation.concurrency.threads import call_in
 from spanhouse_instrumentation.errors import suppress_errors
 
 _SPAN = "_spanhouse_span"
@@ -30,7 +32,8 @@ def exclude_urllib(request: ModuleType) -> None:
 
     def do_open(send: Callable[..., Any], _handler: Any, args: Any, kwargs: Any) -> Any:
         with suppress_http_instrumentation():
-            return send(*args, **kwargs)
+            context = get_current()  # an immutable exception could not leave this block
+        return call_in(context, send, *args, **kwargs)
 
     wrap_function_wrapper(request, "AbstractHTTPHandler.do_open", do_open)
 

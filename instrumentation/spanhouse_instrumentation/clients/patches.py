@@ -18,12 +18,12 @@ INSTRUMENTATIONS: dict[str, dict[str, str]] = {
         "scrapy.core.downloader.handlers.http2": "clients.scrapy:trace_downloads",
     },
 }
-_REPAIRED = ("aiobotocore", "aiohttp-client", "botocore", "httpx", "httpx2", "requests", "tornado", "urllib", "urllib3")
+REPAIRED = ("aiobotocore", "aiohttp-client", "botocore", "httpx", "httpx2", "requests", "tornado", "urllib", "urllib3")
 
 
 def adjust(instrumentation: str, upstream: ModuleType) -> None:
     """Correct one of OpenTelemetry's instrumentations after it is loaded."""
-    if instrumentation in _REPAIRED:
+    if instrumentation in REPAIRED:
         from spanhouse_instrumentation.clients.repairs import repair
 
         repair(instrumentation, upstream)

@@ -9,7 +9,7 @@ from copy import copy, deepcopy
 from typing import Any
 
 from opentelemetry.trace import get_current_span
-from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
+from wrapt import FunctionWrapper, wrap_function_wrapper  # type: ignore[import-untyped]
 
 from spanhouse_instrumentation.clients.guard import Function, call_guarded, replace_closure, replace_wrapper
 from spanhouse_instrumentation.clients.headers import set_context
@@ -119,6 +119,9 @@ def _add_urllib_context(do_open: Function, _handler: Any, args: Any, kwargs: Any
 
 
 def _send_with_httpx(wrapper: Function, send: Function, transport: Any, args: Any, kwargs: Any) -> Any:
+    own_method = vars(transport).get("handle_request") or vars(transport).get("handle_async_request")
+    if isinstance(own_method, FunctionWrapper):  # the program has called `instrument_client`
+        return send(*args, **kwargs)
     if "request" in kwargs:
         args = (*args, kwargs.pop("request"))  # the instrumentation reads `args[0]`
     return wrapper(send, transport, args, kwargs)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
 from contextlib import suppress
-from functools import cache
+from functools import cache, wraps
 from typing import Any, NamedTuple
+
+from spanhouse_instrumentation.connections.statements import patch_class
 
 
 class FactoryParameter(NamedTuple):
@@ -38,6 +41,19 @@ def create_opener(connections: FactoryParameter, cursors: FactoryParameter) -> C
         return cursors.call(super(traced_base, self).cursor, args, kwargs, default)
 
     traced_base: Any = _subclass(connections.base, cursor=cursor, __slots__=())
+
+    def add_shortcut(name: str) -> None:
+        @wraps(getattr(connections.base, name))
+        def execute(self: Any, /, *args: Any, **kwargs: Any) -> Any:
+            new_cursor = cursor(self)
+            patch_class(type(new_cursor))
+            return getattr(cursors.base, name)(new_cursor, *args, **kwargs)
+
+        setattr(traced_base, name, execute)
+
+    if sys.version_info >= (3, 11):  # noqa: UP036  # sqlite3 no longer calls `cursor` for the cursor that these return
+        for name in vars(connections.base).keys() & {"execute", "executemany", "executescript"}:
+            add_shortcut(name)
 
     def open_connection(connect: Callable[..., Any], args: Any, kwargs: Any) -> Any:
         connection = connections.call(connect, args, kwargs, traced_base)

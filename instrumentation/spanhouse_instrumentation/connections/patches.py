@@ -5,8 +5,11 @@ from __future__ import annotations
 import sys
 from types import ModuleType
 
+from opentelemetry.instrumentation.utils import unwrap
+
 from spanhouse_instrumentation.connections.asyncpg import trace_asyncpg_waits
 from spanhouse_instrumentation.connections.descriptions import accept_any_statement, add_fallbacks
+from spanhouse_instrumentation.frameworks.calls import call_before
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.sampling.internal_calls import replace_driver_spans
 
@@ -32,6 +35,7 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
             add_fallbacks(upstream, _build_span_name="redis", _build_span_meta_data_for_pipeline=([], "", "redis"))
             add_fallbacks(upstream, _format_command_args="", _set_connection_attributes=None)
             add_fallbacks(upstream, _add_create_attributes=None, _add_search_attributes=None)
+            call_before(upstream, "wrap_function_wrapper", _skip_class_wrapper)
         case "sqlalchemy":
             from spanhouse_instrumentation.connections.sqlalchemy import guard_listeners, trace_engine_waits
 
@@ -47,3 +51,8 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
             for backend, name in _TORTOISE_CLIENTS.items():
                 if module := sys.modules.get(f"tortoise.backends.{backend}.client"):
                     accept_any_statement(getattr(module, name), traces_blank=False)
+
+
+def _skip_class_wrapper(_instance: None, target: object, name: str, _wrapper: object) -> None:
+    if not isinstance(target, str):  # the program instruments a single client, which would have double spans
+        unwrap(target, name)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial, wraps
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from opentelemetry.instrumentation.sqlalchemy.engine import _normalize_vendor
+from opentelemetry.instrumentation.sqlalchemy.engine import EngineTracer, _normalize_vendor
 from opentelemetry.instrumentation.utils import unwrap
 from sqlalchemy.engine import Engine
 
@@ -38,6 +39,17 @@ def guard_listeners(upstream: Any) -> None:
     upstream._handle_error = handle_error
     add_fallbacks(upstream.EngineTracer, __init__=None)  # a mock engine has no events
     add_fallbacks(upstream, _get_db_name_from_cursor_or_conn=None)
+
+
+def uninstrument_engines(instrumentor: Any, engines: list[Any]) -> None:
+    """Remove the instrumentation, but leave the other existing engines their listeners."""
+    listeners = EngineTracer._remove_event_listener_params
+    other_listeners = [listener for listener in listeners if listener[0]() not in engines]
+    listeners[:] = [listener for listener in listeners if listener[0]() in engines]
+    with suppress(AttributeError):  # without greenlet, there is no `sqlalchemy.ext.asyncio`
+        instrumentor._uninstrument()
+    EngineTracer.remove_all_event_listeners()  # type: ignore[no-untyped-call]
+    listeners.extend(other_listeners)
 
 
 def trace_engine_waits() -> None:

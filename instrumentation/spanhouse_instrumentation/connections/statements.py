@@ -7,7 +7,6 @@ classes are patched, and create spans for each connection that has one of OpenTe
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import wraps
 from inspect import iscoroutinefunction, isfunction
@@ -18,6 +17,7 @@ from weakref import WeakSet
 from opentelemetry.instrumentation import dbapi
 from opentelemetry.instrumentation.utils import is_instrumentation_enabled
 from opentelemetry.trace import SpanKind
+from opentelemetry.util._decorator import _agnosticcontextmanager  # lets immutable exceptions pass, once repaired
 
 from spanhouse_instrumentation.connections.descriptions import find_statement, with_fallback
 from spanhouse_instrumentation.errors import suppress_errors
@@ -90,7 +90,7 @@ def _patch_method(cls: Any, name: str) -> None:
     setattr(cls, name, wraps(original)(wrapper))
 
 
-@contextmanager
+@_agnosticcontextmanager
 def _execution(cursor: Any, args: Any, kwargs: Any) -> Iterator[Any]:
     """Trace a call of a cursor, or of an SQLite connection, and provide its positional arguments."""
     connection = _find_connection(cursor)

@@ -20,7 +20,8 @@ def hide_polling(upstream: Any) -> None:
     upstream.is_instrumentation_enabled = lambda: is_instrumentation_enabled() and not _is_bookkeeping()
     instrumentor = upstream.RedisInstrumentor()
     instrumentor._uninstrument()
-    instrumentor._instrument(response_hook=_drop_empty_poll)
+    instrumentor._spanhouse_options = {"response_hook": _drop_empty_poll}  # the program's own options are added
+    instrumentor._instrument(**instrumentor._spanhouse_options)
 
 
 def _is_bookkeeping() -> bool:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 from opentelemetry import propagate, trace
 from opentelemetry.context import Context, attach, detach
 from opentelemetry.trace import Link, Span, SpanKind, StatusCode
+from opentelemetry.util._decorator import _agnosticcontextmanager  # lets immutable exceptions pass, once repaired
 
 from spanhouse_instrumentation.errors import suppress_errors
 
@@ -30,7 +31,7 @@ class Job:
     id: str | None = None
 
 
-@contextmanager
+@_agnosticcontextmanager
 def job_span(operation: str, job: Job, *links: Link) -> Iterator[Span]:
     """Run a block in a span for the operation `create`, `send` or `process`."""
     attributes = {
@@ -49,7 +50,7 @@ def job_span(operation: str, job: Job, *links: Link) -> Iterator[Span]:
         yield span
 
 
-@contextmanager
+@_agnosticcontextmanager
 def process_span(job: Job, encoded_context: Any) -> Iterator[Span]:
     """Run a block in a span that continues the sender's trace, or starts one if the job has no valid context."""
     context = Context()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sized
+from contextlib import suppress
 from functools import partial
 from types import FunctionType
 from typing import Any
@@ -16,11 +17,14 @@ _END = object()
 
 
 def trace_asgi(application: Any) -> Any:
-    return _wrap(application, _call_asgi)
+    return _wrap(application, _call_asgi, ("scope", "receive", "send"))
 
 
 def trace_wsgi(application: Any) -> Any:
-    return application if _is_traced_flask(application) else _wrap(application, _call_wsgi)
+    with suppress(Exception):  # a subclass can lack the usual attributes
+        if _is_traced_flask(application):
+            return application
+    return _wrap(application, _call_wsgi, ("environ", "start_response"))
 
 
 def _is_traced_flask(application: Any) -> bool:
@@ -33,17 +37,30 @@ def _is_traced_flask(application: Any) -> bool:
     return type(application) is FunctionType and application.__module__ == "opentelemetry.instrumentation.flask"
 
 
-def _wrap(application: Any, call: Callable[..., Any]) -> Any:
+def _wrap(application: Any, call: Callable[..., Any], names: tuple[str, ...]) -> Any:
     if not callable(application):
         return application
     watch_frameworks()
+
+    def handle(_wrapped: Any, _instance: Any, args: Any, kwargs: Any) -> Any:
+        if not kwargs and len(args) == len(names) and _is_request(args[0]):
+            return call(application, *args)
+        if not args and kwargs.keys() == set(names) and _is_request(kwargs[names[0]]):  # as from Daphne
+            return call(lambda *values: application(**dict(zip(names, values, strict=True))), **kwargs)
+        return application(*args, **kwargs)
+
     # A proxy, because programs can get their application back from the server.
-    return FunctionWrapper(application, lambda _wrapped, _instance, args, kwargs: call(application, *args, **kwargs))
+    return FunctionWrapper(application, handle)
+
+
+def _is_request(scope: Any) -> bool:
+    match scope:
+        case {"wsgi.version": _} | {"type": "http" | "websocket", "path": _, "headers": Sized()}:  # not an iterator
+            return True
+    return False
 
 
 async def _call_asgi(application: Any, scope: Any, receive: Any, send: Any) -> Any:
-    if scope["type"] not in ("http", "websocket"):
-        return await application(scope, receive, send)
     has_baggage = any(name == b"baggage" for name, _ in scope["headers"])
     request = Request(scope, scope["path"], has_baggage=has_baggage)
 
@@ -64,7 +81,7 @@ async def _call_asgi(application: Any, scope: Any, receive: Any, send: Any) -> A
 
 
 def _call_wsgi(application: Any, environ: Any, start_response: Any) -> Any:
-    path = environ.get("SCRIPT_NAME", "") + environ.get("PATH_INFO", "")
+    path = f"{environ.get('SCRIPT_NAME') or ''}{environ.get('PATH_INFO') or ''}"
     request = Request(environ, path, has_baggage="HTTP_BAGGAGE" in environ)
 
     def start(status: str, *args: Any, **kwargs: Any) -> Any:

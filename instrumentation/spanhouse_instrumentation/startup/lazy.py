@@ -16,6 +16,8 @@ from wrapt import register_post_import_hook, wrap_function_wrapper  # type: igno
 from spanhouse_instrumentation.connections.psycopg_pool import trace_pool_waits
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.frameworks.calls import call_before
+from spanhouse_instrumentation.frameworks.options import accept_options
+from spanhouse_instrumentation.frameworks.wrappers import repair_wrappers
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.exporters import exporter_names
@@ -108,7 +110,8 @@ def _load(entry_point: EntryPoint) -> None:
     try:
         if is_newer := has_newer_version(name):
             allow_sqlalchemy_without_greenlet()
-        entry_point.load()().instrument(raise_exception_on_conflict=True, skip_dep_check=is_newer, **_arguments(name))
+        instrumentor = entry_point.load()()
+        instrumentor.instrument(raise_exception_on_conflict=True, skip_dep_check=is_newer, **_arguments(name))
     except DependencyConflictError as error:
         # An unknown instrumentation is loaded at the start, even if its library is not installed.
         if name in MODULES or error.conflict.found or error.conflict.found_any:
@@ -118,7 +121,9 @@ def _load(entry_point: EntryPoint) -> None:
             return
         warn_once(f"{name} is not instrumented: {type(error).__name__}", error)
     else:
+        repair_wrappers()
         adjust(name, entry_point.module)
+        accept_options(name, instrumentor, _arguments(name), lambda: adjust(name, entry_point.module))
 
 
 def _arguments(name: str) -> dict[str, Any]:

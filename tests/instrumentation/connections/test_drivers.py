@@ -103,3 +103,20 @@ def test_redis_behaves_the_same(drivers, tmp_path):
     command += ["--rename-command", "TYPE", "FT.SEARCH"]  # instead of the search module
     with database_server(command, "Ready to accept connections", tmp_path, cwd=tmp_path):
         check_cases("redis_cases.py", drivers, tmp_path, port)
+
+
+@pytest.mark.slow
+@pytest.mark.packaging
+def test_program_can_instrument_sqlalchemy_without_greenlet(drivers, tmp_path):
+    program = (
+        "from opentelemetry.instrumentation.sqlalchemy import SQLAlchemyInstrumentor, sqlalchemy;"
+        "engine = sqlalchemy.create_engine('sqlite://');"
+        "SQLAlchemyInstrumentor().instrument(engine=engine);"
+        "engine.connect().exec_driver_sql('SELECT 1')"
+    )
+    with otlp_sink() as sink:
+        variables = environment(sink, OTEL_SERVICE_NAME="shop", SPANHOUSE_OTEL_EXIT_TIMEOUT="1m")
+        process = run([drivers / "python", "-c", program], tmp_path, variables, launcher=drivers / "spanhouse-run")
+
+    assert process.stderr == ""
+    assert [entry.span.name for entry in sink.spans if "sqlalchemy" in entry.scope] == ["SELECT"]

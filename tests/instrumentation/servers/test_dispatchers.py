@@ -56,11 +56,11 @@ def test_excluded_requests_have_no_span_and_unknown_paths_no_route(tmp_path):
         for number, framework in enumerate(["bottle", "flask", "django", "falcon"], start=1):
             client.get(f"/orders/{number}", framework=framework)
             client.get(f"/orders/{number}?early", framework=framework)
-        for framework in ("bottle", "flask"):
+        for framework in ("bottle", "flask", "pyramid"):
             client.wait_for_trace(client.get("/unknown/7", framework=framework)[0])
 
-    assert [entry.span.name for entry in client.sink.spans if entry.scope != "plain"] == ["GET", "GET"]
-    assert count_requests(client.sink) == 2
+    assert [entry.span.name for entry in client.sink.spans if entry.scope != "plain"] == ["GET"] * 3
+    assert count_requests(client.sink) == 3
 
 
 def test_nested_instrumentations_count_a_request_once(tmp_path):

@@ -1,7 +1,10 @@
+import copy
 import gc
+import pickle
 import sqlite3
 import weakref
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import partial
 
 from cases import case
@@ -22,6 +25,12 @@ class SlotsConnection(sqlite3.Connection):
 class Cursor(sqlite3.Cursor):
     def execute(self, sql, cursor=()):
         return super().execute(sql, cursor)
+
+
+@dataclass(frozen=True)
+class FrozenError(Exception):
+    def __conform__(self, _protocol):
+        raise self
 
 
 class Store:
@@ -48,6 +57,16 @@ with case("own classes", "SELECT", "SELECT"):
 for number, factory in enumerate([sqlite3.Connection, Connection, SlotsConnection, partial(Connection)]):
     with case(f"factory {number}", "SELECT"):
         sqlite3.connect(":memory:", factory=factory).cursor().execute("SELECT 1")
+with case("the cursor of a shortcut", "SELECT", "SELECT"):
+    print(connection.execute("SELECT 1").execute("SELECT 2").fetchall())
+with case("an immutable exception", "SELECT"):
+    try:
+        connection.execute("SELECT ?", [FrozenError()])
+    except Exception as error:
+        print(repr(error))
+with case("copies of a function", "SELECT", raises=NotImplementedError):
+    copy.deepcopy({"connect": sqlite3.connect})["connect"](":memory:").execute("SELECT 1")
+    pickle.loads(pickle.dumps(partial(sqlite3.connect, ":memory:")))().close()
 with case("invalid factory", raises=TypeError):
     connection.cursor(None)
 with case("a cursor is freed after an error", "WRONG"):

@@ -1,0 +1,52 @@
+"""Repairs of the function wrappers and context managers that all instrumentations use."""
+
+from __future__ import annotations
+
+import copy
+import copyreg
+from functools import cache
+from typing import Any
+
+from opentelemetry.util._decorator import _AgnosticContextManager
+from wrapt import BoundFunctionWrapper, FunctionWrapper  # type: ignore[import-untyped]
+
+from spanhouse_instrumentation.errors import suppress_errors
+
+_original_exit = _AgnosticContextManager.__exit__
+
+
+@cache
+@suppress_errors(default=None)
+def repair_wrappers() -> None:
+    """Let programs copy and pickle traced functions, and raise immutable exceptions through them."""
+    _AgnosticContextManager.__exit__ = _exit  # type: ignore[method-assign]
+    for wrapper_class in (FunctionWrapper, BoundFunctionWrapper):
+        copyreg.pickle(wrapper_class, _reduce)
+        vars(copy)["_deepcopy_dispatch"][wrapper_class] = _copy
+
+
+def _exit(manager: Any, error_type: Any, error: Any, traceback: Any) -> bool | None:
+    try:
+        return _original_exit(manager, error_type, error, traceback)
+    except AttributeError as failure:
+        # contextlib assigns to `__traceback__`, which a frozen dataclass refuses.
+        if error is None or failure.__context__ is not error:
+            raise
+        return False
+
+
+def _copy(function: Any, memo: dict[int, Any]) -> Any:
+    if function._self_instance is not None:
+        return getattr(copy.deepcopy(function._self_instance, memo), function.__name__)
+    return function
+
+
+def _reduce(function: Any) -> Any:
+    from pkgutil import resolve_name
+
+    if function._self_instance is not None:
+        return getattr, (function._self_instance, function.__name__)
+    wrapper = getattr(function._self_wrapper, "func", function._self_wrapper)
+    if not wrapper.__module__.startswith(("opentelemetry.", "spanhouse_instrumentation.")):
+        return function.__reduce__()  # the name may not lead to the program's own wrapper
+    return resolve_name, (f"{function.__module__}:{function.__qualname__}",)
