@@ -43,6 +43,14 @@ def suppress_errors(default: D) -> Callable[[Callable[P, T]], Callable[P, T | D]
     return decorate
 
 
+def describe_error(error: BaseException) -> str:
+    """Return the type and message of one of the program's exceptions, whose `__str__` can fail."""
+    try:
+        return f"{type(error).__name__}: {error}"
+    except Exception:
+        return type(error).__name__
+
+
 def is_raising_errors() -> bool:
     return "TEST_SPANHOUSE_RAISES" in os.environ and os.environ.get("SPANHOUSE_OTEL_CONTAIN") != "1"
 

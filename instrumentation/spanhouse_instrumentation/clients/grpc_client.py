@@ -13,7 +13,7 @@ from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
 from spanhouse_instrumentation.clients.grpc_span import STATUS_CODE, start_span
 from spanhouse_instrumentation.clients.headers import context_headers
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import describe_error, suppress_errors
 
 
 def trace_calls(channel: ModuleType) -> None:
@@ -123,7 +123,7 @@ def _end_with_error(span: Span, error: BaseException) -> None:
     code = error.code() if isinstance(error, grpc.Call) else grpc.StatusCode.UNKNOWN
     if span.is_recording():
         span.record_exception(error)
-    _end(span, code.value[0], f"{type(error).__name__}: {error}")
+    _end(span, code.value[0], describe_error(error))
 
 
 @suppress_errors(default=None)

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from opentelemetry.instrumentation.utils import is_http_instrumentation_enabled
 from opentelemetry.trace import Span, SpanKind, StatusCode, get_tracer
 
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import describe_error, suppress_errors
 
 _METHODS = ("CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE")
 _CREDENTIALS = re.compile(r"^(\w+://)[^/?#]*@")
@@ -53,5 +53,5 @@ def end_span(span: Span, response: object = None, error: BaseException | None = 
     if isinstance(error, Exception):
         span.record_exception(error)
         span.set_attribute("error.type", type(error).__qualname__)
-        span.set_status(StatusCode.ERROR, f"{type(error).__name__}: {error}")
+        span.set_status(StatusCode.ERROR, describe_error(error))
     span.end()

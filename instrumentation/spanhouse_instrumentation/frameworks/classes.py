@@ -71,6 +71,10 @@ def restore_aiohttp_class(upstream: Any) -> None:
     trace = upstream.create_aiohttp_middleware()
 
     async def trace_once(request: Any, handler: Any) -> Any:
+        try:
+            _ = request.url.host, request.url.port
+        except ValueError:  # OpenTelemetry would fail for this invalid Host header
+            return await handler(request)
         is_nested = request.app is not request.match_info.apps[0]
         return await (handler(request) if is_nested else trace(request, handler))
 

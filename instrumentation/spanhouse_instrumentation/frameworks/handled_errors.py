@@ -14,7 +14,7 @@ from typing import Any
 from opentelemetry.trace import Status
 from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import describe_error, suppress_errors
 from spanhouse_instrumentation.frameworks.calls import call_before
 
 _SERVER_ERROR = 500
@@ -60,7 +60,7 @@ def correct_fastapi_status() -> None:
         if error is None or not span.is_recording() or int(status_code) >= _SERVER_ERROR:
             return
         # A status with another description is the program's own. The API cannot take a status back.
-        if span.status.description == f"{type(error).__name__}: {error}":
+        if span.status.description == describe_error(error):
             span._status = Status()
 
     call_before("opentelemetry.instrumentation.asgi", "set_status_code", reset_status)

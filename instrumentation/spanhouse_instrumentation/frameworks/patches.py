@@ -13,6 +13,7 @@ _GRANIAN_MODULES = ("granian.asgi", "granian.asgi.impl", "granian.wsgi", "grania
 INSTRUMENTATIONS: dict[str, dict[str, str]] = {
     "cheroot": {"cheroot.wsgi": _PATCH_ATTRIBUTE},
     "daphne": {"daphne.server": _PATCH_ATTRIBUTE},
+    "gevent": {"gevent.pywsgi": _PATCH_ATTRIBUTE},
     "granian": dict.fromkeys(_GRANIAN_MODULES, "servers.hooks:patch_granian"),
     "gunicorn": {f"gunicorn.workers.{name}": _PATCH_ATTRIBUTE for name in ("base_async", "gasgi", "gthread", "sync")},
     "hypercorn": {"hypercorn.utils": "servers.hooks:patch_hypercorn"},

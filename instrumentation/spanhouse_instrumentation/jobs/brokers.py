@@ -6,7 +6,10 @@ import sys
 from types import SimpleNamespace
 from typing import Any
 
+from opentelemetry.trace import get_current_span
 from wrapt import FunctionWrapper, wrap_function_wrapper  # type: ignore[import-untyped]
+
+from spanhouse_instrumentation.import_hooks import when_imported
 
 
 def repair(instrumentation: str, upstream: Any) -> None:
@@ -18,10 +21,27 @@ def repair(instrumentation: str, upstream: Any) -> None:
     elif instrumentation == "aiokafka":
         _copy_kafka_headers(upstream.aiokafka.AIOKafkaProducer, "send", position=5)
         wrap_function_wrapper(upstream.utils, "_extract_send_partition", _predict_partition)
+    elif instrumentation == "celery":
+        when_imported("celery.app.base", lambda base: wrap_function_wrapper(base, "Celery.send_task", _send_task))
     elif instrumentation == "boto3":
         upstream.wrap_function_wrapper = _wrap_sqs_method  # called for the class of each new client
     elif hasattr(sys.modules["aio_pika.tools"], "ensure_awaitable"):
         wrap_function_wrapper(upstream.callback_decorator, "CallbackDecorator.decorate", _accept_plain_callback)
+
+
+def _send_task(send: Any, application: Any, args: Any, kwargs: Any) -> Any:
+    """End the span of a task that Celery fails to send. Upstream would leave it current."""
+    parent = get_current_span()
+    try:
+        return send(*args, **kwargs)
+    except BaseException as error:
+        task = kwargs.get("task_type") or application._tasks.get(args[0] if args else kwargs.get("name"))
+        open_spans = getattr(task, "__otel_task_span", {})
+        for key, (span, activation, *_) in list(open_spans.items()):
+            if span is get_current_span() and span is not parent:
+                del open_spans[key]
+                activation.__exit__(type(error), error, error.__traceback__)
+        raise
 
 
 def _copy_kafka_headers(producer_class: Any, method_name: str, position: int) -> None:

@@ -17,7 +17,7 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
         from spanhouse_instrumentation.jobs.polling import hide_polling
 
         hide_polling(upstream)
-    elif instrumentation in ("aio-pika", "aiokafka", "boto3", "confluent_kafka", "kafka"):
+    elif instrumentation in ("aio-pika", "aiokafka", "boto3", "celery", "confluent_kafka", "kafka"):
         from spanhouse_instrumentation.jobs.brokers import repair
 
         repair(instrumentation, upstream)

@@ -13,7 +13,7 @@ from opentelemetry.context import Context, attach, detach
 from opentelemetry.trace import Link, Span, SpanKind, StatusCode
 from opentelemetry.util._decorator import _agnosticcontextmanager  # lets immutable exceptions pass, once repaired
 
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import describe_error, suppress_errors
 
 # The field of a stored job with the sender's context. Workers without tracing ignore it.
 CONTEXT_FIELD = "trace_context"
@@ -80,6 +80,6 @@ def record_failure(error: BaseException) -> None:
     """Mark the job that is being processed as failed. Workers catch its exception before the span ends."""
     span = trace.get_current_span()
     span.set_attribute("error.type", type(error).__qualname__)
-    span.set_status(StatusCode.ERROR, f"{type(error).__name__}: {error}")
+    span.set_status(StatusCode.ERROR, describe_error(error))
     if not any(event.name == "exception" for event in getattr(span, "events", ())):
         span.record_exception(error)

@@ -15,6 +15,7 @@ from spanhouse_instrumentation.servers.interfaces import trace_asgi, trace_wsgi
 _ATTRIBUTES = {
     "cheroot.wsgi": ("Server.__init__", "wsgi_app", trace_wsgi),
     "daphne.server": ("Server.__init__", "application", trace_asgi),
+    "gevent.pywsgi": ("WSGIServer.__init__", "application", trace_wsgi),
     # Not the base class of gunicorn's workers, because those of uvicorn and aiohttp do not use WSGI.
     "gunicorn.workers.base_async": ("AsyncWorker.load_wsgi", "wsgi", trace_wsgi),
     "gunicorn.workers.gasgi": ("ASGIWorker.load_wsgi", "asgi", trace_asgi),

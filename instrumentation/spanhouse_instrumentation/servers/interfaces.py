@@ -38,7 +38,9 @@ def _is_traced_flask(application: Any) -> bool:
 
 
 def _wrap(application: Any, call: Callable[..., Any], names: tuple[str, ...]) -> Any:
-    if not callable(application):
+    # One server can pass its application to another, as gunicorn does to gevent.
+    is_traced = type(application) is FunctionWrapper and application._self_wrapper.__module__ == __name__
+    if is_traced or not callable(application):
         return application
     watch_frameworks()
 

@@ -15,7 +15,7 @@ from opentelemetry import metrics, propagate, trace
 from opentelemetry.context import Context, attach, detach, get_value
 from opentelemetry.instrumentation._semconv import HTTP_DURATION_HISTOGRAM_BUCKETS_NEW
 
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import describe_error, suppress_errors
 from spanhouse_instrumentation.servers.attributes import is_excluded, read_attributes, read_headers
 from spanhouse_instrumentation.servers.routes import find_route_in_callers, read_route
 
@@ -104,7 +104,7 @@ class Request:
             self.status_code = self.status_code or 500
             attributes["error.type"] = type(error).__qualname__
             span.record_exception(error)
-            span.set_status(trace.StatusCode.ERROR, f"{type(error).__name__}: {error}")
+            span.set_status(trace.StatusCode.ERROR, describe_error(error))
         elif self.status_code >= 500:
             attributes["error.type"] = str(self.status_code)
             span.set_status(trace.StatusCode.ERROR)

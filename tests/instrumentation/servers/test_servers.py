@@ -17,6 +17,7 @@ def from_code(module, call):
 COMMANDS = {
     "cheroot": from_code("cheroot.wsgi", "Server(('127.0.0.1', PORT), plain.application).start()"),
     "daphne": "daphne -p PORT plain:asgi",
+    "gevent": from_code("gevent.pywsgi", "WSGIServer(('127.0.0.1', PORT), plain.application).serve_forever()"),
     "granian-asgi": "granian --port PORT --interface asgi plain:asgi",
     "granian-wsgi": "granian --port PORT --interface wsgi plain:application",
     "gunicorn": f"{GUNICORN} --preload plain",
