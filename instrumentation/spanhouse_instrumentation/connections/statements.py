@@ -20,6 +20,7 @@ from opentelemetry.trace import SpanKind
 from opentelemetry.util._decorator import _agnosticcontextmanager  # lets immutable exceptions pass, once repaired
 
 from spanhouse_instrumentation.connections.descriptions import find_statement, with_fallback
+from spanhouse_instrumentation.connections.polling import drop_repeated_poll
 from spanhouse_instrumentation.errors import suppress_errors
 
 _IMMUTABLE_TYPE_FLAG = 1 << 8
@@ -107,12 +108,12 @@ def _execution(cursor: Any, args: Any, kwargs: Any) -> Iterator[Any]:
         if cursor is connection and text.lstrip()[:6].upper() == "PRAGMA":
             yield args
         else:
-            yield from _record(tracer, cursor, text, args)
+            yield from _record(tracer, cursor, text, args, kwargs)
     finally:
         _executing_id.set(outer_id)
 
 
-def _record(tracer: Any, cursor: Any, text: str, args: Any) -> Iterator[Any]:
+def _record(tracer: Any, cursor: Any, text: str, args: Any, kwargs: Any) -> Iterator[Any]:
     # After an error, OpenTelemetry's `traced_execution` keeps the connection and its locks in a reference cycle.
     integration = tracer._db_api_integration
     operation = tracer.get_operation_name(cursor, [text])
@@ -128,7 +129,15 @@ def _record(tracer: Any, cursor: Any, text: str, args: Any) -> Iterator[Any]:
             span.set_attribute("error.type", type(error).__qualname__)
             tracer._record_metrics(cursor, operation, start, error)
             raise
+        drop_repeated_poll(span, text, perf_counter() - start, has_parameters=bool(kwargs) or _has_parameters(args))
         tracer._record_metrics(cursor, operation, start, None)
+
+
+def _has_parameters(args: Any) -> bool:
+    match args[1:]:
+        case [] | [None] | [[]]:
+            return False
+    return True
 
 
 @with_fallback(None)

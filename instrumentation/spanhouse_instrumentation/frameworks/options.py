@@ -5,15 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from opentelemetry.metrics import get_meter_provider
+from opentelemetry.trace import get_tracer_provider
+
 from spanhouse_instrumentation.clients.patches import REPAIRED
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import suppress_errors, warn_once
 
 # A second call would add spans or metrics.
 _UNREPEATABLE = ("aiopg", "confluent_kafka", "exceptions", "system_metrics", "threading")
 # These accept a second call, and `uninstrument` would affect the program's existing objects.
 _REPEATABLE = ("aiohttp-server", "django", "falcon", "fastapi", "flask", "logging", "starlette")
 # Their corrections are in the wrappers that `uninstrument` removes.
-_ADJUSTED_AGAIN = (*REPAIRED, "aiokafka", "asyncpg", "kafka", "sqlalchemy", "tortoiseorm")
+_ADJUSTED_AGAIN = (*REPAIRED, "aiokafka", "asyncpg", "jinja2", "kafka", "sqlalchemy", "tortoiseorm")
+_DISABLED = "OTEL_PYTHON_DISABLED_INSTRUMENTATIONS"
 _PYMONGO_ATTRIBUTES = {"request_hook": "start_hook", "response_hook": "success_hook"}
 
 
@@ -55,4 +59,8 @@ def read_options(instrumentor: Any) -> dict[str, Any]:
 
 def without_providers(options: dict[str, Any]) -> dict[str, Any]:
     # Another provider would take spans out of their traces, and past the privacy rules.
-    return {key: value for key, value in options.items() if key not in ("meter_provider", "tracer_provider")}
+    providers = {"meter_provider": get_meter_provider(), "tracer_provider": get_tracer_provider()}
+    for key, provider in providers.items():
+        if options.get(key) not in (None, provider):
+            warn_once(f"the program's {key} is ignored; to use it, name the library in {_DISABLED}")
+    return {key: value for key, value in options.items() if key not in providers}

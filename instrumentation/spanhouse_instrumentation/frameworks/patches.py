@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from types import ModuleType, SimpleNamespace
+from types import ModuleType
 
 from spanhouse_instrumentation.frameworks import classes, handled_errors
 
@@ -62,11 +62,14 @@ def adjust(instrumentation: str, upstream: ModuleType) -> None:
             flask.hide_unknown_paths()
             flask.trace_flask_streams()
             handled_errors.correct_flask_status(upstream)
+        case "jinja2":
+            from spanhouse_instrumentation.frameworks.jinja import accept_missing_templates
+
+            accept_missing_templates(upstream.jinja2)
         case "pyramid":
-            # OpenTelemetry names a request without a route after its path, with any ids in it.
-            wsgi = upstream.callbacks.otel_wsgi = SimpleNamespace(**vars(upstream.callbacks.otel_wsgi))
-            find_name = wsgi.get_default_span_name
-            wsgi.get_default_span_name = lambda environ: find_name(environ).partition(" ")[0]
+            from spanhouse_instrumentation.frameworks.pyramid import trace_all_tweens
+
+            trace_all_tweens(upstream)
         case "tornado":
             from spanhouse_instrumentation.frameworks.tornado import complete_tornado_routes, count_tornado_errors_once
 

@@ -14,7 +14,8 @@ def complete_tornado_routes(upstream: Any) -> None:
 
     def route_from_rule(rule: Any, handler: Any) -> Any:
         with suppress(Exception):  # as for an HTTP method that the handler does not know
-            if route := original(rule, handler):
+            route = original(rule, handler)
+            if route and "%s" not in route:  # which stands for a group without a name
                 return route
         return simplify_regex(rule.matcher.regex.pattern) if hasattr(rule.matcher, "regex") else None
 
@@ -22,11 +23,17 @@ def complete_tornado_routes(upstream: Any) -> None:
 
 
 def count_tornado_errors_once(upstream: Any) -> None:
-    """Patch OpenTelemetry, which counts a request when it fails, and again when it finishes."""
-    original = upstream._record_on_finish_metrics
+    """Patch OpenTelemetry, which records a request when it fails, and again when it finishes."""
+    original, original_finish = upstream._record_on_finish_metrics, upstream._finish_span
 
     def record(histograms: Any, handler: Any, error: Any, *args: Any) -> None:
         if error is None or isinstance(handler, upstream.tornado.websocket.WebSocketHandler):
             original(histograms, handler, error, *args)
 
+    def finish_span(tracer: Any, handler: Any, error: Any, *args: Any) -> None:
+        # After the response, the error 404 would start a second span.
+        if not handler._finished or hasattr(handler, upstream._HANDLER_CONTEXT_KEY):
+            original_finish(tracer, handler, error, *args)
+
     upstream._record_on_finish_metrics = record
+    upstream._finish_span = finish_span

@@ -7,7 +7,9 @@ from types import FrameType
 from typing import Any
 
 from opentelemetry.instrumentation.utils import is_instrumentation_enabled
-from opentelemetry.trace import SpanContext, SpanKind, get_current_span
+from opentelemetry.trace import SpanKind, get_current_span
+
+from spanhouse_instrumentation.connections.polling import drop
 
 # Unlike the sampler's rule for Celery, this one covers only Redis and stops at asyncio: a job may be `requests.get`
 # itself, and arq is at the bottom of the stack of every task that a job starts.
@@ -41,4 +43,4 @@ def _is_bookkeeping() -> bool:
 def _drop_empty_poll(span: Any, _client: Any, response: Any) -> None:
     """Drop a trace that consists of one pop, blocking or not, from an empty queue, whichever library polls it."""
     if span.is_recording() and span.parent is None and span.name.removeprefix("B") in _POPS and not response:
-        span._context = SpanContext(span.context.trace_id, span.context.span_id, is_remote=False)  # not sampled
+        drop(span)

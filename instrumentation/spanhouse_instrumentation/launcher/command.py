@@ -7,6 +7,7 @@ import sys
 import sysconfig
 from argparse import REMAINDER, ArgumentParser, RawDescriptionHelpFormatter
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from errno import ENOEXEC
 from io import TextIOWrapper
 from pathlib import Path
@@ -126,6 +127,8 @@ def _escape_unprintable_characters() -> None:
 def _execute(command: list[str]) -> int:
     """Run the instrumented program; return an exit code unless it has replaced this process."""
     program = command[0]
+    with suppress(OSError):
+        os.environ["_SPANHOUSE_RUN_STDERR"] = str(os.fstat(2).st_ino)  # for `sitecustomize`
     try:
         return hand_over(command, create_environment(os.environ))
     except OSError as error:

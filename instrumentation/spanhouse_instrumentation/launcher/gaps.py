@@ -24,7 +24,7 @@ _SERVER = _Kind(
 _CLIENT = _Kind(
     "its calls have no spans and pass on no context: start a CLIENT span, and call peers.inject on the headers",
     "aiosonic curl-cffi geventhttpclient grpclib niquests primp pycurl thrift thriftpy2 treq",
-    r"\b(?:http|rpc) client\b",
+    r"\b(?:http|rpc|s?ftp|smtp|imap|ldap|ssh|websockets?) client\b",
 )
 _DRIVER = _Kind(
     "its queries have no spans: use it through SQLAlchemy, or start a CLIENT span with db.system.name",
@@ -50,9 +50,11 @@ _COVERED = re.compile(
 
 def find_gaps(instrumented_names: Collection[str]) -> Iterator[tuple[str, str]]:
     """Yield the name of each installed package that is not traced, with the consequence and the remedy."""
+    packages = find_installed_packages()
     instrumented = {_normalize(name) for name in instrumented_names}
-    for name, package in find_installed_packages().items():
-        if name in instrumented or _COVERED.fullmatch(name):
+    covered = instrumented | ({"twisted"} if "scrapy" in packages else set())  # Scrapy uses it as a client
+    for name, package in packages.items():
+        if name in covered or _COVERED.fullmatch(name):
             continue
         if kind := next((kind for kind in _KINDS if name in kind.packages.split()), None):
             yield name, kind.gap

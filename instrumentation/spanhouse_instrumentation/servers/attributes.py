@@ -8,6 +8,7 @@ import sys
 from typing import Any
 
 _METHODS = {"CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE"}
+_METHODS |= {"COPY", "LOCK", "MKCALENDAR", "MKCOL", "MOVE", "PROPFIND", "PROPPATCH", "REPORT", "UNLOCK"}  # WebDAV
 
 
 def read_headers(scope: dict[str, Any]) -> dict[str, str]:
@@ -24,6 +25,7 @@ def read_attributes(scope: dict[str, Any], path: str, headers: dict[str, str]) -
     host, *port = re.split(r":(?=\d{1,5}$)", headers.get("host", ""))
     attributes = {
         "http.request.method": method if method in _METHODS else "_OTHER",
+        "http.request.method_original": None if method in _METHODS else method,
         "network.protocol.version": scope.get("http_version") or scope.get("SERVER_PROTOCOL", "").removeprefix("HTTP/"),
         "server.address": host,
         "server.port": port and int(port[0]),

@@ -122,3 +122,12 @@ def test_privacy_report_escapes_unprintable_characters(tmp_path):
         r'"\u001b[31mred"',
         r'"\ud83d"',
     ]
+
+
+@pytest.mark.slow
+def test_child_without_the_package_says_so_only_if_its_output_is_not_captured(tmp_path):
+    venv.create(tmp_path / "empty", symlinks=True)
+
+    process = run(["sh", "-c", "empty/bin/python -c pass; empty/bin/python -c pass 2>&1 | cat"], tmp_path)
+
+    assert (process.stdout, process.stderr.count("runs without instrumentation")) == ("", 1)

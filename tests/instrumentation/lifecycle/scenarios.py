@@ -9,6 +9,8 @@ from functools import partial
 from pathlib import Path
 from typing import Literal
 
+import pytest
+
 from tests.instrumentation.lifecycle.program import Program
 from tests.support.polling import eventually
 
@@ -66,6 +68,8 @@ def terminate_after_reload(program):
 
 def terminate_while_child_is_stopped(program):
     """Terminate Celery, and let its newest child continue only after the thread that forked the child has ended."""
+    if not Path("/proc/self/task").exists():
+        pytest.skip("needs /proc")
     program.wait_for_spans(5)
     eventually(lambda: program.output().count("succeeded") >= 5)
     child = list(program.ended_spans().values())[-1]

@@ -25,7 +25,7 @@ NAMES = {
         "falcon": "GET /orders/{number}",
         "manual": "order",
         "middleware": "GET /orders/7",
-        "pyramid": "/orders/{number}",
+        "pyramid": "GET /orders/{number}",
     },
 }
 

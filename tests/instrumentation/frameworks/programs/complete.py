@@ -1,0 +1,65 @@
+"""Work whose spans are easily detached, doubled or marked as errors."""
+
+import asyncio
+import sqlite3
+import threading
+from contextlib import closing, suppress
+
+import jinja2
+import tornado.httpclient
+import tornado.httpserver
+import tornado.testing
+import tornado.web
+from opentelemetry import trace
+from pyramid.config import Configurator
+from pyramid.request import Request
+
+
+def create_tween(handler, _registry):
+    def commit(request):
+        response = handler(request)
+        trace.get_tracer("complete").start_span("commit").end()
+        return response
+
+    return commit
+
+
+config = Configurator()
+config.add_tween("__main__.create_tween")
+config.add_route("year", r"years/{year:\d{4}}")
+config.add_view(lambda request: "", route_name="year", renderer="string")
+application = config.make_wsgi_app()
+assert Request.blank("/years/2020", method="PUT").get_response(application).status_code == 200
+assert Request.blank("/years/7", method="PUT").get_response(application).status_code == 404
+
+assert jinja2.Environment(loader=jinja2.DictLoader({"page": ""})).select_template(["other", "page"]).name == "page"
+
+
+def poll():
+    with closing(sqlite3.connect(":memory:")) as connection:
+        for _ in range(20):
+            connection.execute("SELECT 1", ())
+            with suppress(sqlite3.Error):
+                connection.execute("SELECT missing", ())
+        for number in range(20):
+            connection.execute("SELECT ?", [number])
+
+
+thread = threading.Thread(target=poll, daemon=True)
+thread.start()
+thread.join()
+
+
+class Missing(tornado.web.RequestHandler):
+    def get(self):
+        self.finish()
+        raise tornado.web.HTTPError(404)
+
+
+async def main():
+    listener, port = tornado.testing.bind_unused_port()
+    tornado.httpserver.HTTPServer(tornado.web.Application([("/missing", Missing)])).add_socket(listener)
+    await tornado.httpclient.AsyncHTTPClient().fetch(f"http://127.0.0.1:{port}/missing")
+
+
+asyncio.run(main())
