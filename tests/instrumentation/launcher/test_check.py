@@ -18,7 +18,7 @@ def test_check_lists_instrumentations_and_endpoints(tmp_path):
     lines = " ".join(process.stdout.split())
     assert process.returncode == 0, process.stderr
     assert "Service: billing, from the command line" in lines
-    assert "fastapi, grpc_aio_client," in lines.partition("Not instrumented")[0]
+    assert "fastapi, gevent, grpc_aio_client," in lines.partition("Not instrumented")[0]
     assert "flask disabled by OTEL_PYTHON_DISABLED_INSTRUMENTATIONS" in lines
     assert f"Traces go to {sink.http_url}/v1/traces (http/protobuf), which answers" in lines
     assert f"Metrics go to {sink.http_url}/v1/metrics (http/protobuf), which answers" in lines
