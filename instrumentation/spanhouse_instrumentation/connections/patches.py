@@ -7,9 +7,9 @@ from types import ModuleType
 
 from opentelemetry.instrumentation.utils import unwrap
 
+from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.connections.asyncpg import trace_asyncpg_waits
 from spanhouse_instrumentation.connections.descriptions import accept_any_statement, add_fallbacks
-from spanhouse_instrumentation.frameworks.calls import call_before
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.sampling.internal_calls import replace_driver_spans
 

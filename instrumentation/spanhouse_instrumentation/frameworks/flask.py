@@ -10,8 +10,8 @@ from opentelemetry.instrumentation import flask as upstream
 from werkzeug.exceptions import HTTPException
 from wrapt import ObjectProxy  # type: ignore[import-untyped]
 
+from spanhouse_instrumentation.call_hooks import call_after
 from spanhouse_instrumentation.errors import suppress_errors
-from spanhouse_instrumentation.frameworks.calls import call_after
 from spanhouse_instrumentation.frameworks.stream import StreamParts, StreamSpan
 
 

@@ -14,8 +14,8 @@ from typing import Any
 from opentelemetry.trace import Status
 from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
+from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.errors import describe_error, suppress_errors
-from spanhouse_instrumentation.frameworks.calls import call_before
 
 _SERVER_ERROR = 500
 

@@ -11,7 +11,7 @@ from opentelemetry.sdk.metrics import Histogram
 from opentelemetry.sdk.trace import Tracer
 from opentelemetry.trace import INVALID_SPAN, SpanKind, get_current_span, set_span_in_context
 
-from spanhouse_instrumentation.frameworks.calls import call_after, call_before
+from spanhouse_instrumentation.call_hooks import call_after, call_before
 from spanhouse_instrumentation.frameworks.patches import loaded_instrumentations
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.sampling.tracer import OutcomeTracer

@@ -8,7 +8,7 @@ from typing import Any
 
 from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
-from spanhouse_instrumentation.frameworks.calls import call_after
+from spanhouse_instrumentation.call_hooks import call_after
 from spanhouse_instrumentation.servers.interfaces import trace_asgi, trace_wsgi
 
 # For each module, the method that stores the application, the attribute that has it then, and its interface.

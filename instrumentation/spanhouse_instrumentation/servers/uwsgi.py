@@ -13,8 +13,8 @@ from typing import Any
 
 from wrapt import FunctionWrapper  # type: ignore[import-untyped]
 
+from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.errors import suppress_errors
-from spanhouse_instrumentation.frameworks.calls import call_before
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.servers.interfaces import trace_wsgi
 
