@@ -15,7 +15,8 @@ DRIVERS = {
 
 for name, connect in DRIVERS.items():
     spans = ["SHOW", "shop", "DO"]
-    if name.startswith("connector"):
+    is_without_extension = name.endswith("in Python") or not mysql.connector.HAVE_CEXT
+    if name.startswith("connector") and is_without_extension:
         spans.insert(2, "SELECT")  # it reads the SQL mode before it first escapes a parameter
     with case(name, *spans):
         connection = connect(host="127.0.0.1", port=int(sys.argv[1]), user="root", database="shop")
