@@ -6,12 +6,12 @@ service then stops as after SIGTERM, and deletes the temporary directory of the 
 
 import atexit
 import os
-import shutil
 import signal
 import sys
 import threading
 import time
 from collections.abc import Callable
+from typing import NoReturn
 
 from opentelemetry import trace
 from opentelemetry.sdk.trace import TracerProvider
@@ -19,6 +19,7 @@ from opentelemetry.sdk.trace import TracerProvider
 from spanhouse_demo.rundir import this_run
 
 GRACE_SECONDS = 4.0
+_REMOVE_DIRECTORY = "import shutil, sys; shutil.rmtree(sys.argv[1], ignore_errors=True)"
 
 
 def handle_shutdown(on_stop: Callable[[], object] = sys.exit) -> None:
@@ -35,16 +36,19 @@ def _watch() -> None:
     atexit.register(_clean_up)
     os.kill(os.getpid(), signal.SIGTERM)
     time.sleep(GRACE_SECONDS)
-    _remove_run()
-    os._exit(1)
+    _exit_and_remove_run()
 
 
 def _clean_up() -> None:
     if isinstance(provider := trace.get_tracer_provider(), TracerProvider):
         provider.shutdown()
-    _remove_run()
-    os._exit(0)  # a later export would create the directory again, to store the metrics and logs that it cannot send
+    _exit_and_remove_run()
 
 
-def _remove_run() -> None:
-    shutil.rmtree(this_run().path, ignore_errors=True)
+def _exit_and_remove_run() -> NoReturn:
+    """Replace this process with an untraced one that deletes the directory.
+
+    This ends the exporters first. They would create the directory again, to store what they cannot send.
+    """
+    command = [sys.executable, "-I", "-S", "-c", _REMOVE_DIRECTORY, os.fspath(this_run().path)]
+    os.execv(sys.executable, command)  # noqa: S606 - runs this interpreter
