@@ -9,7 +9,7 @@ from typing import Literal
 from spanhouse_query.filters import LOG, SPAN, Subject
 from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.formatting import format_name
-from spanhouse_query.filters.lexer import STRING
+from spanhouse_query.filters.lexer import MAX_LENGTH
 from spanhouse_query.filters.trace_names import Owner, split_owner
 from spanhouse_query.filters.values import fallbacks_of
 from spanhouse_query.http_api.problems import invalid_parameter
@@ -21,7 +21,8 @@ COUNTS = ("count", "rate", "distinct")
 
 _DURATION = Field("duration")
 _EMPTY_TEXT = '""'
-_LIST_ITEM = re.compile(rf"(?:{STRING}|[^,])+")
+# An open quote takes the rest of the text. Otherwise each later quote would search for its end again.
+_LIST_ITEM = re.compile(r'(?:"(?:[^"\\]|\\.)*"?|[^,])+')
 _CALL = re.compile(r"(?P<function>[A-Za-z_]+|[pP][0-9]{1,3}(?:\.[0-9]{1,12})?)\s*(?:\((?P<argument>.*)\))?", re.DOTALL)
 _SYNONYMS = {
     "mean": "avg",
@@ -91,6 +92,7 @@ class Measure:
 
 def parse_groups(text: str, subject: Subject) -> list[Name]:
     """Parse the parameter `group_by`. Raises Problem."""
+    _check_length(text, "group_by")
     items = dict.fromkeys(item.strip() for item in _LIST_ITEM.findall(text) if item.strip())
     if len(items) > MAX_GROUP_NAMES:
         raise invalid_parameter("group_by", f"expected at most {MAX_GROUP_NAMES} names, separated by commas")
@@ -99,6 +101,7 @@ def parse_groups(text: str, subject: Subject) -> list[Name]:
 
 def parse_measure(text: str, subject: Subject, parameter: str = "measure") -> Measure:
     """Parse a measure such as `count` or `p99(duration)`. Raises Problem."""
+    _check_length(text, parameter)
     text = text.strip()
     call = _CALL.fullmatch(text)
     written, argument = (call["function"].lower(), (call["argument"] or "").strip()) if call else ("", "")
@@ -117,6 +120,11 @@ def parse_measure(text: str, subject: Subject, parameter: str = "measure") -> Me
         raise invalid_parameter(parameter, f"{name.text} is not a number; expected an attribute, duration or own_time")
     quantile = float(function[1:]) / 100 if is_percentile else 0
     return Measure(text, "quantile" if is_percentile else function, name, quantile)
+
+
+def _check_length(text: str, parameter: str) -> None:
+    if len(text) > MAX_LENGTH:
+        raise invalid_parameter(parameter, f"expected at most {MAX_LENGTH:,} characters")
 
 
 def _parse_name(text: str, subject: Subject, parameter: str) -> Name:
