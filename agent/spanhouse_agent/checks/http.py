@@ -13,6 +13,7 @@ from spanhouse_agent.checks.connection import format_endpoint, parse_endpoint
 from spanhouse_agent.checks.cookies import CookieJar
 from spanhouse_agent.checks.failure import Failure
 from spanhouse_agent.checks.files import REFERENCE, insert_secrets
+from spanhouse_agent.checks.forwarding import forwarding_headers, require_forwarded
 from spanhouse_agent.checks.http_body import verify_body
 from spanhouse_agent.checks.http_headers import verify_headers
 from spanhouse_agent.checks.http_response import Response
@@ -88,16 +89,22 @@ async def _exchange(attempt: Attempt, request: _Request, cookies: CookieJar) -> 
         headers["cookie"] = cookie
     if attempt.traceparent:
         headers["traceparent"] = attempt.traceparent
-    proxy = parse_proxy(attempt.check.proxy) if scheme == "http" else None
-    if proxy and proxy.authorization:
-        headers["proxy-authorization"] = proxy.authorization
+    # Most proxies refuse tunnels to port 80, and forward plain requests instead. But they then replace the header
+    # Host with the host of the URL (RFC 9112, 3.2.2), so only a tunnel reaches another virtual host.
+    can_forward = scheme == "http" and headers["host"].lower().removesuffix(":80") == authority
+    proxy = parse_proxy(attempt.check.proxy) if can_forward else None
+    if proxy:
+        headers = forwarding_headers(proxy, headers)
     message = _encode(request, headers, attempt.check.headers, prefix=f"http://{authority}" if proxy else "")
-    response, is_foreign = Response(request.method), not is_same_origin(request.url, attempt.check.target)
-    async with connect(attempt, host, port, tls=scheme == "https", name=name, is_foreign=is_foreign) as connection:
+    response, is_foreign = Response(request.method, request.url), not is_same_origin(request.url, attempt.check.target)
+    route = connect(attempt, host, port, tls=scheme == "https", name=name, is_foreign=is_foreign, tunnel=not proxy)
+    async with route as connection:
         attempt.begin("processing")
         await connection.send(message)
         await response.read_headers(connection, attempt)
         attempt.status = response.status
+        if proxy:
+            require_forwarded(response, proxy, format_endpoint(host, port))
         for cookie in response.cookies:
             cookies.store(cookie, name, path)
         if attempt.check.follow_redirects and response.status in _REDIRECTS and response.headers.get("location"):

@@ -26,7 +26,8 @@ class Response:
     cookies: the values of Set-Cookie.
     """
 
-    def __init__(self, method: str) -> None:
+    def __init__(self, method: str, url: str) -> None:
+        self.url = url
         self.status = 0
         self.headers: dict[str, str] = {}
         self.cookies: list[str] = []

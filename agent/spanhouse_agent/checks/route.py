@@ -18,6 +18,7 @@ from spanhouse_agent.checks.starttls import request_tls
 from spanhouse_agent.checks.tls_contexts import tls_context
 
 _STATUS_LINE = re.compile(r"HTTP/1\.\d +(\d{3})\b")
+_TUNNEL_NOT_ALLOWED = (403, 405, 501)
 
 
 class Proxy(NamedTuple):
@@ -25,14 +26,19 @@ class Proxy(NamedTuple):
     port: int
     authorization: str
 
+    @property
+    def label(self) -> str:
+        return f"the proxy {format_endpoint(self.host, self.port)}"
+
 
 @asynccontextmanager
 async def connect(
-    attempt: Attempt, host: str, port: int, *, tls: bool, name: str = "", is_foreign: bool = False
+    attempt: Attempt, host: str, port: int, *, tls: bool, name: str = "", is_foreign: bool = False, tunnel: bool = True
 ) -> AsyncIterator[Connection]:
     """Go through the phases resolve, connect and tls.
 
     name: for the certificate, if it is not the host. is_foreign: whether the host gets no client certificate.
+    tunnel: false if the caller asks the proxy to forward a request.
     """
     check = attempt.check
     attempt.begin(None)
@@ -41,13 +47,13 @@ async def connect(
     if proxy := parse_proxy(check.proxy):
         attempt.resolver.require_allowed_by_proxy(host)
     next_host, next_port = (proxy.host, proxy.port) if proxy else (host, port)
-    attempt.peer = ("the proxy " if proxy else "") + format_endpoint(next_host, next_port)
+    attempt.peer = proxy.label if proxy else format_endpoint(host, port)
     addresses = await attempt.resolver.resolve(next_host)
     attempt.begin("connect")
     with closing(Connection(await open_first(addresses, partial(open_stream, port=next_port)))) as connection:
-        # Most proxies refuse tunnels to port 80, and forward plain requests instead.
-        if proxy and (tls or check.type != "http"):
-            await _open_tunnel(connection, attempt, proxy, format_endpoint(host, port))
+        if proxy and tunnel:
+            is_plain_http = check.type == "http" and not tls
+            await _open_tunnel(connection, proxy, format_endpoint(host, port), is_plain_http)
         attempt.peer = format_endpoint(host, port) + (" through the proxy" if proxy else "")
         if context:
             attempt.begin("tls")
@@ -78,13 +84,21 @@ def basic_authorization(url: str) -> str:
     return "Basic " + b64encode(unquote_to_bytes(f"{parts.username}:{parts.password or ''}")).decode()
 
 
-async def _open_tunnel(connection: Connection, attempt: Attempt, proxy: Proxy, endpoint: str) -> None:
+def describe_refusal(proxy: Proxy, status: int, expected: str) -> str:
+    hint = "; it needs a valid user and password" if status in (401, 407) else ""
+    return f"{proxy.label} answers {status} instead of {expected}{hint}"
+
+
+async def _open_tunnel(connection: Connection, proxy: Proxy, endpoint: str, is_plain_http: bool) -> None:
     authorization = f"Proxy-Authorization: {proxy.authorization}\r\n" if proxy.authorization else ""
     await connection.send(f"CONNECT {endpoint} HTTP/1.1\r\nHost: {endpoint}\r\n{authorization}\r\n".encode())
-    if not (status := _STATUS_LINE.match(await connection.read_line())):
-        raise Failure("proxy", f"{attempt.peer} does not respond like an HTTP proxy")
-    if not status[1].startswith("2"):
-        hint = "; it needs a valid user and password" if status[1] == "407" else ""
-        raise Failure("proxy", f"{attempt.peer} answers {status[1]} instead of connecting to {endpoint}{hint}")
+    if not (line := _STATUS_LINE.match(await connection.read_line())):
+        raise Failure("proxy", f"{proxy.label} does not respond like an HTTP proxy")
+    status = int(line[1])
+    if not 200 <= status < 300:
+        message = describe_refusal(proxy, status, f"connecting to {endpoint}")
+        if is_plain_http and status in _TUNNEL_NOT_ALLOWED:  # This is the default of most proxies, and no outage.
+            raise Failure("unsupported", f"{message}; the header Host needs a tunnel, or write its name in the URL")
+        raise Failure("proxy", message)
     while await connection.read_line():
         pass
