@@ -11,6 +11,7 @@ import errno
 import socket
 import ssl
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any, TypeAlias, TypeVar
 from urllib.parse import urlsplit
@@ -69,8 +70,22 @@ class Connection:
         finally:
             attempt.note_expiries(_expiries(sock))
 
+    async def shut_down(self) -> None:
+        """End the stream, and wait until the server does. Closing a socket with unread data resets the connection."""
+        self._send_close_notify()
+        self._socket.shutdown(socket.SHUT_WR)
+        remaining = MAX_RESPONSE_BYTES
+        while remaining > 0 and (data := await self.receive()):
+            remaining -= len(data)
+
     def close(self) -> None:
+        self._send_close_notify()
         self._socket.close()
+
+    def _send_close_notify(self) -> None:
+        if isinstance(self._socket, ssl.SSLSocket):
+            with suppress(OSError, ValueError):  # The server has not replied yet, or TLS has already ended.
+                self._socket.unwrap()
 
     async def _complete(self, operation: Callable[[], T], *, is_write: bool = False) -> T:
         while True:

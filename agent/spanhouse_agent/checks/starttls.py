@@ -1,4 +1,4 @@
-"""The dialogues after which a server begins TLS on a plain connection."""
+"""The dialogues after which a server begins TLS on a plain connection, and those that end the session."""
 
 from __future__ import annotations
 
@@ -21,6 +21,12 @@ _DIALOGUES = {
     "pop3": [("", "", "+OK"), ("STLS\r\n", "", "+OK")],
     "ftp": [("", r"\d{3}(?!-)", "220"), ("AUTH TLS\r\n", r"\d{3}(?!-)", "234")],
 }
+QUIT_COMMANDS = {
+    "smtp": ("QUIT\r\n", _LAST_NUMBERED_LINE, "2"),
+    "imap": ("b LOGOUT\r\n", r"(?!\* )", "B OK"),
+    "pop3": ("QUIT\r\n", "", "+OK"),
+    "ftp": ("QUIT\r\n", r"\d{3}(?!-)", "2"),
+}
 _POSTGRES_SSL_REQUEST = (8).to_bytes(4) + (80_877_103).to_bytes(4)
 
 
@@ -34,11 +40,16 @@ async def request_tls(connection: Connection, attempt: Attempt) -> None:
     if protocol not in _DIALOGUES:
         raise Failure("unsupported", f"this version of the agent has no STARTTLS for {protocol!r}")
     for command, last_line, success in _DIALOGUES[protocol]:
-        await connection.send(command.encode())
-        while not re.match(last_line, line := await connection.read_line()):
-            pass
-        if not line.upper().startswith(success):
-            reply = repr(line[:_QUOTED_CHARACTERS])
-            if command:
-                raise Failure("tls", f"{attempt.peer} answers {command.strip()} with {reply}")
-            raise Failure("protocol", f"{attempt.peer} greets with {reply}, not like a ready {protocol.upper()} server")
+        await send_command(connection, attempt, command, last_line, success)
+
+
+async def send_command(connection: Connection, attempt: Attempt, command: str, last_line: str, success: str) -> None:
+    """Raise a Failure unless the server accepts a command. An empty one reads the greeting."""
+    await connection.send(command.encode())
+    while not re.match(last_line, line := await connection.read_line()):
+        pass
+    if not line.upper().startswith(success):
+        reply, protocol = repr(line[:_QUOTED_CHARACTERS]), attempt.check.starttls
+        if command:
+            raise Failure("tls", f"{attempt.peer} answers {command.strip()} with {reply}")
+        raise Failure("protocol", f"{attempt.peer} greets with {reply}, not like a ready {protocol.upper()} server")

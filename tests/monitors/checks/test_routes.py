@@ -40,6 +40,22 @@ def test_proxy_forwards_plain_requests():
     assert lines == ["GET http://shop.example/a?b"] * 2
 
 
+@pytest.mark.parametrize(
+    ("status", "headers", "error"),
+    [
+        (407, {}, "proxy"),
+        (403, {"Proxy-Status": "gate; error=http_request_denied"}, "proxy"),
+        (403, {"Proxy-Status": "gate; received-status=403"}, None),
+        (200, {"Via": "1.1 cdn, 1.1 gate", "Cache-Status": 'cdn; fwd=miss, "gate"; hit'}, "unsupported"),
+        (200, {"Via": "1.1 cdn, 1.1 gate", "Cache-Status": "cdn; hit"}, None),
+    ],
+)
+def test_answer_of_the_proxy_does_not_count_for_the_target(status, headers, error):
+    with website({"/": (status, headers.items(), "")}) as gate:
+        assert error_type({"http": "http://shop.example", "proxy": gate.url, "expect": {"status": status}}) == error
+    assert "no-cache" in gate.requests[0][1]["cache-control"]
+
+
 def test_proxy_tunnels_tls_and_keeps_its_password(authority, ca_file, tmp_path):
     with (
         website(certificate=authority.issue_cert("shop.example")) as site,
@@ -124,6 +140,15 @@ def test_rejection_after_the_handshake_is_down(authority, ca_file, monkeypatch):
         assert run(keys | client_keys(trustme.CA())).is_down
 
 
+@pytest.mark.parametrize(
+    ("greeting", "error"), [(b"", "closed"), (b"421 no\r\n", "tls"), (b"* BYE\r\n", "tls"), (b"220 ready\r\n", None)]
+)
+def test_rejection_without_an_alert_is_down(authority, ca_file, monkeypatch, greeting, error):
+    monkeypatch.setattr("spanhouse_agent.checks.tcp._REJECTION_SECONDS", 60)
+    with serving(replying(greeting, reads_first=False), certificate=ClientVerification(authority)) as port:
+        assert error_type({"tls": f"127.0.0.1:{port}", "ca_file": ca_file} | client_keys(authority)) == error
+
+
 def test_silence_after_the_handshake_is_up(authority, ca_file, monkeypatch):
     monkeypatch.setattr("spanhouse_agent.checks.tcp._REJECTION_SECONDS", 0.01)
     with serving(replying(), certificate=ClientVerification(authority)) as port:
@@ -161,6 +186,41 @@ def test_starttls_dialogue(server_tls, ca_file, protocol):
         assert error_type({"tls": f"127.0.0.1:{port}"} | keys) is None
     with serving(replying(greeting, b"NO\r\n500 no\r\n", reads_first=False, stays=True)) as port:
         assert error_type({"tls": f"127.0.0.1:{port}"} | keys) == "tls"
+
+
+@pytest.mark.parametrize("has_certificate", [True, False])
+@pytest.mark.parametrize(
+    ("protocol", "farewell", "reply", "is_accepted"),
+    [
+        ("imap", b"b LOGOUT\r\n", b"* BYE\r\nb OK\r\n", True),
+        ("pop3", b"QUIT\r\n", b"+OK\r\n", True),
+        ("ftp", b"QUIT\r\n", b"221 bye\r\n", True),
+        ("ftp", b"QUIT\r\n", b"421 not trusted\r\n", False),
+    ],
+)
+def test_session_ends_in_order(
+    server_tls, authority, ca_file, monkeypatch, has_certificate, protocol, farewell, reply, is_accepted
+):
+    monkeypatch.setattr("spanhouse_agent.checks.tcp._CLOSING_SECONDS", 60)
+    greeting, command, consent = DIALOGUES[protocol]
+    server_tls.options &= ~getattr(ssl, "OP_IGNORE_UNEXPECTED_EOF", 0)
+    received = []
+
+    class Handler(socketserver.BaseRequestHandler):
+        def handle(self):
+            self.request.sendall(greeting)
+            self.request.recv(len(command), socket.MSG_WAITALL)
+            self.request.sendall(consent)
+            with server_tls.wrap_socket(self.request, server_side=True, suppress_ragged_eofs=False) as sock:
+                received.append(sock.recv(100))
+                sock.sendall(reply)
+                received.append(sock.recv(100))  # raises without close_notify
+
+    identity = client_keys(authority) if has_certificate else {}
+    with serving(Handler) as port:
+        error = error_type({"tls": f"127.0.0.1:{port}", "starttls": protocol, "ca_file": ca_file} | identity)
+    assert error == ("tls" if has_certificate and not is_accepted else None)
+    assert received == [farewell, b""]
 
 
 def test_starttls_has_the_port_of_its_protocol():
