@@ -73,6 +73,36 @@ def test_first_failure_ends_the_run_and_names_its_step(site, step, failure):
     assert "GET /last" not in [line for line, _, _ in site.requests]
 
 
+@pytest.mark.parametrize(("location", "path"), [("status/7", "/app/status/7"), ("/b", "/b"), ("?a", "/app/orders?a")])
+@pytest.mark.parametrize("is_foreign", [True, False])
+def test_url_is_relative_to_its_response(site, location, path, is_foreign):
+    steps = [{"name": "a", "extract": {"next": "header location"}}, LOGIN, {"name": "b", "url": "${next}"}]
+    with website() as other:
+        app = other if is_foreign else site
+        site.pages["/"] = 302, [("Location", f"{app.url}/app/orders")], ""
+        app.pages["/app/orders"] = 201, [("Location", location)], ""
+        assert error_type({"http": site.url.replace("//", "//a:b@"), "steps": steps}) is None
+    line, headers, _ = app.requests[-1]
+    assert (line, headers["authorization"]) == (f"GET {path}", None if is_foreign else "Basic YTpi")
+
+
+@pytest.mark.parametrize(
+    ("content_type", "value"),
+    [("text/html; charset=utf-8", "/a?b&c&copy=+"), ("application/atom+xml", "/a?b&c&copy=+"), ("text/plain", None)],
+)
+def test_character_references_of_markup_are_decoded(site, content_type, value):
+    raw = "/a?b&amp;c&copy=&#x2B;"
+    site.pages["/"] = 200, [("Content-Type", content_type)], f'<form action="{raw}">'
+    steps = [
+        {"name": "form", "extract": {"next": 'regex action="(.+)"'}},
+        {"name": "text", "url": "${next}", "body": "${next}"},
+        {"name": "xml", "headers": {"content-type": "text/xml"}, "body": "${next}"},
+    ]
+    assert error_type({"http": site.url, "steps": steps}) is None
+    assert [body for _, _, body in site.requests] == ["", value or raw, raw]
+    assert site.requests[1][0] == f"POST {value or raw.partition('#')[0]}"
+
+
 def test_steps_inherit_expectations(site):
     keys = {"http": site.url, "expect": {"status": 200}}
     assert error_type(keys | {"steps": [LOGIN]}) == "status"
