@@ -14,12 +14,17 @@ import dns.rrset
 
 @dataclass
 class DnsServer:
-    """records: lists of values by name and type, which a test may change. losses: datagrams that it will ignore."""
+    """records: lists of values by name and type, which a test may change. losses: datagrams that it will ignore.
+
+    authority: the name, type and values of each set of records in that section of all responses.
+    """
 
     records: dict
     port: int = 0
     rcode: int = dns.rcode.NOERROR
     losses: int = 0
+    has_edns: bool = True
+    authority: list = field(default_factory=list)
     transports: list = field(default_factory=list)
 
     @property
@@ -31,6 +36,9 @@ class DnsServer:
         query = dns.message.from_wire(wire)
         response, question = dns.message.make_response(query), query.question[0]
         name, record_type = question.name.to_text(omit_final_dot=True).lower(), dns.rdatatype.to_text(question.rdtype)
+        if query.opt and not self.has_edns:
+            return wire[:2] + bytes([0x80, dns.rcode.FORMERR]) + bytes(8)
+        response.authority.extend(_record_set(*records) for records in self.authority)
         while record_type != "CNAME" and (alias := self.records.get((name, "CNAME"))):
             response.answer.append(_record_set(name, "CNAME", alias))
             name = alias[0].lower().removesuffix(".")
@@ -44,7 +52,7 @@ class DnsServer:
 
 
 @contextmanager
-def dns_server(records):
+def dns_server(records, host="127.0.0.1", port=0):
     """Serve records such as `{("shop.example", "A"): ["192.0.2.1"]}`. Use `address` as the check's `name_server`."""
     state = DnsServer(dict(records))
 
@@ -63,7 +71,7 @@ def dns_server(records):
     with ExitStack() as stack:
         udp = None
         while udp is None:  # The port that is free for TCP may be taken for UDP.
-            tcp = stack.enter_context(socketserver.TCPServer(("127.0.0.1", 0), Stream))
+            tcp = stack.enter_context(socketserver.TCPServer((host, port), Stream))
             with suppress(OSError):
                 udp = stack.enter_context(socketserver.UDPServer(tcp.server_address, Datagrams))
         for server in (tcp, udp):

@@ -9,7 +9,9 @@ from urllib.parse import urlsplit
 
 _SUCCESS = ((200, 399),)
 # Agents ignore unknown keys, so collectors name those that matter in the type: `http with proxy, steps`.
-_FEATURES = frozenset({"body conditions", "header conditions", "steps", "proxy", "client certificate", "starttls"})
+_FEATURES = frozenset(
+    {"body conditions", "header conditions", "steps", "proxy", "client certificate", "starttls", "no records"}
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,7 +24,7 @@ class Expectations:
     body_matches: str = ""
     body_json: Sequence[Mapping[str, Any]] = ()
     headers: Sequence[Mapping[str, str]] = ()
-    records: Sequence[str] = ()
+    records: Sequence[str] | None = None
     records_include: Sequence[str] = ()
     reads: str = ""
     within_ms: float | None = None
@@ -49,6 +51,7 @@ class Check:
     service: str = ""
     reference: bool = False
     peer: str = ""
+    fingerprint: int = 0  # tells the collector which definition a result is about
     method: str = "GET"
     headers: Mapping[str, str] = field(default_factory=dict)
     body: str = ""

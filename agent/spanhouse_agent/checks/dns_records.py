@@ -10,11 +10,14 @@ from functools import partial
 from ipaddress import ip_address
 
 import dns.exception
+import dns.flags
 import dns.message
 import dns.name
 import dns.rcode
 import dns.rdata
+import dns.rdatatype
 import dns.resolver
+import dns.tokenizer
 from dns.rdtypes.txtbase import TXTBase
 
 from spanhouse_agent.checks.attempt import Attempt
@@ -35,6 +38,7 @@ _PORT = 53
 _RESEND_SECONDS = 1
 _MAX_DATAGRAM_BYTES = 1232  # larger ones may be fragmented
 _QUOTED_CHARACTERS = 300
+_CONCLUSIVE_CODES = (dns.rcode.NOERROR, dns.rcode.NXDOMAIN)
 
 
 async def check_dns(attempt: Attempt) -> None:
@@ -43,7 +47,7 @@ async def check_dns(attempt: Attempt) -> None:
     try:
         name = address.reverse_pointer if address else ascii_name(check.target)
         query = dns.message.make_query(name, check.record, use_edns=0, payload=_MAX_DATAGRAM_BYTES)
-        exact = {_parse_record(check.record, text) for text in check.expect.records}
+        exact = {_parse_record(check.record, text) for text in check.expect.records or ()}
         included = {_parse_record(check.record, text) for text in check.expect.records_include}
     except dns.exception.DNSException as error:
         raise Failure("invalid", f"the name or an expected {check.record} record is not valid: {error}") from None
@@ -52,17 +56,33 @@ async def check_dns(attempt: Attempt) -> None:
     except dns.exception.DNSException:
         raise Failure("protocol", f"the response of {attempt.peer} is not a valid answer to the query") from None
     subject = f"the {check.record} records of {check.target} are {_describe(records)}"
-    if exact and records != exact:
+    if check.expect.records is not None and records != exact:
         raise Failure("content", f"{subject}, expected {_describe(exact)}")
     if missing := included - records:
         raise Failure("content", f"{subject}, without {_describe(missing)}")
 
 
 async def _exchange(attempt: Attempt, query: dns.message.Message) -> dns.message.Message:
-    """Ask over UDP, and again over TCP if the answer does not fit into a datagram."""
+    """Ask the name servers. Like a resolver, go on to the next one of the host if one answers with an error."""
     attempt.begin("resolve")
     addresses, port = await _find_servers(attempt)
     attempt.begin("processing")
+    address, response = await _ask(attempt, query, addresses, port)
+    with suppress(OSError, Failure):  # If no other server can be reached, the error is the result.
+        while response.rcode() not in _CONCLUSIVE_CODES and not attempt.check.name_server:
+            addresses = [other for other in addresses if other.packed != address.packed]
+            if not addresses:
+                break
+            attempt.peer = ", ".join(map(str, addresses))
+            address, response = await _ask(attempt, query, addresses, port)
+    attempt.peer = format_endpoint(str(address), port)
+    return response
+
+
+async def _ask(
+    attempt: Attempt, query: dns.message.Message, addresses: list[Address], port: int
+) -> tuple[Address, dns.message.Message]:
+    """Return the first server that answers over UDP, and its response, which comes over TCP if it is large."""
     with await open_first(addresses, partial(_send_until_answered, query.to_wire(), port)) as sock:
         address, datagram = ip_address(sock.getpeername()[0]), sock.recv(65_535)
     attempt.peer = format_endpoint(str(address), port)
@@ -75,7 +95,10 @@ async def _exchange(attempt: Attempt, query: dns.message.Message) -> dns.message
             response = dns.message.from_wire(await connection.read_exactly(size))
     if not query.is_response(response):
         raise dns.exception.FormError
-    return response
+    if query.opt and response.rcode() in (dns.rcode.FORMERR, dns.rcode.NOTIMP):  # It may lack EDNS (RFC 6891, 6.2.2).
+        plain_query = dns.message.make_query(query.question[0].name, attempt.check.record)
+        return await _ask(attempt, plain_query, [address], port)
+    return address, response
 
 
 async def _find_servers(attempt: Attempt) -> tuple[list[Address], int]:
@@ -119,18 +142,40 @@ async def _send_until_answered(query: bytes, port: int, address: Address) -> soc
 def _read_records(attempt: Attempt, response: dns.message.Message) -> set[str]:
     """Return the records of the check's type, at the end of a chain of aliases."""
     check, code = attempt.check, response.rcode()
-    if code == dns.rcode.NXDOMAIN:
-        raise Failure("dns", f"{check.target} does not exist, according to {attempt.peer}")
-    if code != dns.rcode.NOERROR or not isinstance(response, dns.message.QueryMessage):
+    if code not in _CONCLUSIVE_CODES or not isinstance(response, dns.message.QueryMessage):
         raise Failure("dns", f"{attempt.peer} answers {dns.rcode.to_text(code)} for {check.target}")
-    if not (answer := response.resolve_chaining().answer):
-        raise Failure("dns", f"{check.target} has no {check.record} record, according to {attempt.peer}")
-    return set(map(_format_record, answer))
+    chain = response.resolve_chaining()
+    if chain.answer:
+        return set(map(_format_record, chain.answer))
+    subject = f"{check.target} is an alias of {chain.canonical_name}, which" if chain.cnames else check.target
+    authority = {records.rdtype: records for records in response.authority}
+    # Without an SOA record, an empty answer may only mean that another server has the name (RFC 2308, 2.2).
+    if code == dns.rcode.NOERROR and dns.rdatatype.SOA not in authority:
+        if chain.cnames and not response.flags & dns.flags.RA:
+            raise Failure("dns", f"{subject} {attempt.peer} does not resolve; check the alias with `record: CNAME`")
+        if (referral := authority.get(dns.rdatatype.NS)) and not response.flags & dns.flags.AA:
+            servers = set(map(_format_record, referral))
+            if check.record == "NS" and referral.name == chain.canonical_name:
+                return servers
+            raise Failure("dns", f"{subject} is not served by {attempt.peer}; it refers to {_describe(servers)}")
+    if check.expect.records is not None and not check.expect.records:
+        return set()
+    problem = "does not exist" if code == dns.rcode.NXDOMAIN else f"has no {check.record} record"
+    raise Failure("dns", f"{subject} {problem}, according to {attempt.peer}")
+
+
+def _parse_text(text: str) -> str:
+    """Join the quoted strings of a TXT record, which may have any length here. Any other text stands for itself."""
+    if text.startswith('"'):
+        with suppress(dns.exception.DNSException):
+            tokens = dns.tokenizer.Tokenizer(text).get_remaining()
+            return b"".join(token.unescape_to_bytes().value for token in tokens).decode(errors="replace")
+    return text
 
 
 def _parse_record(record_type: str, text: str) -> str:
-    if record_type == "TXT" and not text.startswith('"'):
-        return text
+    if record_type == "TXT":
+        return _parse_text(text)
     return _format_record(dns.rdata.from_text("IN", record_type, text, origin=dns.name.root, relativize=False))
 
 
@@ -143,5 +188,5 @@ def _format_record(record: dns.rdata.Rdata) -> str:
 
 
 def _describe(records: Iterable[str]) -> str:
-    text = ", ".join(map(repr, sorted(records)))
+    text = ", ".join(map(repr, sorted(records))) or "none"
     return text if len(text) <= _QUOTED_CHARACTERS else f"{text[:_QUOTED_CHARACTERS]}…"

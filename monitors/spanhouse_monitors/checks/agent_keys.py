@@ -26,6 +26,7 @@ def type_for_agent(keys: Definition) -> str:
         "proxy": keys.proxy,
         "client certificate": keys.client_certificate,
         "starttls": keys.starttls,
+        "no records": expect.written.get("records") == (),
     }
     names = ", ".join(name for name, is_used in features.items() if is_used)
     return f"{keys.type} with {names}" if names else keys.type
@@ -38,7 +39,9 @@ def keys_for_agent(keys: Definition) -> dict[str, Any]:
         "record": keys.dns and keys.record_type,
         "steps": [_step(step, keys) for step in keys.steps],
     }
-    records = {"records": expect.records, "records_include": expect.records_include}
+    records = _without_empty({"records_include": expect.records_include})
+    if "records" in expect.written:  # An empty list expects that there is no record.
+        records["records"] = expect.records
     return {
         **request,
         "tls": bool(keys.tls),
@@ -53,7 +56,7 @@ def keys_for_agent(keys: Definition) -> dict[str, Any]:
             "reads": expect.reads,
             "within_ms": expect.within,
             "lag": expect.lag,
-            **_without_empty(records),
+            **records,
         },
     }
 

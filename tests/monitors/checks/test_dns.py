@@ -6,7 +6,7 @@ import dns.rcode
 import pytest
 from spanhouse_agent.checks import dns_records
 
-from tests.agent.checks.servers import cause
+from tests.agent.checks.servers import cause, require_address
 from tests.monitors.checks.definitions import error_of, error_type, run
 from tests.support.dns_server import dns_server
 
@@ -81,6 +81,68 @@ def test_missing_name_missing_record_and_error_are_down(server):
     assert message("shop.example") == f"{server.address} answers SERVFAIL for shop.example"
 
 
+@pytest.mark.parametrize(
+    ("target", "has_soa", "problem"),
+    [
+        ("gone.example.", True, "does not exist"),
+        ("large.example.", True, "has no A record"),
+        ("large.example.", False, "does not resolve"),
+    ],
+)
+def test_failure_names_the_alias(server, target, has_soa, problem):
+    server.records["cdn.example", "CNAME"] = [target]
+    if has_soa:
+        server.authority = [("example", "SOA", RECORDS["shop.example", "SOA"])]
+    message = run({"dns": "cdn.example", "name_server": server.address}).failure.message
+    assert message.startswith(f"cdn.example is an alias of {target}, which ")
+    assert problem in message
+
+
+def test_referral_answers_only_for_the_servers_of_the_delegation(server):
+    server.authority = [("large.example", "NS", ["ns.example."])]
+    keys = {"dns": "large.example", "name_server": server.address}
+    assert error_type(keys | {"record": "NS", "expect": {"records": "ns.example"}}) is None
+    assert run(keys | {"expect": {"records": []}}).failure.message.endswith("it refers to 'ns.example.'")
+
+
+def test_empty_list_expects_no_record(server):
+    keys = {"name_server": server.address, "expect": {"records": []}}
+    assert [error_type(keys | {"dns": name}) for name in ("gone.example", "large.example")] == [None, None]
+    assert run(keys | {"dns": "shop.example"}).failure.message.endswith("'192.0.2.2', expected none")
+    server.rcode = dns.rcode.SERVFAIL
+    assert error_type(keys | {"dns": "gone.example"}) == "dns"
+
+
+@pytest.mark.parametrize(
+    ("stored", "expected"),
+    [(f'"{"a" * 255}" "ü"', f'"{"a" * 255}\\195\\188"'), (r'"\"a"', '"a')],
+    ids=["long", "one quote"],
+)
+def test_any_text_can_be_expected(server, stored, expected):
+    server.records["key.example", "TXT"] = [stored]
+    keys = {"dns": "key.example", "record": "TXT", "name_server": server.address}
+    assert error_type(keys | {"expect": {"records": expected}}) is None
+
+
+def test_query_is_repeated_without_edns(server):
+    server.has_edns = False
+    assert error_type({"dns": "shop.example", "name_server": server.address}) is None
+
+
+@pytest.mark.parametrize("code", ["SERVFAIL", "REFUSED"])
+def test_next_server_of_the_host_is_asked_after_an_error(server, tmp_path, monkeypatch, code):
+    require_address("127.0.0.2")
+    (tmp_path / "resolv.conf").write_text("nameserver 127.0.0.1\nnameserver 127.0.0.2\n")
+    monkeypatch.setattr(dns_records, "_RESOLV_CONF", str(tmp_path / "resolv.conf"))
+    monkeypatch.setattr(dns_records, "_PORT", server.port)
+    server.rcode = dns.rcode.from_text(code)
+    with dns_server(RECORDS, "127.0.0.2", server.port) as second:
+        assert error_type({"dns": "shop.example"}) is None
+        second.rcode = server.rcode
+        assert error_type({"dns": "shop.example"}) == "dns"
+    assert cause(run({"dns": "shop.example"})) == ("dns", f"{server.address} answers {code} for shop.example")
+
+
 def test_large_answer_comes_over_tcp(server):
     expect = {"records": [f"{number:0200}" for number in range(20)]}
     assert (
@@ -121,6 +183,8 @@ def test_name_server_must_be_an_allowed_target(server, tmp_path, monkeypatch):
         ("dns: a.example, record: ANY", ".record: Input should be 'A'"),
         ("dns: a.example, expect: {records: b.example}", ".records[0]: expected one record of the type A"),
         ("dns: a.example, record: MX, expect: {records: b.example}", "such as `10 mail.example`"),
+        ("dns: a.example, record: MX, expect: {records: 65536 b.example}", "at most 65535"),
+        ("dns: a.example, record: NS, expect: {records: b..example}", "such as `ns1.example`"),
         ("dns: a.example/path", "without scheme, port or path"),
         ("dns: '*.192.0.2.1:53'", "without scheme, port or path"),
         ("dns: 192.0.2.1, record: A", "an address has only PTR records"),
