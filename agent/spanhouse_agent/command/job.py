@@ -18,6 +18,7 @@ from urllib.parse import quote
 from spanhouse_instrumentation.export.connection import connect
 from spanhouse_instrumentation.export.response import explain_wrong_port
 
+from spanhouse_agent.command.job_output import STDERR, STDOUT, Output
 from spanhouse_agent.command.options import CannotStart, Options
 from spanhouse_agent.delivery.access import CollectorAccess, bypass_proxy_for_loopback, visible_url
 
@@ -40,9 +41,12 @@ class _Run:
     """A run of a command, which gets the signals of this process. is_interrupted: whether one asked it to end."""
 
     def __init__(self) -> None:
+        self.id = os.urandom(8).hex()
         self.exit_code = 0
+        self.last_lines = b""
         self.has_ended = threading.Event()
         self.is_interrupted = False
+        self._output = Output()
         self._process: subprocess.Popen[bytes] | None = None
         self._early_signals: list[int] = []
         for number in _FORWARDED:
@@ -50,16 +54,19 @@ class _Run:
                 signal.signal(number, self._forward)
 
     def execute(self, command: Sequence[str], environment: dict[str, str]) -> None:
+        stdout, stderr = map(self._output.descriptors.get, (STDOUT, STDERR))
         try:
-            self._process = subprocess.Popen(command, env=environment, close_fds=False)  # noqa: S603
+            self._process = subprocess.Popen(command, stdout=stdout, stderr=stderr, env=environment, close_fds=False)  # noqa: S603
         except OSError as error:
             logger.error("cannot run %s: %s", command[0], error.strerror)
+            self.last_lines = os.fsencode(f"cannot run {command[0]}: {error.strerror}")
             self.exit_code = _NOT_FOUND if isinstance(error, FileNotFoundError) else _NOT_EXECUTABLE
         else:
             for number in self._early_signals:
                 self._process.send_signal(number)
             status = self._process.wait()
             self.exit_code = status if status >= 0 else _KILLED - status
+            self.last_lines = self._output.finish(lambda: self.is_interrupted)
         self.has_ended.set()
 
     def _forward(self, number: int, frame: object) -> None:
@@ -88,25 +95,33 @@ def run_job(name: str, command: Sequence[str], read_options: Callable[[], Option
             tls_cert=options.tls_cert,
             tls_key=options.tls_key,
         )
-    except (CannotStart, ValueError) as error:
-        logger.error("running the job %s without reports: %s", name, error)
-    else:
         for collectors in (options.collectors, *options.copies):
-            threads.append(threading.Thread(target=_report_run, args=(name, run, collectors, access), daemon=True))
-            threads[-1].start()
+            thread = threading.Thread(target=_report_run, args=(name, run, collectors, access), daemon=True)
+            thread.start()
+            threads.append(thread)
+    except Exception as error:
+        logger.error("running the job %s without reports: %s", name, error)
     run.execute(command, environment)
     for thread in threads:
         thread.join()
     return run.exit_code
 
 
+def run_without_reports(command: Sequence[str]) -> int:
+    run = _Run()
+    run.execute(command, dict(os.environ))
+    return run.exit_code
+
+
 def _report_run(name: str, run: _Run, collectors: Sequence[str], access: CollectorAccess) -> None:
     path = f"/heartbeat/{quote(os.fsencode(name), safe='')}"
-    _send(f"{path}/start", collectors, access)  # not repeated, because only the end decides
+    _send(f"{path}/start", run.id, b"", collectors, access)  # not repeated, because only the end decides
     run.has_ended.wait()
+    end_path = f"{path}/{min(run.exit_code, _MAX_REPORTED_CODE)}"
+    output = run.last_lines if run.exit_code else b""
     deadline = time.monotonic() + _RETRY_SECONDS
     while True:
-        problem, is_temporary = _send(f"{path}/{min(run.exit_code, _MAX_REPORTED_CODE)}", collectors, access)
+        problem, is_temporary = _send(end_path, run.id, output, collectors, access)
         if not is_temporary or run.is_interrupted or time.monotonic() >= deadline:
             break
         time.sleep(_RETRY_PAUSE)
@@ -114,14 +129,17 @@ def _report_run(name: str, run: _Run, collectors: Sequence[str], access: Collect
         logger.error("cannot report the job %s to %s", name, problem)
 
 
-def _send(path: str, collectors: Sequence[str], access: CollectorAccess) -> tuple[str, bool]:
+def _send(
+    path: str, run_id: str, output: bytes, collectors: Sequence[str], access: CollectorAccess
+) -> tuple[str, bool]:
     """Report to the first collector that accepts it. Return the problems of all, and whether one is temporary."""
     problems, is_temporary = [], False
     for collector in collectors:
         try:
             connection = connect(access.destination(collector + path))
             with closing(connection.http):
-                response = connection.request("POST", b"", max_bytes=400)
+                # Collectors of version 0.3.0 would reject the id as a parameter.
+                response = connection.request("POST", output, {"x-run-id": run_id}, max_bytes=400)
         except (OSError, HTTPException, ValueError) as error:
             reason, is_temporary = explain_wrong_port(str(error)) or type(error).__name__, True
         else:

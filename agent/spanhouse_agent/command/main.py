@@ -26,10 +26,19 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Run the command, and return its exit code."""
     parser, words = _create_parser(), list(sys.argv[1:] if arguments is None else arguments)
     separator = words.index("--") if "--" in words else len(words)
-    flags, job_command = vars(parser.parse_intermixed_args(words[:separator])), words[separator + 1 :]
-    job_name = flags.pop("job_name")
-    if not (flags["command"] == "job") == bool(job_name) == bool(job_command):
-        parser.error("only `job` has arguments, and it needs both: spanhouse-agent job NAME [options] -- COMMAND")
+    own_words, job_command = words[:separator], words[separator + 1 :]
+    try:
+        flags = vars(parser.parse_intermixed_args(own_words))
+        job_name = flags.pop("job_name")
+        if not (flags["command"] == "job") == bool(job_name) == bool(job_command):
+            parser.error("only `job` has arguments, and it needs both: spanhouse-agent job NAME [options] -- COMMAND")
+    except SystemExit as error:
+        if error.code != _INVALID_USE or "job" not in own_words or not job_command:
+            raise
+        from spanhouse_agent.command.job import run_without_reports
+
+        sys.stderr.write("spanhouse-agent: running the command without reports\n")
+        return run_without_reports(job_command)
     command, stop_with_stdin, as_json = flags.pop("command"), flags.pop("stop_with_stdin"), flags.pop("json")
     file = flags.pop("config") or os.environ.get(f"{PREFIX}CONFIG")
     handler = logging.StreamHandler()
