@@ -21,7 +21,8 @@ pytestmark = pytest.mark.slow
 ODD_NAME = "<b>é & ?#%"
 CHECKS = {
     "checks": {
-        **{name: {"heartbeat": "1d"} for name in ("backup", "wrapped")},
+        **{name: {"heartbeat": "1d"} for name in ("backup", "wrapped", "verbose", "retried")},
+        "posted": {"heartbeat": "daily", "post_only": True},
         "silent": {"heartbeat": "1s", "public": True},
         "planned": {"heartbeat": "1s", "public": True, "service": "billing"},
         ODD_NAME: {"heartbeat": "@yearly", "public": True, "labels": {"team": "storage"}},
@@ -92,6 +93,37 @@ def test_reports_change_the_state(server):
     assert messages == ["the run failed with exit code 3: disk full", "the run failed with exit code 1"]
 
 
+def test_id_pairs_an_end_with_its_start(server):
+    for path in ("start?rid=a", "1?rid=b"):
+        assert report(server, f"posted/{path}", "POST")[0] == 200
+    eventually(lambda: last_run(server, "posted")["state"] == "down")
+    assert last_run(server, "posted")["duration_ns"] is None
+    report(server, "posted", "POST", **{"x-run-id": "a"})
+    assert eventually(lambda: last_run(server, "posted")["duration_ns"])
+
+
+@pytest.mark.parametrize(
+    ("output", "stored"),
+    [
+        ("first\n" + "x " * 800 + "error\n\n", "x " * 800 + "error"),
+        ("error" + " word" * 100_000, "error" + " word" * 599 + " …"),
+        ("progress\r" * 1000 + "error\r\n", "progress\n" * 110 + "error"),
+    ],
+    ids=["long line", "very long line", "carriage returns"],
+)
+def test_failure_keeps_its_last_lines(server, output, stored):
+    report(server, "verbose/1", "POST", output.encode())
+    message = f"the run failed with exit code 1: {stored}"
+    assert eventually(lambda: message in [failure["message"] for failure in details(server, "verbose")["failures"]])
+
+
+def test_notification_has_the_output_of_a_job_whose_next_run_succeeds(server, webhook):
+    with job(server, "retried", "sh", "-c", "echo no space left >&2; exit 3") as process:
+        process.communicate()
+    report(server, "retried")
+    assert eventually(lambda: any("exit code 3: no space left" in str(request.json) for request in webhook.requests))
+
+
 def test_key_selects_the_tenant(server):
     assert report(server, "export", tenant="blog") == (200, "OK\n")
     eventually(lambda: details(server, "export", "blog")["check"]["state"] == "up")
@@ -106,6 +138,7 @@ def test_key_selects_the_tenant(server):
         ("backup/256", {}, 400, "an exit code up to 255"),
         ("backup?status=down", {}, 400, "/fail"),
         ("backup", {"method": "DELETE"}, 405, "GET, HEAD, POST"),
+        ("posted", {}, 405, "report with POST"),
         ("backup", {"tenant": ""}, 401, "an API key is needed"),
         ("backup", {"sec-fetch-site": "cross-site"}, 403, "other sites"),
     ],

@@ -12,7 +12,7 @@ from spanhouse_runtime.config_file import Location, Problem, reject
 
 from spanhouse_monitors.checks import values
 from spanhouse_monitors.checks.records import describe_invalid_record
-from spanhouse_monitors.checks.schedule import check_time_zone, is_cron, parse_schedule
+from spanhouse_monitors.checks.schedule import check_time_zone, is_period, parse_schedule, split_time_zone
 from spanhouse_monitors.checks.steps import BODY_CONDITIONS, CheckKeys, ResponseExpectations, Step, step_problems
 from spanhouse_monitors.checks.targets import (
     is_address,
@@ -38,8 +38,7 @@ _STARTTLS_PORTS = {"smtp": 25, "imap": 143, "pop3": 110, "ftp": 21, "postgres": 
 _TYPES_BY_KEY: dict[tuple[str, ...], tuple[str, ...]] = {
     **{(key,): _RUN_BY_AGENTS for key in ("interval", "timeout", "locations", "down_when", "reference")},
     ("expect", "within"): _RUN_BY_AGENTS,
-    ("time_zone",): ("heartbeat",),
-    ("grace",): ("heartbeat",),
+    **{(key,): ("heartbeat",) for key in ("time_zone", "grace", "alert_after_failures", "post_only")},
     ("method",): ("http",),
     ("headers",): ("http", "grpc"),
     ("steps",): ("http",),
@@ -114,6 +113,8 @@ class Definition(Defaults):
     heartbeat: Annotated[values.ShortText, AfterValidator(parse_schedule)] = ""
     time_zone: Annotated[values.ShortText, AfterValidator(check_time_zone)] = ""
     grace: values.Grace | None = None
+    alert_after_failures: int = Field(default=1, ge=1, le=1000)
+    post_only: bool = False
     public: bool = False
     reference: bool = False
     method: values.Method = ""
@@ -194,8 +195,10 @@ class Definition(Defaults):
         for key in ("http", "body", "writes"):
             if "${file:" in getattr(self, key):
                 yield (key,), "this key cannot refer to files; headers and the body of a step can"
-        if self.heartbeat and self.time_zone and not is_cron(self.heartbeat):
-            yield ("time_zone",), "this key has no effect with a period; it is for cron expressions"
+        if self.time_zone and is_period(self.heartbeat):
+            yield ("time_zone",), "this key has no effect with a period; it is for cron and calendar expressions"
+        if self.time_zone and split_time_zone(self.heartbeat)[1] not in ("", self.time_zone):
+            yield ("time_zone",), "the expression names another time zone"
         if self.type == "kafka_consumer" and not self.group:
             yield ("group",), "name the consumer group whose lag is checked"
         if self.client_key and not self.client_certificate:

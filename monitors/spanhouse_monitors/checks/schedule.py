@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, tzinfo
 from functools import lru_cache
@@ -9,6 +12,7 @@ from itertools import islice, pairwise
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from cronsim import CronSim, CronSimError
+from oncalendar import BaseIterator, OnCalendarError
 from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
 
@@ -21,42 +25,73 @@ _ALIASES = {
     "@yearly": "0 0 1 1 *",
     "@annually": "0 0 1 1 *",
 }
-_FORMS = "a period from 1s to 366d, such as 1h, or a cron expression with five fields, such as `30 2 * * *`"
+_FORMS = (
+    "a period from 1s to 366d, such as 1h; a cron expression with five fields, such as `30 2 * * *`; "
+    "or a calendar expression of systemd, such as `Mon..Fri 02:30`"
+)
+_CRON_FIELDS = 5
+_MAX_PERIOD = 366 * DAY_MS
+# More than the seconds of the hour that is skipped or repeated when daylight saving time changes.
+_MAX_CANDIDATES = 4000
 # The clock of a job's host may be ahead, so that it reports a run before the run is due here.
 _CLOCK_TOLERANCE = 10_000
 
 
 @dataclass(frozen=True, slots=True)
 class Schedule:
-    """cron: empty for a fixed period. period: with `cron`, the shortest time between two runs."""
+    """What is expected of a job.
 
-    cron: str
+    expression: of cron or systemd; empty for a fixed period. period: with an expression, the shortest time between two
+    runs. alert_after_failures: so many runs in a row must fail for an alert.
+    """
+
+    expression: str
     period: int
-    zone: tzinfo
+    time_zone: str
     grace: int
+    alert_after_failures: int
 
     @classmethod
-    def define(cls, text: str, time_zone: str = "", grace: int | None = None) -> Schedule:
-        """Return the schedule of a period or a cron expression. Raises ValueError."""
-        cron = _ALIASES.get(text, text) if is_cron(text) else ""
-        period = _shortest_period(cron) if cron else _parse_period(text)
-        return cls(cron, period, ZoneInfo(time_zone) if time_zone else UTC, grace or min(period, HOUR_MS))
+    def define(
+        cls, text: str, time_zone: str = "", grace: int | None = None, alert_after_failures: int = 1
+    ) -> Schedule:
+        """Return the schedule of a period, a cron expression or a calendar expression. Raises ValueError."""
+        if is_period(text):
+            expression, own_zone, period = "", "", _parse_period(text)
+        else:
+            expression, own_zone = split_time_zone(_ALIASES.get(text, text))
+            period = _shortest_period(expression)
+        grace = grace or min(period, HOUR_MS)
+        return cls(expression, period, own_zone or time_zone or "UTC", grace, alert_after_failures)
+
+    @property
+    def zone(self) -> tzinfo:
+        return UTC if self.time_zone == "UTC" else ZoneInfo(self.time_zone)
+
+    def has_same_times(self, other: Schedule) -> bool:
+        return (self.expression, self.period, self.time_zone) == (other.expression, other.period, other.time_zone)
 
     def next_due(self, after: int) -> int:
         """Return when the next run is due, if one has ended at a time."""
-        if not self.cron:
+        if not self.expression:
             return after + self.period
-        earliest = (after + _CLOCK_TOLERANCE) // 1000
-        runs = (int(run.timestamp()) for run in CronSim(self.cron, datetime.fromtimestamp(earliest, self.zone)))
-        # In the hour that occurs twice, CronSim can return a time of its first occurrence, which has passed.
-        return next(run for run in runs if run > earliest) * 1000
+        return _next_run(self.expression, self.zone, after + _CLOCK_TOLERANCE)
 
     def format(self, time: int) -> str:
         return f"{datetime.fromtimestamp(time // 1000, self.zone):%Y-%m-%d %H:%M:%S %Z}"
 
 
-def is_cron(text: str) -> bool:
-    return text.startswith("@") or " " in text or "*" in text
+def is_period(text: str) -> bool:
+    return bool(re.fullmatch(r"[\d.][\w.]*", text))
+
+
+def split_time_zone(text: str) -> tuple[str, str]:
+    """Return an expression without the time zone at its end, and that zone if there is one."""
+    expression, _, last_word = text.rpartition(" ")
+    if expression and last_word[:1].isalpha():
+        with suppress(ValueError):
+            return expression, check_time_zone(last_word)
+    return text, ""
 
 
 def parse_schedule(text: str) -> str:
@@ -78,19 +113,40 @@ def _parse_period(text: str) -> int:
         period = parse_duration_ms(text)
     except ValueError:
         period = 0
-    if not 1000 <= period <= 366 * DAY_MS:
+    if not 1000 <= period <= _MAX_PERIOD:
         raise ValueError(f"expected {_FORMS}")
     return period
 
 
+def _iterate(expression: str, start: datetime) -> Iterator[datetime]:
+    """Return the times of an expression after a start. Those of a calendar expression may not exist in its zone."""
+    if len(expression.split()) == _CRON_FIELDS:
+        return CronSim(expression, start)
+    # With a zone, the library would search without a limit for a time that exists.
+    return (run.replace(tzinfo=start.tzinfo) for run in BaseIterator(expression, start.replace(tzinfo=None)))
+
+
+@lru_cache(maxsize=10_000)
+def _next_run(expression: str, zone: tzinfo, after: int) -> int:
+    earliest = after // 1000
+    for run in islice(_iterate(expression, datetime.fromtimestamp(earliest, zone)), _MAX_CANDIDATES):
+        seconds = int(run.timestamp())
+        is_skipped = datetime.fromtimestamp(seconds, zone) != run
+        # In the hour that occurs twice, a time can belong to its first occurrence, which has passed.
+        if seconds > earliest and not is_skipped:
+            return seconds * 1000
+    return after + _MAX_PERIOD
+
+
 @lru_cache(maxsize=1000)
-def _shortest_period(cron: str) -> int:
-    if len(cron.split()) != 5:  # programs disagree on whether a sixth field is the second or the year
-        raise ValueError(f"expected {_FORMS}")
+def _shortest_period(expression: str) -> int:
     try:
-        runs = list(islice(CronSim(cron, datetime(2024, 1, 1, tzinfo=UTC)), 25))
+        # The late start rejects expressions for certain years, after which a job would stay up forever.
+        runs = list(islice(_iterate(expression, datetime(2120, 1, 1, tzinfo=UTC)), 25))
     except CronSimError as error:
         raise ValueError(f"invalid cron expression: {str(error).lower()}") from None
+    except OnCalendarError as error:
+        raise ValueError(f"expected {_FORMS} (as a calendar expression: {str(error).lower()})") from None
     if len(runs) < 2:
-        raise ValueError("this cron expression matches no date")
+        raise ValueError("this expression matches no date, or only dates of certain years")
     return min(int((later - earlier).total_seconds()) for earlier, later in pairwise(runs)) * 1000

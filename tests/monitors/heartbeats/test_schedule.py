@@ -36,6 +36,21 @@ def test_next_run_is_due_as_in_cron(text, ended, due):
     assert Schedule.define(text, "Europe/Berlin").next_due(instant(ended)) == instant(due)
 
 
+@pytest.mark.parametrize(
+    ("text", "ended", "due"),
+    [
+        ("daily", "2026-01-10T02:35+01", "2026-01-11T00:00+01"),
+        ("Mon..Fri *-*-* 02:30:15 Asia/Tokyo", "2026-01-10T02:35+01", "2026-01-12T02:30:15+09"),
+        ("*:0/15", "2026-01-10T02:35+01", "2026-01-10T02:45+01"),
+        ("*-02~01", "2026-01-10T02:35+01", "2026-02-28T00:00+01"),
+        ("02:30", "2026-03-28T02:35+01", "2026-03-30T02:30+02"),  # the hour is skipped
+        ("02:30", "2026-10-25T02:35+02", "2026-10-26T02:30+01"),  # the hour is repeated
+    ],
+)
+def test_next_run_is_due_as_in_systemd(text, ended, due):
+    assert Schedule.define(text, "Europe/Berlin").next_due(instant(ended)) == instant(due)
+
+
 @pytest.mark.parametrize(("text", "minutes"), [("5m", 5), ("7d", 60), ("*/10 * * * *", 10), ("0,5 3 * * *", 5)])
 def test_grace_time_is_an_hour_and_at_most_the_period(text, minutes):
     assert Schedule.define(text).grace == minutes * 60_000
@@ -44,7 +59,12 @@ def test_grace_time_is_an_hour_and_at_most_the_period(text, minutes):
 @pytest.mark.parametrize(
     ("keys", "message"),
     [
-        ({"heartbeat": "daily"}, "expected a period"),
+        ({"heartbeat": "nightly"}, "expected a period"),
+        ({"heartbeat": "Mon 25:00"}, "bad hour"),
+        ({"heartbeat": "2030-*-* 02:00"}, "certain years"),
+        ({"heartbeat": "daily Europe"}, "calendar expression"),
+        ({"heartbeat": "daily UTC", "time_zone": "Asia/Tokyo"}, "another time zone"),
+        ({"heartbeat": "1h", "alert_after_failures": 0}, "greater than or equal to 1"),
         ({"heartbeat": "0s"}, "expected a period"),
         ({"heartbeat": "@reboot"}, "five fields"),
         ({"heartbeat": "0 0 2 * * *"}, "five fields"),

@@ -1,7 +1,10 @@
 """States, alerts and uptime of heartbeats, in a real store and with a clock that tests set."""
 
+import json
+
 import pytest
-from spanhouse_monitors.heartbeats.reports import STARTED, Report, encode_report
+from spanhouse_monitors.heartbeats.reports import STARTED, Report, encode_report, hash_run_id
+from spanhouse_query.interface.tenant_data import Documents
 
 from tests.monitors.agreement.checked_site import Site, at
 from tests.monitors.leader.process import Process
@@ -28,8 +31,17 @@ def site(shared_store, tmp_path):
     return Site(shared_store, tmp_path / "checks.yaml")
 
 
-def report(site, seconds, code=0, name="backup"):
-    site.store.insert_metrics(site.tenant, encode_report(name, Report(at(seconds), code), ""))
+def report(site, seconds, code=0, name="backup", run="", output=""):
+    site.store.insert_metrics(site.tenant, encode_report(name, Report(at(seconds), code, hash_run_id(run)), output))
+
+
+async def change(site, checks):
+    site.file.write_text(f"tenants: {{'{site.tenant}': {{checks: {checks}}}}}")
+    await site.agreement.catalogue.refresh()
+
+
+async def alerts(site, seconds):
+    return [condition.annotations["description"].partition(": ")[2] for condition in await site.step(seconds)]
 
 
 async def describe(site, seconds):
@@ -79,6 +91,95 @@ async def test_run_is_down_if_it_fails_or_does_not_end(site):
     assert await describe(site, 56) == ("up", 55, None)
 
 
+@pytest.mark.parametrize("has_ids", [False, True])
+async def test_hung_run_alerts_among_many_successes_and_restarts(site, has_ids):
+    await site.start("{backup: {heartbeat: 10m, grace: 2h}}")
+    await site.step(0)
+    report(site, 1, STARTED, run="hung" if has_ids else "")
+    for seconds in range(600, 7201, 600):
+        run = str(seconds) if has_ids else ""
+        report(site, seconds, STARTED, run=run)
+        report(site, seconds + 2, run=run)
+    for seconds in (7000, 7100):
+        assert await alerts(site, seconds) == []
+        await site.restart()
+    (alert,) = await alerts(site, 7215)
+    assert alert.endswith("12:00:01 UTC has not ended")
+    assert await alerts(site, 7321) == []
+
+
+async def test_overlapping_runs_with_ids_and_repeated_reports_are_up(site):
+    await site.start(BACKUP)
+    await site.step(0)
+    for seconds, code, run in [(1, STARTED, "a"), (2, STARTED, "a"), (20, STARTED, "b"), (25, 0, "a"), (45, 0, "b")]:
+        report(site, seconds, code, run=run)
+    assert await alerts(site, 70) == []
+    assert (await site.state(70, "backup")).locations["job"].details.duration == 25
+
+
+async def test_end_among_many_delayed_reports_counts(site):
+    await site.start("{backup: {heartbeat: 1h, grace: 10m}}")
+    report(site, 1, STARTED, run="2")
+    for seconds in (1, 300, 400, 401):
+        await site.step(seconds)
+    for seconds in range(2, 8):
+        report(site, seconds, run=str(seconds))
+    assert await alerts(site, 620) == []
+
+
+async def test_failure_alerts_with_its_output_although_a_success_follows(site):
+    await site.start("{backup: {heartbeat: 1h}}")
+    await site.step(0)
+    report(site, 1, 3, output="disk full")
+    report(site, 2)
+    assert await alerts(site, 5) == await alerts(site, 120) == ["the run failed with exit code 3: disk full"]
+    assert await alerts(site, 121) == []
+
+
+async def test_only_failures_in_a_row_reach_the_threshold(site):
+    await site.start("{backup: {heartbeat: 1d, alert_after_failures: 12}}")
+    await site.step(0)
+    for seconds, code in enumerate([1, 0, *[1] * 11], 1):
+        report(site, seconds, code, run=str(seconds))
+    report(site, 14, 1, run="13")
+    assert await alerts(site, 30_000) == []
+    assert (await site.state(30_000, "backup")).state == "down"
+    await site.restart()
+    report(site, 30_001, 2)
+    assert await alerts(site, 30_002) == ["the run failed with exit code 2"]
+
+
+async def test_silence_after_a_tolerated_failure_alerts(site):
+    await site.start("{backup: {heartbeat: 60s, alert_after_failures: 3}}")
+    await site.step(0)
+    report(site, 1, 1)
+    (alert,) = await alerts(site, 131)
+    assert alert.endswith("has not reported")
+
+
+@pytest.mark.parametrize(("before", "code", "state"), [("1d", 0, "up"), ("1d", 1, "down"), ("1m", 0, "unknown")])
+async def test_new_schedule_counts_from_the_edit(site, before, code, state):
+    await site.start(f"{{backup: {{heartbeat: {before}, grace: 30s}}}}")
+    await site.step(0)
+    report(site, 10, code)
+    await change(site, "{backup: {heartbeat: '5 * * * *', grace: 30s}}")
+    for seconds in (1000, 3929):
+        await site.restart()
+        assert len(await site.step(seconds)) == code
+        assert (await site.state(seconds, "backup")).state == state
+    assert len(await site.step(3940)) == 1
+
+
+async def test_deadline_that_version_0_3_has_saved_applies(site):
+    await site.start("{backup: {heartbeat: 40d, grace: 1h}}")
+    content = json.dumps({"until": at(DAY), "jobs": {"backup": [at(0), [[at(5), STARTED], [at(10), 0]]]}})
+    with site.agreement.queries(site.tenant).context(at(DAY)) as context:
+        await Documents(context.reader.store.queries, "heartbeat summary").replace(site.tenant, "jobs", 0, content)
+    assert await alerts(site, 40 * DAY) == []
+    await site.restart()
+    assert await describe(site, 41 * DAY) == ("down", 40 * DAY + 3610, "missed")
+
+
 async def test_state_says_when_the_next_run_is_due(site):
     async def next_due(seconds):
         return (await site.state(seconds, "backup")).locations["job"].next_due
@@ -120,16 +221,12 @@ async def test_deadline_outlasts_the_points(site):
 
 @pytest.mark.parametrize("meanwhile", ["{}", "{backup: {heartbeat: 60s, paused: true}}"])
 async def test_deadline_begins_again_after_a_pause_or_deletion(site, meanwhile):
-    async def change(checks):
-        site.file.write_text(f"tenants: {{'{site.tenant}': {{checks: {checks}}}}}")
-        await site.agreement.catalogue.refresh()
-
     await site.start(BACKUP)
     await site.step(0)
-    await change(meanwhile)
+    await change(site, meanwhile)
     assert site.tenant in site.agreement.tenants()
     assert await site.step(10) == []
-    await change(BACKUP)
+    await change(site, BACKUP)
     assert await site.step(1000) == []
     assert await describe(site, 1090) == ("down", 1090, "missed")
 

@@ -23,7 +23,7 @@ const TARGET_EXAMPLES: Readonly<Record<string, string>> = {
   dns: "shop.example",
   grpc: "cart.example:50051/shop.Cart",
   ping: "gateway.example",
-  heartbeat: "1h, or 30 2 * * *",
+  heartbeat: "1h, 30 2 * * *, or as in systemd: Mon..Fri 02:30",
 };
 
 interface Props {

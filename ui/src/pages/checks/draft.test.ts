@@ -49,6 +49,8 @@ test("each condition for JSON has a line", () => {
 
 test("a schedule is a heartbeat, without the keys of other types", () => {
   for (const target of ["15m", "1h30m", "@daily", "*/5 * * * *", "30 2 * * MON"]) expect(draftType({ target })).toBe("heartbeat");
+  for (const target of ["daily", "02:30", "*:0/15", "*-*-* 02:30:00", "Mon..Fri 9:00"]) expect(draftType({ target })).toBe("heartbeat");
+  for (const target of ["daily.example", "monitor"]) expect(draftType({ target })).toBe("http");
   const definition = toDefinition({ target: "1h", interval: "5s", grace: "5m", public: "true" });
   expect(definition).toEqual({ heartbeat: "1h", grace: "5m", public: true, expect: {} });
   expect(toDefinition({ ...toDraft(definition), public: "" }, definition)["public"]).toBeUndefined();

@@ -23,12 +23,17 @@ const DNS = ["dns"];
 const RECORD_TYPES = ["A", "AAAA", "CAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT"];
 const STARTTLS = { "": "None", smtp: "SMTP", imap: "IMAP", pop3: "POP3", ftp: "FTP", postgres: "PostgreSQL" };
 const YES_BY_DEFAULT = Object.entries({ "": "Yes", false: "No" });
+const NO_BY_DEFAULT = Object.entries({ "": "No", true: "Yes" });
+/** The calendar expressions of systemd that cannot be meant as an address: a word, or a beginning with a weekday, date or time. */
+const CALENDAR = /^((minute|hour|dai|week|month|quarter|year|(semi)?annual)ly( |$)|(mon|tue|wed|thu|fri|sat|sun)[a-z.,-]* |\*[-:]|\d\d?(:\d\d){1,2}( |$))/i;
 
 export const FIELDS: readonly Field[] = [
   { key: "interval", label: "Interval", placeholder: "30s", types: RUN_BY_AGENTS },
   { key: "locations", label: "Locations", placeholder: "all", types: RUN_BY_AGENTS },
   { key: "grace", label: "Grace time", placeholder: "1h, at most the period", types: HEARTBEAT },
-  { key: "time_zone", label: "Time zone of the cron expression", placeholder: "UTC", types: HEARTBEAT },
+  { key: "time_zone", label: "Time zone of the expression", placeholder: "UTC", types: HEARTBEAT },
+  { key: "alert_after_failures", label: "Failed runs in a row for an alert", placeholder: "1", types: HEARTBEAT },
+  { key: "post_only", label: "Accept only POST", placeholder: "", types: HEARTBEAT, options: NO_BY_DEFAULT },
   { key: "group", label: "Consumer group", placeholder: "", types: ["kafka_consumer"] },
   {
     key: "record",
@@ -45,7 +50,7 @@ export const FIELDS: readonly Field[] = [
     label: "Connect with TLS",
     placeholder: "",
     types: ["tcp", "grpc", "kafka_producer", "kafka_consumer"],
-    options: Object.entries({ "": "No", true: "Yes" }),
+    options: NO_BY_DEFAULT,
   },
   { key: "starttls", label: "STARTTLS", placeholder: "", types: ["tls"], options: Object.entries(STARTTLS) },
   { key: "expect.status", label: "Expected status", placeholder: "such as 200, 3xx", types: HTTP },
@@ -82,6 +87,7 @@ export const fieldsOf = (type: string): Field[] => FIELDS.filter(({ types }) => 
 export function draftType({ type, target = "" }: Draft): string {
   if (type) return type;
   if (/^((\d+[smhdw])+|@[a-z]+|[\d*][\d*,/-]*(\s+\S+){4,})$/.test(target.trim())) return "heartbeat";
+  if (CALENDAR.test(target.trim())) return "heartbeat";
   if (/^(\[.*\]|[^/:]+):\d+$/.test(target.trim())) return "tcp";
   return /^([\d.]+|[\da-f]*(:[\da-f]*){2,})$/i.test(target.trim()) ? "ping" : "http";
 }

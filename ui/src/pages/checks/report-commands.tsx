@@ -11,7 +11,7 @@ export function ReportCommands({ name, isInGroup }: { name: string; isInGroup: b
   const { data } = useQuery<Status>("/api/v1/status", {}, { refetchOnUpdate: false });
   if (!data) return null;
   const destination = findDestination(data.receiving, me.value?.tenant || tenant || DEFAULT_TENANT, location.hostname);
-  const [curl, agent] = [["curl -fsS -m 10 --retry 5"], ["spanhouse-agent job", quote(name), "--collector", quote(destination.http)]];
+  const [curl, agent] = [["curl -fsS -m 10 --retry 5 -X POST"], ["spanhouse-agent job", quote(name), "--collector", quote(destination.http)]];
   if (destination.needsToken) {
     curl.push('-H "Authorization: Bearer $TOKEN"');
     agent.push("--key-file FILE");
