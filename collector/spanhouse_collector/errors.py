@@ -87,3 +87,8 @@ ERROR_STATUS: dict[type[RequestError], ErrorStatus] = {
     # Exporters retry RESOURCE_EXHAUSTED only if the response has RetryInfo, which retryable errors include.
     RateLimitExceeded: ErrorStatus(HTTPStatus.SERVICE_UNAVAILABLE, grpc.StatusCode.RESOURCE_EXHAUSTED, "rate_limited"),
 }
+
+
+def too_many_items(max_items: int, item_name: str) -> PayloadTooLarge:
+    limit = f"{max_items} {item_name}"
+    return PayloadTooLarge(f"the request has more than {limit}; send smaller batches or raise max_items")

@@ -14,7 +14,7 @@ from spanhouse_collector.admission.authentication import Admission, Routing
 from spanhouse_collector.admission.recent_requests import RecentRequests, request_key
 from spanhouse_collector.admission.resource_groups import group_resources
 from spanhouse_collector.config import CollectorConfig
-from spanhouse_collector.errors import Forbidden, MalformedRequest, PayloadTooLarge, RequestError
+from spanhouse_collector.errors import Forbidden, MalformedRequest, PayloadTooLarge, RequestError, too_many_items
 from spanhouse_collector.receiver import Receiver, Request
 from spanhouse_collector.signals import LOGS, Arrival, Repairs, ValidationResult
 from spanhouse_collector.validation.request import validate_request
@@ -54,8 +54,7 @@ class Router:
         is_retry = self._recognize_retry(request)
         prepared_parts = [await self._receiver.prepare(replace(part, is_retry=is_retry)) for part in parts]
         if sum(part.valid_request.total.items for part in prepared_parts) > self._max_items:
-            items = f"{self._max_items} {request.signal.item_name}"
-            raise PayloadTooLarge(f"the request has more than {items}; send smaller batches or raise max_items")
+            raise too_many_items(self._max_items, request.signal.item_name)
         return ValidationResult.total(await asyncio.gather(*map(self._receiver.store, prepared_parts)))
 
     def _split(self, request: Request, routing: Routing, errors: list[RequestError]) -> list[Request]:

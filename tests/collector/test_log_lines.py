@@ -254,8 +254,18 @@ def test_request_of_another_shape_is_refused(body):
         push(body)
 
 
+def test_reasons_for_rejected_labels_have_no_quotes_that_privacy_rules_would_hide():
+    entry = encode_entry(TIME, b"line")
+    _, message = push(encode_stream('{job="' + "a" * (128 << 10) + '"}', entry) + encode_stream("job", entry))
+    assert message.split("; ") == [
+        "rejected 1 lines whose labels are longer than 128 KiB",
+        "rejected 1 lines whose labels are not like {NAME=VALUE}, with each value in quotes",
+    ]
+
+
 def test_limits_apply_before_the_conversion():
     assert len(convert("a\n" * 3, max_items=3)) == 3
+    assert len(push(json_push({}, *[["1", "a", {"b": "c"}]] * 3), max_items=3)[0]) == 3
     for attempt in (
         lambda: convert("\n" * 4, max_items=3),
         lambda: convert("[1, 2, 3, 4]", JSON, max_items=3),
@@ -264,6 +274,10 @@ def test_limits_apply_before_the_conversion():
         lambda: push(json_push({}, *[["1", "a"]] * 4), max_items=3),
         lambda: push(json_push({"level": "x" * 400}, *[["1", "a"]] * 3), max_body=1000),
         lambda: convert('{"app":"a"}\n{"app":"b"}', query="zone=" + "x" * 600, max_body=1000),
+        # A parser would find these malformed.
+        lambda: convert("[1, 2, 3, 4", JSON, max_items=3),
+        lambda: push(json_push({}, *[["1", "a"]] * 4)[:-1], max_items=3),
+        lambda: push(b"\n\x03\x12\x01\xff" * 4, max_items=3),
     ):
         with pytest.raises(PayloadTooLarge):
             attempt()

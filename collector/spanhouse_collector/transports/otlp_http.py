@@ -132,7 +132,7 @@ class OtlpEndpoint:
         return content, is_json
 
     def _convert_json(self, body: bytes, repairs: Repairs, tenant: str) -> bytes:
-        return request_from_json(self._signal, body, repairs)
+        return request_from_json(self._signal, body, repairs, self._config.max_items)
 
     def _success_response(self, result: ValidationResult, media_type: str) -> Response:
         if media_type == PROTOBUF and not result.message:

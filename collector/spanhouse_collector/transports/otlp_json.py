@@ -7,6 +7,7 @@ the OTLP specification).
 from __future__ import annotations
 
 import base64
+import re
 from typing import Any
 
 from google.protobuf.json_format import MessageToDict
@@ -14,8 +15,9 @@ from google.protobuf.message import Message
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
 
 from spanhouse_collector.errors import MalformedRequest
-from spanhouse_collector.signals import TRACES, OtlpSignal, Repairs
+from spanhouse_collector.signals import METRICS, TRACES, OtlpSignal, Repairs
 from spanhouse_collector.transports.jaeger_json import pad_id
+from spanhouse_collector.transports.json_items import check_item_count
 from spanhouse_collector.transports.json_message_encoder import message_encoder
 from spanhouse_collector.transports.json_parser import JsonObject, parse_documents
 from spanhouse_collector.transports.trace_files import is_trace_file, request_from_trace_file
@@ -25,9 +27,12 @@ OTHER_SIGNAL = "a request of another signal:"
 _SIGNAL_FIELDS = ("resourceSpans", "resourceMetrics", "resourceLogs", "resourceProfiles")
 _VALUE_FIELDS = frozenset(AnyValue.DESCRIPTOR.fields_by_camelcase_name)
 _ID_FIELDS = ("traceId", "spanId", "parentSpanId")
+_REQUEST_START = re.compile(rb'\s*+\{\s*+"resource_?(?i:spans|metrics|logs)"')
+# The depth of the arrays `spans` and `logRecords` in a request, and that of `dataPoints`.
+_RECORDS_DEPTH, _POINTS_DEPTH = 6, 9
 
 
-def request_from_json(signal: OtlpSignal, body: bytes, repairs: Repairs) -> bytes:
+def request_from_json(signal: OtlpSignal, body: bytes, repairs: Repairs, max_items: int | None = None) -> bytes:
     """Convert an OTLP request from JSON to protobuf. Several requests in a row or in an array are merged.
 
     Requests of other signals among them are left out and counted. Traces may also be in a file of another tool.
@@ -35,6 +40,8 @@ def request_from_json(signal: OtlpSignal, body: bytes, repairs: Repairs) -> byte
     Raises MalformedRequest if the body is not a request of this signal, PayloadTooLarge if it needs too much memory or
     time.
     """
+    if max_items and _REQUEST_START.match(body):
+        check_item_count(body, _POINTS_DEPTH if signal is METRICS else _RECORDS_DEPTH, max_items, signal.item_name)
     encode_request = message_encoder(signal.request_type.DESCRIPTOR)
     encode_attribute, encode_value = message_encoder(KeyValue.DESCRIPTOR), message_encoder(AnyValue.DESCRIPTOR)
     (items_field,) = signal.request_type.DESCRIPTOR.fields_by_camelcase_name

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from google.protobuf.message import DecodeError
 
-from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge
+from spanhouse_collector.errors import MalformedRequest, too_many_items
 from spanhouse_collector.signals import Arrival, OtlpSignal, Repairs, ValidationResult
 from spanhouse_collector.validation.message_count import check_message_count
 from spanhouse_collector.validation.repair import repair_request
@@ -34,9 +34,7 @@ def validate_request(signal: OtlpSignal, body: bytes, max_items: int, arrival: A
         result = _validate_part(signal, part, arrival, repairs)
         items += result.items
         if items > max_items:
-            raise PayloadTooLarge(
-                f"the request has more than {max_items} {signal.item_name}; send smaller batches or raise max_items"
-            )
+            raise too_many_items(max_items, signal.item_name)
         parts.append((part if result.body is None else result.body, result))
     total = ValidationResult.total([result for _, result in parts])
     if repairs.count and total.rejected == total.items:  # more likely another kind of request than a damaged one

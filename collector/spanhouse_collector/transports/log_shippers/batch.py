@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from spanhouse_runtime.varint import encode_field
 
 from spanhouse_collector.config import CollectorConfig
-from spanhouse_collector.errors import PayloadTooLarge
+from spanhouse_collector.errors import PayloadTooLarge, too_many_items
 from spanhouse_collector.signals import Repairs
 from spanhouse_collector.transports.decompression import too_large
 
@@ -37,6 +37,7 @@ class LogBatch:
 
     def __init__(self, config: CollectorConfig, repairs: Repairs) -> None:
         self.repairs = repairs
+        self.max_items = config.max_items
         self._config = config
         self._streams: list[Stream] = []
         self._items = self._attributes = self._label_bytes = 0
@@ -44,10 +45,8 @@ class LogBatch:
     def count(self, items: int) -> None:
         """Count lines before they are converted, also those that will be left out."""
         self._items += items
-        if self._items > self._config.max_items:
-            raise PayloadTooLarge(
-                f"the request has more than {self._config.max_items} lines; send smaller batches or raise max_items"
-            )
+        if self._items > self.max_items:
+            raise too_many_items(self.max_items, "lines")
 
     def open_stream(self, labels: Mapping[str, str]) -> Stream:
         if len(labels) > _MAX_LABELS:

@@ -36,7 +36,7 @@ def convert_body(body: bytes, media_type: str, query: str, batch: LogBatch) -> b
         return body
     body = _to_utf8(body, media_type)
     if _is_otlp_json(body, media_type):
-        return request_from_json(LOGS, body, batch.repairs)
+        return request_from_json(LOGS, body, batch.repairs, batch.max_items)
     if _LOKI_START.match(body):
         raise MalformedRequest("the body is a request of Loki's API; send it to /loki/api/v1/push")
     add_lines(batch, _split(body, media_type, batch), query)

@@ -15,6 +15,7 @@ from urllib.parse import parse_qsl
 import orjson
 
 from spanhouse_collector.errors import MalformedRequest
+from spanhouse_collector.transports.json_items import check_item_count
 from spanhouse_collector.transports.json_parser import parse_documents
 from spanhouse_collector.transports.log_shippers.batch import SERVICE_NAME, LogBatch, Stream, encode_text
 from spanhouse_collector.transports.log_shippers.times import has_time_of_day, parse_time, time_of_members, time_of_text
@@ -40,6 +41,7 @@ def split_text(body: bytes, batch: LogBatch) -> list[bytes]:
 
 def split_json(body: bytes, batch: LogBatch) -> list[bytes]:
     """Return a line for each JSON document, or for each element of an array. Raises RequestError."""
+    check_item_count(body, 1, batch.max_items, "lines")
     lines = []
     for document in parse_documents(body, batch.repairs):
         values = document if isinstance(document, list) else [document]

@@ -15,6 +15,7 @@ from google.protobuf.message import DecodeError
 
 from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge
 from spanhouse_collector.signals import ValidationResult
+from spanhouse_collector.transports.json_items import check_item_count
 from spanhouse_collector.transports.json_parser import parse_documents
 from spanhouse_collector.transports.log_shippers.batch import SERVICE_NAME, LogBatch, Stream, encode_text
 from spanhouse_collector.transports.log_shippers.lines import format_value
@@ -35,7 +36,9 @@ _STREAM_TAG, _LABELS_TAG, _ENTRY_TAG = 0x0A, 0x0A, 0x12
 _LABEL = re.compile(rb'\s*+(?:([^\s=,"{}]++)|"((?:[^"\\]|\\.)++)")\s*+=\s*+"((?:[^"\\]|\\.)*+)"\s*+(?:,|\Z)')
 _ESCAPE = re.compile(rb"\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U(00(?:0[0-9a-fA-F]|10)[0-9a-fA-F]{4})|(.))")
 _ESCAPED_BYTES = dict(zip(b'abfnrtv"\\', b'\a\b\f\n\r\t\v"\\', strict=True))
-_JSON_SHAPE = '{"streams": [{"stream": {"job": "web"}, "values": [["NANOSECONDS", "LINE"]]}]}'
+# Messages have no quotes, because privacy rules hide everything from the first one.
+_JSON_SHAPE = "{streams: [{stream: {NAME: VALUE}, values: [[NANOSECONDS, LINE]]}]}"
+_VALUES_DEPTH = 4
 
 declare(
     "LokiTime",
@@ -71,13 +74,16 @@ class LokiPush:
 
     def read_protobuf(self, body: bytes) -> None:
         try:
-            for tag, content in self._read_fields(memoryview(body)):
-                if tag == _STREAM_TAG:
-                    self._read_protobuf_stream(content)
+            # All entries are counted before the first is converted.
+            fields = self._read_fields(memoryview(body))
+            streams = [self._split_stream(content) for tag, content in fields if tag == _STREAM_TAG]
+            for label_text, entries in streams:
+                self._add_protobuf_stream(label_text, entries)
         except (ValueError, DecodeError) as error:
             raise MalformedRequest(f"the body is not a protobuf logproto.PushRequest: {error}") from error
 
     def read_json(self, body: bytes) -> None:
+        check_item_count(body, _VALUES_DEPTH, self._batch.max_items, "lines")
         for document in parse_documents(body, self._batch.repairs):
             for stream in _member(document, "streams", list):
                 values = _member(stream, "values", list)
@@ -97,7 +103,7 @@ class LokiPush:
                 raise PayloadTooLarge(f"the request has more than {_MAX_FIELDS} fields; send smaller batches")
             yield tag, message[start:end]
 
-    def _read_protobuf_stream(self, message: memoryview) -> None:
+    def _split_stream(self, message: memoryview) -> tuple[bytes, list[bytes]]:
         label_text, entries = b"{}", []
         for tag, content in self._read_fields(message):
             if tag == _LABELS_TAG:
@@ -105,8 +111,14 @@ class LokiPush:
             elif tag == _ENTRY_TAG:
                 entries.append(bytes(content))
         self._batch.count(len(entries) or 1)
+        return label_text, entries
+
+    def _add_protobuf_stream(self, label_text: bytes, entries: list[bytes]) -> None:
+        if len(label_text) > _MAX_LABELS_BYTES:
+            self._rejected[f"lines whose labels are longer than {_MAX_LABELS_BYTES >> 10} KiB"] += len(entries)
+            return
         if (labels := _parse_labels(label_text)) is None:
-            self._rejected['lines whose labels are not like {job="web"}, or longer than 128 KiB'] += len(entries)
+            self._rejected["lines whose labels are not like {NAME=VALUE}, with each value in quotes"] += len(entries)
             return
         stream = self._open_stream(labels)
         for encoded_entry in entries:
@@ -144,7 +156,7 @@ class LokiPush:
 def _member(document: object, name: str, kind: type) -> Any:
     if isinstance(document, dict) and isinstance(value := document.get(name), kind):
         return value
-    raise MalformedRequest(f'"{name}" is missing or has a wrong type; expected {_JSON_SHAPE}')
+    raise MalformedRequest(f"the member {name} is missing or has a wrong type; expected {_JSON_SHAPE}")
 
 
 def _format_label(value: object) -> str:
@@ -154,7 +166,7 @@ def _format_label(value: object) -> str:
 def _parse_labels(text: bytes) -> dict[str, str] | None:
     """Parse labels such as `{job="web", path="C:\\\\logs"}`. Return None if they are invalid."""
     text = text.strip()
-    if len(text) > _MAX_LABELS_BYTES or not (text.startswith(b"{") and text.endswith(b"}")):
+    if not (text.startswith(b"{") and text.endswith(b"}")):
         return None
     pairs, position, labels = text[1:-1].strip(), 0, {}
     while position < len(pairs):

@@ -15,7 +15,7 @@ from spanhouse_storage.metric_units import REMOTE_WRITE
 
 from spanhouse_collector.admission.resource_groups import spellings
 from spanhouse_collector.config import CollectorConfig
-from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge
+from spanhouse_collector.errors import MalformedRequest, PayloadTooLarge, too_many_items
 from spanhouse_collector.signals import Repairs, ValidationResult
 from spanhouse_collector.transports.decompression import too_large
 from spanhouse_collector.transports.remote_write import messages
@@ -145,9 +145,7 @@ class Conversion:
         self._items += items
         self._size += size
         if self._items > self._config.max_items:
-            raise PayloadTooLarge(
-                f"the request has more than {self._config.max_items} samples; send smaller batches or raise max_items"
-            )
+            raise too_many_items(self._config.max_items, "samples")
         if self._size > self._config.max_body:
             raise too_large(self._config.max_body, " with the labels of each sample")
 
