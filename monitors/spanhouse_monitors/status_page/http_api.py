@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import gzip
 import math
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import anyio
 from pydantic import Field
@@ -25,6 +27,7 @@ from spanhouse_monitors.status_page.rendering import DAYS, PublicCheck, render_b
 
 _STATES_SECONDS, _HISTORY_SECONDS = 5.0, 60.0
 _HEADERS = {"Cache-Control": "no-cache", "Content-Security-Policy": "default-src 'none'; style-src 'unsafe-inline'"}
+_GZIP_HEADERS = {"Content-Encoding": "gzip", "Vary": "Accept-Encoding"}
 
 
 class StatusParameters(Parameters):
@@ -43,6 +46,14 @@ class _LinkAdapter(EndpointAdapter):
         return self._parse_known_parameters(request, request.query_params.multi_items(), now)
 
 
+class _Page(NamedTuple):
+    """A rendered page, and the tenant's checks at that time."""
+
+    checks: Mapping[str, Check]
+    html: bytes
+    compressed: bytes
+
+
 @dataclass(slots=True)
 class _Cache:
     """What was read of a tenant. states: None if the store has failed. The times are those of `time.monotonic`."""
@@ -51,54 +62,62 @@ class _Cache:
     states_read_at: float = -math.inf
     minutes: Mapping[str, history.Values] = field(default_factory=dict)
     minutes_read_at: float = -math.inf
+    page: _Page | None = None
     lock: anyio.Lock = field(default_factory=anyio.Lock)
 
 
 @dataclass(slots=True)
 class StatusPage:
-    """However many visitors there are, the store is read once in a few seconds."""
+    """However many visitors there are, the store is read and the page is rendered once in a few seconds."""
 
     agreement: Agreement
     clock: Callable[[], int] = unix_milliseconds
     caches: dict[str, _Cache] = field(default_factory=dict)
 
     async def show_status_page(self, context: RequestContext, parameters: StatusParameters) -> Response:
-        checks = [
-            check for check in self.agreement.catalogue.of(context.reader.tenant).values() if check.effective.public
-        ]
-        if not checks:
+        checks = self.agreement.catalogue.of(context.reader.tenant)
+        if not any(check.effective.public for check in checks.values()):
             raise not_found("there is no status page, because no check has `public: true`")
-        checks.sort(key=lambda check: check.name.casefold())
-        page = render_page(await self._describe(context.reader, checks), self.clock())
-        return HTMLResponse(page, headers=_HEADERS | {"Refresh": "60"})
+        async with self._lock_fresh_cache(context.reader) as cache:
+            # A check that is no longer public must disappear at once.
+            if cache.page is None or cache.page.checks is not checks:
+                public_checks = [check for check in checks.values() if check.effective.public]
+                labels = {check.name: self._label(cache, context.reader, check) for check in public_checks}
+                html, compressed = await anyio.to_thread.run_sync(_render, labels, cache.minutes, self.clock())
+                cache.page = _Page(checks, html, compressed)
+            page = cache.page
+        headers = _HEADERS | {"Refresh": "60"}
+        if context.admission and "gzip" in context.origin.headers.get("Accept-Encoding", ""):
+            return HTMLResponse(page.compressed, headers=headers | _GZIP_HEADERS)
+        return HTMLResponse(page.html, headers=headers)
 
     async def show_badge(self, context: RequestContext, parameters: BadgeParameters) -> Response:
         check = self.agreement.catalogue.of(context.reader.tenant).get(parameters.name)
         if check is None or not check.effective.public:
             raise not_found("no check of this name has `public: true`")
-        (public_check,) = await self._describe(context.reader, [check])
+        async with self._lock_fresh_cache(context.reader) as cache:
+            label = self._label(cache, context.reader, check)
+            public_check = _describe(check.name, label, cache.minutes.get(check.name))
         badge = render_badge(public_check, shows_uptime=parameters.show == "uptime")
         return Response(badge, headers=_HEADERS, media_type="image/svg+xml")
 
-    async def _describe(self, reader: Reader, checks: list[Check]) -> list[PublicCheck]:
-        cache, now = self.caches.setdefault(reader.tenant, _Cache()), self.clock()
+    @asynccontextmanager
+    async def _lock_fresh_cache(self, reader: Reader) -> AsyncIterator[_Cache]:
+        cache = self.caches.setdefault(reader.tenant, _Cache())
         async with cache.lock:
-            if time.monotonic() >= cache.states_read_at + _STATES_SECONDS:
-                with anyio.CancelScope(shield=True):  # otherwise, each visitor who leaves would cause new queries
+            with anyio.CancelScope(shield=True):  # otherwise, each visitor who leaves would cause new work
+                if time.monotonic() >= cache.states_read_at + _STATES_SECONDS:
                     await self._refresh(cache, reader)
+                yield cache
+
+    def _label(self, cache: _Cache, reader: Reader, check: Check) -> str:
         if cache.states is None:  # the error of the store can name its address
             raise Problem(503, "store-unavailable", "The store is unavailable", "the status is unknown; try again")
-        descriptions = []
-        for check in checks:
-            state = cache.states.get(check.name, CheckState("unknown", None, {}))
-            is_planned = state.state == "down" and self.agreement.maintenance.is_planned(
-                reader.tenant, check, state.since or 0, now
-            )
-            minutes = cache.minutes.get(check.name)
-            days = [None if minutes is None else history.uptime(minutes[:, day : day + 1]) for day in range(DAYS)]
-            label = "maintenance" if is_planned else state.state
-            descriptions.append(PublicCheck(check.name, label, history.uptime(minutes), days))
-        return descriptions
+        state = cache.states.get(check.name, CheckState("unknown", None, {}))
+        is_planned = state.state == "down" and self.agreement.maintenance.is_planned(
+            reader.tenant, check, state.since or 0, self.clock()
+        )
+        return "maintenance" if is_planned else state.state
 
     async def _refresh(self, cache: _Cache, reader: Reader) -> None:
         now = self.clock()
@@ -111,6 +130,19 @@ class StatusPage:
         except StoreError:
             cache.states = None
         cache.states_read_at = time.monotonic()
+        cache.page = None
+
+
+def _describe(name: str, label: str, minutes: history.Values | None) -> PublicCheck:
+    days = [None if minutes is None else history.uptime(minutes[:, day : day + 1]) for day in range(DAYS)]
+    return PublicCheck(name, label, history.uptime(minutes), days)
+
+
+def _render(labels: Mapping[str, str], minutes: Mapping[str, history.Values], now: int) -> tuple[bytes, bytes]:
+    """Return the page, plain and compressed."""
+    checks = [_describe(name, labels[name], minutes.get(name)) for name in sorted(labels, key=str.casefold)]
+    html = render_page(checks, now).encode()
+    return html, gzip.compress(html)
 
 
 ENDPOINTS = [
