@@ -38,13 +38,14 @@ class CollectorEndpoint:
             self._http.close()
             self._http, self._destination = HttpEndpoint(destination), destination
         http = self._http
+        sent_at = time.time()  # the agent may be paused before it reads the response
         response = http.send(compressed_body)
         if self._is_closed or http is not self._http:  # another thread has closed it during the request
             http.close()
         if response.status or response.result is ExportResult.SUCCESS:
             self._access.record_response()
         if response.result is ExportResult.SUCCESS:
-            self.problem, self.accepted_at = "", time.time()
+            self.problem, self.accepted_at = "", sent_at
             return response
         if response.result is ExportResult.TOO_LARGE:
             return response

@@ -13,6 +13,7 @@ from spanhouse_agent.gossip.messages import Record
 
 WITNESSES = 3
 _FORGET_SECONDS = 24 * 3600
+_OVERLAP_SECONDS = 30  # agents with one name that run side by side for longer are different hosts
 
 
 class Members:
@@ -25,10 +26,14 @@ class Members:
         self.down: dict[str, float] = {}
         self.left: dict[str, float] = {}
         self.agreed: dict[str, float] = {}  # since when enough witnesses are known
+        self.replaced: set[str] = set()  # those that are down, and whose name a new agent has taken
+        self._joined_at: dict[str, float] = {}
         self.checksum = 0  # of the peers that are alive
         self.changes: set[str] = set()
 
     def state(self, peer: str) -> str:
+        if peer in self.replaced:
+            return "left"
         states = {"suspect": self.suspects, "down": self.down, "left": self.left}
         return next((state for state, peers in states.items() if peer in peers), "alive")
 
@@ -49,6 +54,7 @@ class Members:
             record = record._replace(address=known.address)  # the other agent may reach it by another route
         self._remove(record.id)
         self.records[record.id] = record
+        self._joined_at.setdefault(record.id, now)
         if record.has_left:
             self.left[record.id] = now
         elif record.witnesses:
@@ -74,9 +80,22 @@ class Members:
         for peer, since in [*self.suspects.items(), *self.down.items(), *self.left.items()]:
             if now - since > _FORGET_SECONDS:
                 self._remove(peer)
+                del self._joined_at[peer]
+
+    def find_replaced(self, own_name: str) -> None:
+        """Mark the peers that are down if another agent with their name has joined since about then."""
+        if not (candidates := self.down.keys() - self.replaced):
+            return
+        last_joins = {own_name: 0.0}
+        last_joins |= {self.records[peer].name: at for peer, at in self._joined_at.items() if peer in self.alive}
+        for peer in candidates:
+            if last_joins.get(self.records[peer].name, -math.inf) > self.down[peer] - _OVERLAP_SECONDS:
+                self.replaced.add(peer)
+                self.changes.add(peer)
 
     def _remove(self, peer: str) -> None:
         self.changes.add(peer)
+        self.replaced.discard(peer)
         if (record := self.records.pop(peer, None)) and peer in self.alive:
             del self.alive[peer]
             self.checksum ^= fingerprint(record)

@@ -29,6 +29,8 @@ from spanhouse_agent.gossip.view import VIEW_FILE, View, format_address
 from spanhouse_agent.telemetry import Point
 
 _NAME_BYTES = 63
+_ALL_ADDRESSES = "::"  # of both families
+_MAPPED = "::ffff:"  # precedes an IPv4 address in an IPv6 socket
 _RESOLVE_SECONDS, _VIEW_SECONDS = 30.0, 10.0
 _BATCH = 64  # datagrams, after which other tasks get their turn
 
@@ -38,7 +40,8 @@ logger = logging.getLogger(__name__)
 class Node:
     """An agent's gossip. Raises ValueError if it cannot listen.
 
-    last_delivery: changes whenever a server has accepted data. interval: seconds between two reports.
+    last_delivery: returns the unix time at which a server last accepted data.
+    interval: seconds between two reports.
     """
 
     def __init__(
@@ -55,6 +58,7 @@ class Node:
         interval: float,
     ) -> None:
         self._socket = _bind(listen)
+        self._is_dual_stack = listen[0] == _ALL_ADDRESSES
         record = Record(
             id=hashlib.sha256(agent_id.encode()).hexdigest()[:12],
             session=secrets.token_urlsafe(9),
@@ -65,9 +69,9 @@ class Node:
         )
         self._codec = Codec(keys)
         self._protocol = Protocol(record, self._codec, self._send, time.monotonic, Random())  # noqa: S311
-        self._notifier, self._view = Notifier(self._protocol), View(self._protocol)
         self._bootstrap, self._webhook, self._file = bootstrap, webhook, directory / VIEW_FILE
         self._last_delivery, self._server_timeout = last_delivery, 2 * interval + 10
+        self._notifier, self._view = Notifier(self._protocol, self._server_timeout), View(self._protocol)
         self._delivery, self._delivered_at = 0.0, 0.0
         self._host_health = measure_host(())
         self._problems: dict[str, str] = {}
@@ -80,6 +84,7 @@ class Node:
             tasks.create_task(self._notify())
             tasks.create_task(self._write_view())
             while True:
+                self._publish()
                 self._protocol.tick()
                 await asyncio.sleep(TICK_SECONDS)
 
@@ -90,22 +95,27 @@ class Node:
         self._protocol.leave()
 
     def _send(self, datagram: bytes, address: Address) -> None:
+        host = address[0].removeprefix(_MAPPED)
+        if self._is_dual_stack and ":" not in host:
+            host = _MAPPED + host
         with suppress(OSError):  # like a loss on the way
-            self._socket.sendto(datagram, address)
+            self._socket.sendto(datagram, (host, address[1]))
 
     def _receive(self) -> None:
+        self._publish()  # after a pause, the responses must not repeat what was true before it
         with suppress(OSError):
             for _ in range(_BATCH):
                 datagram, source = self._socket.recvfrom(MAX_BYTES + 1)
-                self._protocol.receive(datagram, source[:2])
+                self._protocol.receive(datagram, (source[0].removeprefix(_MAPPED), source[1]))
 
     async def _resolve(self) -> None:
         addresses: dict[Address, list[Address]] = {}
+        family = socket.AF_UNSPEC if self._is_dual_stack else self._socket.family
         while True:
             for peer in self._bootstrap:
                 subject = f"cannot resolve the peer {peer[0]}"
                 try:
-                    results = await asyncio.to_thread(socket.getaddrinfo, *peer, self._socket.family, socket.SOCK_DGRAM)
+                    results = await asyncio.to_thread(socket.getaddrinfo, *peer, family, socket.SOCK_DGRAM)
                 except (OSError, UnicodeError) as error:
                     self._report(subject, str(error))
                 else:
@@ -117,7 +127,6 @@ class Node:
     async def _notify(self) -> None:
         while True:
             await asyncio.sleep(1)
-            self._publish()
             is_overdue = self._protocol.now - self._delivered_at > self._server_timeout
             if notification := self._notifier.poll(is_server_overdue=is_overdue):
                 document = notification.to_json(self._protocol.record.name)
@@ -127,10 +136,14 @@ class Node:
 
     def _publish(self) -> None:
         protocol, members = self._protocol, self._protocol.members
+        has_server = protocol.record.has_server
         if (delivery := self._last_delivery()) != self._delivery:
             self._delivery, self._delivered_at = delivery, protocol.now
-        has_server = bool(delivery) and protocol.now - self._delivered_at <= self._server_timeout
-        peers = len(members.records) - len(members.left)
+            has_server = True
+        # The protocol's time stands still in a pause, and the system's clock can be set back.
+        if max(protocol.now - self._delivered_at, time.time() - delivery) > self._server_timeout:
+            has_server = False
+        peers = len(members.records) - len(members.left) - len(members.replaced)
         unreachable = 100 * (peers - len(members.alive)) // peers if peers else None
         protocol.publish(protocol.record._replace(has_server=has_server, health=(*self._host_health, unreachable)))
 
@@ -160,6 +173,8 @@ class Node:
 def _bind(address: Address) -> socket.socket:
     listener = socket.socket(socket.AF_INET6 if ":" in address[0] else socket.AF_INET, socket.SOCK_DGRAM)
     try:
+        if address[0] == _ALL_ADDRESSES:  # not the default on all systems
+            listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
         listener.bind(address)
     except OSError as error:
         listener.close()

@@ -46,9 +46,12 @@ class Notification(NamedTuple):
 
 
 class Notifier:
-    """Follows the alerts in each agent, so that any of them can take over. Call `poll` about once per second."""
+    """Follows the alerts in each agent, so that any of them can take over. Call `poll` about once per second.
 
-    def __init__(self, protocol: Protocol) -> None:
+    server_timeout: the seconds after its last delivery for which an agent claims to have a server.
+    """
+
+    def __init__(self, protocol: Protocol, server_timeout: float = 70.0) -> None:
         self.alerts: frozenset[Alert] = frozenset()
         self.elected = ""
         self._protocol = protocol
@@ -56,6 +59,8 @@ class Notifier:
         self._is_author = False
         self._changed_at = self._synchronized_at = self._retry_at = 0.0
         self._failures = 0
+        self._server_timeout = server_timeout
+        self._reported_until = 0.0  # a server has reported the peers that were down by then
 
     def poll(self, *, is_server_overdue: bool) -> Notification | None:
         """Return the notification that this agent has to send now. Pass its outcome to `record_attempt`."""
@@ -96,12 +101,20 @@ class Notifier:
         """Return the alerts and the notifier of this side. The oldest agent has seen the most, and restarts least."""
         record, members = self._protocol.record, self._protocol.members
         side = [record]
-        alerts = {Alert("AgentDown", members.records[peer].name, peer) for peer in members.down}
+        alerts = set()
+        for peer in members.down.keys() - members.replaced:
+            alert = Alert("AgentDown", members.records[peer].name, peer)
+            if members.down[peer] >= self._reported_until or alert in self._announced:
+                alerts.add(alert)
         if self._protocol.is_isolated:
             alerts.add(Alert("AgentIsolated", record.name, record.id))
         else:
             side += [members.records[peer] for peer in (*members.alive, *members.suspects)]
-        if is_server_overdue and not any(agent.has_server for agent in side):
+        has_server = any(agent.has_server for agent in side)
+        if has_server:
+            # The claim can be one timeout old, and the server needs up to two more to report a silent host.
+            self._reported_until = self._protocol.now - 3 * self._server_timeout
+        if is_server_overdue and not has_server:
             alerts.add(Alert("ServerUnreachable"))
         else:
             alerts &= self._announced  # the server reports new failures

@@ -24,6 +24,7 @@ _VERIFIERS = 6  # agents that probe a suspect in each period, on average
 _FAREWELLS = 10
 _MAX_RUMOURS = 12  # more never fit into a datagram
 _HINT = -1  # instead of hops: the sender considers this peer down, so the recipient should probe it next
+_ABSENT = -2  # instead of hops: the sender considers the recipient down
 
 
 @dataclass(slots=True)
@@ -86,6 +87,7 @@ class Protocol:
         if self.now >= self._next_period:
             self._next_period = self.now + _PERIOD - TICK_SECONDS / 2
             self.members.expire(self.now)
+            self.members.find_replaced(self.record.name)
             self._start_probes()
             self._repeat_suspicions()
             self._reconnect()
@@ -156,6 +158,9 @@ class Protocol:
             elif record.id in self.members.down and not record.witnesses:  # a partition may have ended
                 self._ping(self.members.records[record.id])
         elif record.incarnation >= self.record.incarnation and self._is_wrong(record, self.record):
+            if hops == _ABSENT and record.session == self.record.session:
+                # This agent may have been paused together with its clocks, so only its next delivery proves a server.
+                self.record = self.record._replace(has_server=False)
             self._override(record)
 
     def _override(self, record: Record) -> None:
@@ -266,7 +271,8 @@ class Protocol:
     def _add_claim(self, message: Message, peer: Record) -> Message:
         """Tell a peer that it is suspected or that its record is from an earlier start, so that it can object."""
         if (claim := self.members.records.get(peer.id)) and self._is_wrong(claim, peer):
-            return message._replace(rumours=[(0, claim), *message.rumours])
+            hops = _ABSENT if peer.id in self.members.down else 0
+            return message._replace(rumours=[(hops, claim), *message.rumours])
         return message
 
     def _is_shared(self, agent: str) -> bool:

@@ -237,3 +237,42 @@ def test_traffic_of_each_agent_is_bounded():
     result = measure(100, seconds=30)
     assert result["wrongly_down"] == 0
     assert max(result["most_sent_bytes_per_second"], result["most_received_bytes_per_second"]) < 5000
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "overlap", "outage_after", "alerts"),
+    [
+        ("host-3", 0, 30, {SERVER}),
+        ("host-3", 90, 30, {SERVER, 3}),
+        ("new", 0, 90, {SERVER, 3}),
+        ("new", 0, 240, {SERVER}),
+    ],
+    ids=["replaced", "same name", "failed with the server", "removed"],
+)
+def test_outage_does_not_report_replaced_or_removed_hosts(name, overlap, outage_after, alerts):
+    network = start(4)
+    network.agents[0].has_server = True
+    network.start(4)
+    protocol = network.agents[4].protocol
+    protocol.record = protocol.record._replace(name=name)
+    network.run(overlap)
+    del network.agents[3]
+    network.run(outage_after)
+    network.agents[0].has_server = False
+    network.run(30)
+    assert take_notifications(network)[-1] == (alerts, set())
+
+
+@pytest.mark.slow
+def test_agent_that_was_paused_with_its_clocks_withdraws_its_server():
+    network = start(4)
+    agent = network.agents[3]
+    agent.has_server = True
+    network.run(5)
+    agent.is_paused = True
+    network.run(60)
+    agent.protocol.publish = lambda _: None  # it has no new delivery, and sees no timeout
+    agent.is_paused = False
+    network.run(30)
+    assert take_notifications(network)[-1] == ({SERVER}, {3})
