@@ -88,7 +88,7 @@ class MonitorService:
 
     def add_routes(self, collector: Collector) -> ASGIApp:
         """Return the web application of a collector, with the routes for agents, jobs and other members."""
-        routes = {("GET", "/checks"): checks_handler(collector, self._monitors.assignments)}
+        routes = {("GET", "/checks"): checks_handler(collector, self._monitors.assignments, self._group)}
         if self._group and self.group_configuration:
             routes["POST", VOTE_PATH] = self._group.respond
             routes["POST", CONFIGURATION_PATH] = self.group_configuration.respond

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import logging
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
@@ -16,17 +16,18 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Assignment:
-    """A list of checks and its version."""
+    """A list of checks and its version. members: the names in the failover group that it comes from."""
 
     version: str = ""
     checks: Sequence[Mapping[str, Any]] = ()
+    members: tuple[str, ...] = ()
 
     @classmethod
     def parse(cls, document: Any) -> Assignment:
         """Return the assignment in a JSON document, or raise ValueError."""
         match document:
             case {"version": str(version), "checks": list(checks)} if all(isinstance(check, dict) for check in checks):
-                return cls(version, checks)
+                return cls(version, checks, tuple(document.get("members") or ()))
         raise ValueError("it is not a list of checks")
 
 
@@ -61,6 +62,6 @@ class AssignmentFile:
             return
         owner = {"location": self._location, "collectors": self._collectors}
         try:
-            replace_file(self._path, json.dumps({**owner, "version": assignment.version, "checks": assignment.checks}))
+            replace_file(self._path, json.dumps(owner | asdict(assignment)))
         except OSError as error:
             logger.warning("cannot write %s: %s; a restart will need a collector", self._path, error.strerror)

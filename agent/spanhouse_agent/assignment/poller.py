@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from http import HTTPStatus
 from http.client import HTTPException
 from ssl import SSLError
+from typing import NamedTuple
 from urllib.parse import urlencode
 
 from spanhouse_instrumentation.export.connection import Connection, Response, connect
@@ -28,10 +29,20 @@ _NO_SUCH_PATH = (HTTPStatus.NOT_FOUND, HTTPStatus.METHOD_NOT_ALLOWED, HTTPStatus
 logger = logging.getLogger(__name__)
 
 
+class _Offer(NamedTuple):
+    """The response of a collector. is_stale: whether it may have missed changes in its failover group."""
+
+    collector: str
+    assignment: Assignment
+    etag: str
+    is_stale: bool
+
+
 class Poller:
     """A client that gets the assignment from the first collector that has one, and keeps it while none responds.
 
     identity: the parameters of the request. problems: why the last attempt failed.
+    copies: further collectors, which count only if they are members of the same failover group.
     """
 
     def __init__(
@@ -42,11 +53,14 @@ class Poller:
         file: AssignmentFile,
         clock: CorrectedClock,
         *,
+        copies: Sequence[str] = (),
         random_fraction: Callable[[], float] = random.random,
     ) -> None:
         self.assignment = file.read()
+        self.source = ""  # the collector that the assignment came from
         self.problems: list[str] = []
         self._collectors = collectors
+        self._copies = copies
         self._path = f"/checks?{urlencode({name: value for name, value in identity.items() if value})}"
         self._access = access
         self._file = file
@@ -61,16 +75,26 @@ class Poller:
         """Update the assignment and the clock; return the seconds until the next call. This blocks."""
         self._interval_limit = _INTERVAL
         problems, is_other_backend = [], False
-        for collector in self._collectors:
+        offers = []
+        may_have_group = self.assignment.members or not self.assignment.version
+        copies = self._copies if may_have_group else ()
+        for collector in (*self._collectors, *copies):
             try:
-                is_other_backend = not self._ask(collector)
+                offer = self._ask(collector)
             except (OSError, HTTPException, ValueError) as error:
-                reason = explain_wrong_port(str(error)) or type(error).__name__
-                problems.append(f"cannot get checks from {visible_url(collector)}: {reason}")
+                if collector in self._collectors or self.assignment.members:  # a copy can be any backend
+                    reason = explain_wrong_port(str(error)) or type(error).__name__
+                    problems.append(f"cannot get checks from {visible_url(collector)}: {reason}")
                 continue
-            if not is_other_backend:
-                problems.clear()
-                break
+            if collector in self._collectors:
+                is_other_backend = offer is None
+            if offer:
+                offers.append(offer)
+                if not offer.is_stale:
+                    break
+        if offers:
+            problems.clear()
+            self._accept(min(offers, key=lambda offer: offer.is_stale))
         self._report(problems)
         is_new = self._clock.steady() - self._started_at < _FIRST_MINUTE
         is_waiting = not is_other_backend and (is_new or not self.assignment.version)
@@ -82,31 +106,42 @@ class Poller:
             self._idle[1].http.close()
             self._idle = None
 
-    def _ask(self, collector: str) -> bool:
-        """Read the response of a collector; return False if it is a backend that has no checks."""
+    def _ask(self, collector: str) -> _Offer | None:
+        """Read the response of a collector; return None if it has no checks for this agent."""
         sent_at = self._clock.steady()
         response = self._get(self._access.destination(collector + self._path))
         self._access.record_response()
         if response.status in _NO_SUCH_PATH:
-            return False
+            return None
         if response.status not in (HTTPStatus.OK, HTTPStatus.NOT_MODIFIED):
             raise ValueError(f"HTTP {response.status}")
-        if (collector_time := response.headers.get("X-Spanhouse-Time", "")).isdecimal():
+        collector_time = response.headers.get("X-Spanhouse-Time", "")
+        assignment, etag = self.assignment, self._etag
+        if response.status == HTTPStatus.OK:
+            try:
+                assignment, etag = Assignment.parse(json.loads(response.body)), response.headers.get("ETag", "")
+            except ValueError:
+                if not collector_time:  # a backend that responds to every path
+                    return None
+                raise ValueError("the response is not a list of checks") from None
+        if collector not in self._collectors and not self._is_of_group(assignment):
+            return None
+        if collector_time.isdecimal():
             self._clock.compare(int(collector_time) * 1_000_000, sent_at)
         if (seconds := response.headers.get("X-Spanhouse-Poll", "")).isdecimal():
             self._interval_limit = max(_MIN_INTERVAL, float(seconds))
-        if response.status == HTTPStatus.OK:
-            try:
-                assignment = Assignment.parse(json.loads(response.body))
-            except ValueError:
-                if not collector_time:  # a backend that responds to every path
-                    return False
-                raise ValueError("the response is not a list of checks") from None
-            self._etag = response.headers.get("ETag", "")
-            if assignment != self.assignment:
-                self._file.write(assignment)
-                self.assignment = assignment
-        return True
+        return _Offer(collector, assignment, etag, is_stale="X-Spanhouse-Stale" in response.headers)
+
+    def _is_of_group(self, assignment: Assignment) -> bool:
+        # A new agent knows no group yet. Later, the names need only overlap, because members can be replaced.
+        known_members = self.assignment.members or assignment.members
+        return any(member in known_members for member in assignment.members)
+
+    def _accept(self, offer: _Offer) -> None:
+        self.source, self._etag = visible_url(offer.collector), offer.etag
+        if offer.assignment != self.assignment:
+            self._file.write(offer.assignment)
+            self.assignment = offer.assignment
 
     def _get(self, destination: Destination) -> Response:
         headers = {"if-none-match": self._etag} if self._etag else {}

@@ -69,8 +69,9 @@ class Agent:
         file = AssignmentFile(
             directory / "checks.json", location=options.location, collectors=collectors, is_used=options.save_checks
         )
-        self._poller = Poller(options.collectors, identity, access, file, self._clock)
-        self._gossip = create_node(options, self._id, lambda: self._delivery.last_delivery()[1])
+        copies = [collector for copy in options.copies for collector in copy]
+        self._poller = Poller(options.collectors, identity, access, file, self._clock, copies=copies)
+        self._gossip = create_node(options, self._id, self._last_server_contact)
         self._assignment = Assignment()
         self._started_at = self._clock.steady()
         self._series = reports.OpenSeries()
@@ -108,6 +109,10 @@ class Agent:
             record_orderly_stop(self._options.data_dir)
         self._delivery.close(_SHUTDOWN_SECONDS)
         logger.info("stopped; %d bytes wait on disk for the next start", self._delivery.stored_bytes())
+
+    def _last_server_contact(self) -> float:
+        # A copy can be any backend. One that assigns the checks is a server of the same failover group.
+        return max(self._delivery.last_delivery()[1], self._delivery.accepted_at(self._poller.source))
 
     async def _poll(self, has_polled: asyncio.Event) -> None:
         while True:

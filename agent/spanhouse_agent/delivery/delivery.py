@@ -92,6 +92,11 @@ class Delivery:
         endpoint = max(self._streams[0].endpoints, key=lambda endpoint: endpoint.accepted_at)
         return endpoint.name, endpoint.accepted_at
 
+    def accepted_at(self, collector: str) -> float:
+        """Return when a collector of any list last accepted data: unix seconds, or 0 for never."""
+        endpoints = (endpoint for stream in self._streams for endpoint in stream.endpoints)
+        return max((endpoint.accepted_at for endpoint in endpoints if endpoint.name == collector), default=0.0)
+
     def problems(self) -> list[str]:
         return list(dict.fromkeys(problem for stream in self._streams for problem in stream.problems()))
 

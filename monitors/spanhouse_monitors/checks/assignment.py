@@ -6,6 +6,7 @@ import logging
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 import anyio
 import orjson
@@ -23,6 +24,9 @@ from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.checks.shares import CheckShares, Member, PeerShares
 from spanhouse_monitors.nodes.agent import Agent
 from spanhouse_monitors.nodes.registry import Registry
+
+if TYPE_CHECKING:
+    from spanhouse_monitors.primary.group import Group
 
 logger = logging.getLogger("spanhouse")
 
@@ -67,7 +71,7 @@ class Assignments:
         self._tenants: defaultdict[str, _Tenant] = defaultdict(_Tenant)
         self._empty_plan = _create_plan(None, {}, None, (), 0)
 
-    async def respond(self, request: Request, tenant: str) -> Response:
+    async def respond(self, request: Request, tenant: str, group: Group | None = None) -> Response:
         try:
             agent = _parse_agent(request)
             plan = await self._current_plan(tenant)
@@ -75,16 +79,20 @@ class Assignments:
             return problem.response(request.url.path)
         indexes, watched = plan.check_shares.of(agent), plan.peer_shares.of(agent)
         addresses = [(peer.id, peer.address) for peer in watched]
-        etag = f'"{xxhash.xxh3_64_hexdigest(orjson.dumps([plan.version, addresses]) + indexes.tobytes())}"'
+        members = sorted(group.members) if group else []
+        etag = f'"{xxhash.xxh3_64_hexdigest(orjson.dumps([plan.version, addresses, members]) + indexes.tobytes())}"'
         headers = {"ETag": etag, "X-Spanhouse-Time": str(self._clock()), "Cache-Control": "private, no-cache"}
         if 0 < len(plan.live) <= _FEW_AGENTS:
             headers["X-Spanhouse-Poll"] = "5"
+        if group and (not group.primary() or group.replication.newer_member()):
+            headers["X-Spanhouse-Stale"] = "1"
         if etag in request.headers.get("If-None-Match", ""):  # proxies that compress turn it into W/"..."
             return Response(status_code=304, headers=headers)
         documents = [plan.check_shares.documents[index] for index in indexes.tolist()]
         if plan.peers:
             documents += [orjson.dumps(plan.peers.for_agent(*address)) for address in addresses]
-        body = b'{"version":"%b","checks":[%b]}' % (plan.version.encode(), b",".join(documents))
+        group_field = b',"members":%b' % orjson.dumps(members) if group else b""
+        body = b'{"version":"%b","checks":[%b]%b}' % (plan.version.encode(), b",".join(documents), group_field)
         return Response(body, headers=headers, media_type="application/json")
 
     async def _current_plan(self, name: str) -> _Plan:

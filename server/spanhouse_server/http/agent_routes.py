@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Awaitable, Callable, Mapping
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from spanhouse_collector import Collector
 from spanhouse_collector.admission.authentication import AUTHORIZATION
@@ -14,6 +14,9 @@ from spanhouse_monitors.checks.assignment import Assignments
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Receive, Scope, Send
+
+if TYPE_CHECKING:
+    from spanhouse_monitors.primary.group import Group
 
 Handler: TypeAlias = Callable[[Request], Awaitable[Response]]
 
@@ -46,13 +49,13 @@ class RequiredKeyMiddleware:
             await error_response(Unauthenticated("only the local agent may use this port"), JSON)(scope, receive, send)
 
 
-def checks_handler(collector: Collector, assignments: Assignments) -> Handler:
+def checks_handler(collector: Collector, assignments: Assignments, group: Group | None) -> Handler:
     """Return the handler of `GET /checks`. Agents authenticate as they do for their data."""
 
     async def get_checks(request: Request) -> Response:
         try:
             tenant = await collector.authenticator.admit(request.headers, peer_of(request.scope))
-            return await assignments.respond(request, tenant)
+            return await assignments.respond(request, tenant, group)
         except RequestError as error:
             return error_response(error, JSON)
 

@@ -45,11 +45,12 @@ def host():
 
 @pytest.fixture
 def create(stack, host, tmp_path):
-    def create(*collectors, location="eu west", fraction=0.5):
+    def create(*collectors, location="eu west", fraction=0.5, copies=()):
         urls = [collector.url for collector in collectors]
         file = AssignmentFile(tmp_path / "checks.json", location=location, collectors=urls)
         identity = {"agent": "a1", "location": location, "zone": ""}
-        poller = Poller(urls, identity, CollectorAccess(), file, host.clock, random_fraction=lambda: fraction)
+        options = {"copies": [copy.url for copy in copies], "random_fraction": lambda: fraction}
+        poller = Poller(urls, identity, CollectorAccess(), file, host.clock, **options)
         stack.callback(poller.close)
         return poller
 
@@ -149,3 +150,32 @@ def test_slow_response_does_not_move_a_right_clock(host):
     host.wait(8)
     host.clock.compare(NOW, sent_at=0)
     assert (host.clock(), host.clock.difference) == (host.system, None)
+
+
+@pytest.mark.parametrize(
+    ("members", "members_of_copy", "version"),
+    [("abc", "abc", "v2"), ("abc", "bcd", "v2"), ("abc", "xyz", "v1"), ("abc", "", "v1"), ("", "abc", "v1")],
+)
+def test_copy_assigns_checks_only_in_the_same_group(stack, create, collector, members, members_of_copy, version):
+    copy = stack.enter_context(running_collector())
+    copy.assignment = SHOP | {"version": "v2", "members": list(members_of_copy)}
+    collector.assignment = SHOP | {"members": list(members)}
+    create(collector, copies=[copy]).poll()
+    assert copy.requests == []
+    collector.status = 503
+    restarted = create(collector, copies=[copy])
+    restarted.poll()
+    assert (restarted.assignment.version, bool(restarted.problems)) == (version, version == "v1")
+
+
+def test_stale_member_is_the_last_choice(stack, create, collector):
+    copy = stack.enter_context(running_collector())
+    collector.assignment = SHOP | {"members": ["a", "b"]}
+    copy.assignment = collector.assignment | {"version": "v2"}
+    collector.headers["X-Spanhouse-Stale"] = "1"
+    poller = create(collector, copies=[copy])
+    poller.poll()
+    assert (poller.assignment.version, poller.source) == ("v2", copy.url)
+    copy.status = 503
+    poller.poll()
+    assert (poller.assignment.version, poller.source) == ("v1", collector.url)
