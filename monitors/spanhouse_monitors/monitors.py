@@ -48,7 +48,7 @@ class Monitors:
         self.is_only_process = is_only_process
         self._config = config
         self._cache = QueryCache()
-        self.catalogue = Catalogue(store, checks_file, is_only_process=is_only_process, group=group)
+        self.catalogue = Catalogue(store, checks_file, is_only_process=is_only_process, group=group, clock=clock)
         self.trials = trial.Trials(self.catalogue)
         self.registry = Registry(store, self.queries, clock=clock)
         self.assignments = Assignments(self.catalogue, self.registry)

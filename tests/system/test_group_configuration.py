@@ -39,8 +39,10 @@ class Group:
         self.allowed, self.confirmations = defaultdict(lambda: {None}), 0
         self._random, self._numbers = random.Random(1), itertools.count(1)
         self._ports = dict(zip("abc", free_ports(3), strict=True))
+        self.urls = {name: f"https://127.0.0.1:{port}" for name, port in self._ports.items()}
         authority, self._tls = trustme.CA(), ssl.create_default_context()
         authority.configure_trust(self._tls)
+        authority.cert_pem.write_to_path(path / "ca.pem")
         authority.issue_cert("127.0.0.1").private_key_and_cert_chain_pem.write_to_path(path / "tls.pem")
         (path / "members.key").write_text("0123456789abcdef")
         if has_witness:
@@ -112,7 +114,7 @@ class Group:
         return {path: numbers.get(path) for path, values in self.allowed.items() if numbers.get(path) not in values}
 
     def _flags(self, name):
-        members = " ".join(f"{member}=https://127.0.0.1:{port}" for member, port in self._ports.items())
+        members = " ".join(f"{member}={url}" for member, url in self.urls.items())
         return (
             *(f"--member={name}", f"--members={members}", f"--members-key-file={self.path / 'members.key'}"),
             *(f"--tls-cert={self.path / 'tls.pem'}", f"--tls-key={self.path / 'tls.pem'}"),

@@ -64,8 +64,10 @@ class Run:
                 Point(_PEER_DURATION, self.due, duration, labels, exemplar=exemplar),
             ]
         labels = self._identity()
+        # As a label, the fingerprint would begin new series with each edit.
+        revision = Exemplar({"check.fingerprint": check.fingerprint}) if check.fingerprint else None
         points = [
-            Point(_SUCCESS, self.due, success, labels),
+            Point(_SUCCESS, self.due, success, labels, exemplar=revision),
             Point(_DURATION, self.due, duration, labels, exemplar=exemplar),
         ]
         if is_unknown:
@@ -73,14 +75,15 @@ class Run:
         if last.lag is not None:
             queue = {"topic": check.target.partition("/")[2], "group": check.group}
             points.append(Point(_LAG, self.due, last.lag, {**labels, **queue}))
-        values = [(_EXPIRY, last.certificate_expiry)]
+        if last.certificate_expiry is not None:
+            points.append(Point(_EXPIRY, self.due, last.certificate_expiry, labels, exemplar=revision))
         if check.type == "http":
-            values.append((_STATUS, last.status or 0))
+            points.append(Point(_STATUS, self.due, last.status or 0, labels))
             points += [
                 Point(_HTTP_DURATION, self.due, last.phases.get(phase, 0.0), {**labels, "phase": phase})
                 for phase in get_args(Phase)
             ]
-        return points + [Point(metric, self.due, value, labels) for metric, value in values if value is not None]
+        return points
 
     def _span(self, end: int) -> Span:
         check, last = self.check, self.attempts[-1][1]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from spanhouse_agent.checks.attempt import Attempt
@@ -21,6 +22,7 @@ from spanhouse_agent.telemetry import Emit
 logger = logging.getLogger(__name__)
 
 _RETRY_SECONDS = 2
+_EDITED_INTERVAL_MS = 30_000
 # The clock may be corrected, or the host suspended, while a check waits.
 _LONGEST_SLEEP_SECONDS = 30
 
@@ -48,10 +50,11 @@ class Scheduler:
         self._checks: dict[str, Check] = {}
         self._has_changed = asyncio.Event()
         self._running: set[str] = set()
+        self._edited: set[str] = set()  # until their next run
 
     def update(self, checks: Sequence[Mapping[str, Any]]) -> None:
         """Replace the checks. Runs that are in progress are completed."""
-        self._checks = {}
+        previous, self._checks = self._checks, {}
         for document in checks:
             try:
                 check = Check.parse(document)
@@ -59,6 +62,8 @@ class Scheduler:
                 logger.warning("cannot schedule the check %r: %s; ignoring it", document.get("name"), error)
             else:
                 self._checks[check.name] = check
+                if previous.get(check.name, check).fingerprint != check.fingerprint:
+                    self._edited.add(check.name)
         self._connectivity.update(self._checks.values())
         self._has_changed.set()
 
@@ -76,15 +81,21 @@ class Scheduler:
                 await self._has_changed.wait()
 
     async def _repeat(self, check: Check, tasks: asyncio.TaskGroup) -> None:
-        due = check.next_due(self._clock())
+        due = self._next_due(check, self._clock())
         while True:
             await asyncio.sleep(min((due - self._clock()) / 1e9, _LONGEST_SLEEP_SECONDS))
             now = self._clock()
             # After a long pause, the result would not describe the time that it is dated with.
-            if due <= now < check.next_due(due) and check.name not in self._running:
+            if due <= now < self._next_due(check, due) and check.name not in self._running:
                 self._running.add(check.name)
+                self._edited.discard(check.name)
                 tasks.create_task(self._run_once(Run(check, self._location, due)))
-            due = check.next_due(now)
+            due = self._next_due(check, now)
+
+    def _next_due(self, check: Check, now: int) -> int:
+        if check.name in self._edited:  # its state is unknown, which should not last for a long interval
+            check = replace(check, interval_ms=min(check.interval_ms, _EDITED_INTERVAL_MS))
+        return check.next_due(now)
 
     async def _run_once(self, run: Run) -> None:
         try:

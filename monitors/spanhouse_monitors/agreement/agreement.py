@@ -53,6 +53,7 @@ class _Tenant:
     checkpoint: Checkpoint | None = None
     certificates: Mapping[str, int] = field(default_factory=dict)
     certificates_read_at: int = 0
+    outdated: set[str] = field(default_factory=set)
     failures: Failures = field(default_factory=Failures)
     unknown: UnknownChecks = field(default_factory=UnknownChecks)
     leading_since: int | None = None
@@ -106,16 +107,18 @@ class Agreement:
                 return []
             states = {
                 name: tally.describe(name, now, own.checkpoint)
-                for name in tally.checks
+                for name in tally.probes
                 if tally.state(name, now, None)[0] != "up"
             }
-            heartbeats = {name: states.pop(name) for name in tally.heartbeats if name in states}
             unknown = {name: state for name, state in states.items() if state.state == "unknown"}
-            failing = {name: state for name, state in states.items() if name not in unknown}
+            outdated = {name for name, state in unknown.items() if state.is_outdated}
+            if outdated != own.outdated:  # a first result without its certificate would resolve the warning about it
+                own.outdated, own.certificates_read_at = outdated, 0
+            failing = {name: state for name, state in states.items() if name not in unknown or name in outdated}
             conditions = await own.failures.conditions(reader, tally.checks, failing, now)
             conditions += await own.unknown.conditions(reader, tally.checks, unknown, now)
             conditions += certificate_conditions(tally.checks, await _read_certificates(own, reader, now), now)
-            conditions += heartbeat_conditions(tally.checks, heartbeats, now)
+            conditions += await heartbeat_conditions(reader, tally.checks, own.jobs.alerts(tally.heartbeats, now), now)
             try:
                 await self._save_jobs(own, reader)
                 await self._record(own, reader, now)
@@ -163,7 +166,9 @@ class Agreement:
 
     async def _count(self, tally: Tally, results: ResultReader, reader: Reader, start: int, end: int, now: int) -> None:
         assigned = assigned_until(await self.registry.agents(reader.tenant), now)
-        tally.add(await results.read(reader, tally.probes.values(), start, end))
+        new_results = await results.read(reader, tally.probes.values(), start, end)
+        for fingerprint, outcomes in new_results.items():
+            tally.add(outcomes, fingerprint)
         tally.evaluate(start, end, assigned)
 
     async def _save_jobs(self, own: _Tenant, reader: Reader) -> None:

@@ -14,7 +14,8 @@ from spanhouse_monitors.agreement.details import read_details
 from spanhouse_monitors.agreement.state import CheckState, Details, Run
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.condition import Condition
-from spanhouse_monitors.heartbeats.rules import FAILED
+from spanhouse_monitors.heartbeats.reports import EXIT_CODE, LOCATION
+from spanhouse_monitors.heartbeats.rules import FAILED, Alert
 
 DOWN_ALERT = "CheckDown"
 PARTIAL_ALERT = "CheckPartial"
@@ -38,13 +39,14 @@ class Failures:
     async def conditions(
         self, reader: Reader, checks: Mapping[str, Check], states: Mapping[str, CheckState], now: int
     ) -> list[Condition]:
-        """Return the conditions for the states of all checks that are down or partial."""
+        """Return the conditions for the states of all checks that are down, partial or outdated."""
         reported, changed = {}, {}
         for name, state in states.items():
             runs = [vote.run for vote in state.locations.values() if vote.run and vote.state == "down"]
             cause = (checks[name], state.state, state.since, [run.location for run in runs], len(state.locations))
             previous = self._reported.get(name)
-            if _is_settling(checks[name], state, now) or (previous and previous[0] == cause):
+            is_undecided = state.is_outdated or _is_settling(checks[name], state, now)
+            if is_undecided or (previous and previous[0] == cause):
                 if previous:
                     reported[name] = previous
             else:
@@ -78,7 +80,9 @@ class UnknownChecks:
         for name, state in states.items():
             check, noticed_at = checks[name], self._noticed_at[name]
             causes = {place: details.get(vote.run, Details()) for place, vote in state.locations.items() if vote.run}
-            first_run = 0 if causes or state.since else check.interval + 2 * check.timeout
+            causes |= {place: vote.details for place, vote in state.locations.items() if vote.details}
+            is_new = state.is_outdated or not (causes or state.since)
+            first_run = check.interval + 2 * check.timeout if is_new else 0
             is_permanent = any(cause.error in _PERMANENT_ERRORS for cause in causes.values())
             if is_permanent or now >= noticed_at + first_run + _MAX_UNKNOWN_TIME:
                 conditions.append(_unknown(check, state, causes, state.since or noticed_at))
@@ -133,13 +137,17 @@ def _describe(cause: Details) -> str:
     return (cause.message or cause.error or "failed") + (f" ({cause.phase})" if cause.phase else "")
 
 
-def heartbeat_conditions(checks: Mapping[str, Check], states: Mapping[str, CheckState], now: int) -> list[Condition]:
+async def heartbeat_conditions(
+    reader: Reader, checks: Mapping[str, Check], alerts: Mapping[str, Alert], now: int
+) -> list[Condition]:
+    failed = [Run(name, LOCATION, 0, a.cause.at) for name, a in alerts.items() if a.cause.details.error == FAILED]
+    details = await read_details(reader, failed, EXIT_CODE)
+    with_output = {(run.check, run.at): cause for run, cause in details.items() if cause.message}
     conditions = []
-    for name, state in states.items():
-        (vote,) = state.locations.values()
-        cause, since = vote.details or Details(), state.since or now
+    for name, (since, result, *_) in alerts.items():
+        cause = with_output.get((name, result.at), result.details)
         # A report that has arrived just in time may not be stored yet.
-        if state.state == "down" and (cause.error == FAILED or now >= since + _RESULT_DELAY):
+        if result.details.error == FAILED or now >= since + _RESULT_DELAY:
             annotations = {
                 "summary": f"Heartbeat {name} is down",
                 "description": f"Job {name} ({checks[name].target}): {_describe(cause)}",

@@ -40,12 +40,12 @@ _FAILURES = _RUNS.format(
 )
 
 
-async def read_details(reader: Reader, runs: Collection[Run]) -> dict[Run, Details]:
+async def read_details(reader: Reader, runs: Collection[Run], metric: str = _DURATION) -> dict[Run, Details]:
     """Return the details of some runs, and possibly of others."""
     if not runs:
         return {}
     times, names = sorted({run.at for run in runs}), sorted({run.check for run in runs})
-    return await _read(reader, _AT_TIMES, _DURATION, names=names, start=times[0], end=times[-1], times=times)
+    return await _read(reader, _AT_TIMES, metric, names=names, start=times[0], end=times[-1], times=times)
 
 
 async def read_failures(reader: Reader, check: Check, start: int, end: int, limit: int) -> dict[Run, Details]:

@@ -9,13 +9,13 @@ from typing import TypeAlias
 
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_monitors.agreement.state import Outcome, State
+from spanhouse_monitors.agreement.state import Outcome, Result, State
 from spanhouse_monitors.agreement.timeline import FOREVER, Period, Timeline, combine, periods
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.nodes.agent import Agent
 
-Results: TypeAlias = dict[int, dict[int, Outcome]]
-"""The outcomes of a check in one location, by agent and by the time at which the run was due."""
+Results: TypeAlias = dict[int, dict[int, Result]]
+"""The results of a check in one location, by agent and by the time at which the run was due."""
 Votes: TypeAlias = Mapping[str, Timeline[Outcome]]
 """The votes on a check, by location."""
 
@@ -45,19 +45,22 @@ def assigned_until(agents: Iterable[Agent], now: int) -> dict[str, int]:
     return ends
 
 
-def vote(results: Results, fresh_for: int) -> Timeline[Outcome]:
-    """Return the vote of a location. Of each agent, only the latest result counts."""
-    return combine(chain.from_iterable(_valid_periods(runs, fresh_for) for runs in results.values()), _decide_vote)
+def vote(results: Results, fresh_for: int, changed_at: int) -> Timeline[Outcome]:
+    """Return the vote of a location. Of each agent, only the latest result counts, an outdated one until a change."""
+    valid_periods = (_valid_periods(runs, fresh_for, changed_at) for runs in results.values())
+    return combine(chain.from_iterable(valid_periods), _decide_vote)
 
 
-def _valid_periods(outcomes: Mapping[int, Outcome], fresh_for: int) -> Iterator[Period[str]]:
+def _valid_periods(results: Mapping[int, Result], fresh_for: int, changed_at: int) -> Iterator[Period[str]]:
     start, end, previous = 0, 0, ""
-    for at, outcome in sorted(outcomes.items()):
+    for at, (outcome, is_outdated) in sorted(results.items()):
         if outcome != previous or at > end:
             if previous:
                 yield start, min(end, at), previous
             start, previous = at, outcome
         end = at + fresh_for
+        if is_outdated:
+            end = min(end, max(at, changed_at))
     if previous:
         yield start, end, previous
 

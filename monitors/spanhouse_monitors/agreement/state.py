@@ -20,6 +20,13 @@ class Run(NamedTuple):
     at: int
 
 
+class Result(NamedTuple):
+    """The outcome of a run. is_outdated: whether the agent ran another definition than the present one."""
+
+    outcome: Outcome
+    is_outdated: bool
+
+
 class Details(NamedTuple):
     """What is known about a run. duration: in seconds. error, message, phase: why and where it was not up."""
 
@@ -28,6 +35,9 @@ class Details(NamedTuple):
     error: str | None = None
     message: str | None = None
     phase: str | None = None
+
+
+OUTDATED = Details(error="outdated", message="the check has changed, and no agent has run its present definition yet")
 
 
 class Vote(NamedTuple):
@@ -55,6 +65,11 @@ class CheckState:
     state: State
     since: int | None
     locations: Mapping[str, Vote]
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether the state is unknown, and a location has only run another definition."""
+        return self.state == "unknown" and any(vote.details == OUTDATED for vote in self.locations.values())
 
 
 class Checkpoint(NamedTuple):

@@ -47,7 +47,7 @@ def _summary(check: Check, state: CheckState, details: Mapping[Run, Details], no
         interval_ns=check.interval * MILLISECOND_NS,
         public=check.effective.public,
         grace_ns=check.schedule.grace * MILLISECOND_NS if check.schedule else None,
-        time_zone=str(check.schedule.zone) if check.schedule and check.schedule.cron else None,
+        time_zone=check.schedule.time_zone if check.schedule and check.schedule.expression else None,
         next_due=next((vote.next_due for vote in state.locations.values()), None),
         labels=dict(check.labels),
         state=state.state,
@@ -60,7 +60,9 @@ def _summary(check: Check, state: CheckState, details: Mapping[Run, Details], no
 
 
 def describe_vote(location: str, vote: Vote, details: Mapping[Run, Details], note: str | None = None) -> LocationAnswer:
-    run = details.get(vote.run, vote.details or Details()) if vote.run else Details()
+    run = vote.details or Details()
+    if vote.run:
+        run = details.get(vote.run, run)
     return LocationAnswer(
         location=location,
         state=vote.state,
@@ -68,7 +70,7 @@ def describe_vote(location: str, vote: Vote, details: Mapping[Run, Details], not
         at=vote.run.at if vote.run else None,
         duration_ns=None if run.duration is None else round(run.duration * 1e9),
         error=run.error,
-        message=run.message if vote.run else note,
+        message=run.message if vote.run or vote.details else note,
         phase=run.phase,
         trace_id=run.trace_id,
     )

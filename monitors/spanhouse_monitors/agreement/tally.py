@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from itertools import groupby
 
 from spanhouse_monitors.agreement import rules
-from spanhouse_monitors.agreement.state import Checkpoint, CheckState, Outcome, Run, State, Vote
+from spanhouse_monitors.agreement.state import OUTDATED, Checkpoint, CheckState, Outcome, Result, Run, State, Vote
 from spanhouse_monitors.agreement.timeline import FOREVER, Timeline, change_at
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.heartbeats.reports import LOCATION
@@ -36,15 +36,15 @@ class Tally:
         self._assigned: Mapping[str, int] | None = None
         self._changed: set[tuple[str, str]] = set()
 
-    def add(self, results: Iterable[tuple[Run, Outcome]]) -> None:
-        """Add results. They may be late or repeated."""
+    def add(self, results: Iterable[tuple[Run, Outcome]], fingerprint: int = 0) -> None:
+        """Add results that have the same fingerprint, or none. They may be late or repeated."""
         for (name, location, agent, at), outcome in results:
             check = self.probes.get(name)
             if check is None or (check.locations and location not in check.locations):
                 continue
             outcomes = self._results[name].setdefault(location, {}).setdefault(agent, {})
-            if at not in outcomes or _PRECEDENCE[outcome] > _PRECEDENCE[outcomes[at]]:
-                outcomes[at] = outcome
+            if at not in outcomes or _PRECEDENCE[outcome] > _PRECEDENCE[outcomes[at].outcome]:
+                outcomes[at] = Result(outcome, is_outdated=not check.revision.includes(at, fingerprint))
                 self._changed.add((name, location))
 
     def set_heartbeats(self, heartbeats: Mapping[str, Timeline[Vote]]) -> None:
@@ -60,7 +60,7 @@ class Tally:
         """Update the timelines. start: never earlier than before. assigned: see `rules.assigned_until`."""
         self.start = start
         for name, location in self._changed:
-            self._update_vote(name, location)
+            self._update_vote(name, location, now)
         faults = {
             location: timeline
             for location, checks in self._votes_by_location.items()
@@ -101,7 +101,7 @@ class Tally:
             return {LOCATION: FOREVER}
         return dict.fromkeys(self.checks[name].locations, FOREVER) or self._assigned or {}
 
-    def _update_vote(self, name: str, location: str) -> None:
+    def _update_vote(self, name: str, location: str, now: int) -> None:
         results, fresh_for = self._results[name][location], rules.freshness(self.checks[name])
         expired = self.start - fresh_for
         for agent, outcomes in list(results.items()):
@@ -111,19 +111,22 @@ class Tally:
                     del results[agent]
         if location not in self._votes[name]:
             self._votes_by_location[location].append(self._votes[name])
-        self._votes[name][location] = rules.vote(results, fresh_for)
+        changed_at = min(self.checks[name].revision.since, now)  # the clock may have been set back
+        self._votes[name][location] = rules.vote(results, fresh_for, changed_at)
 
     def _vote(self, name: str, location: str, time: int) -> Vote:
         if name in self.heartbeats:
             return change_at(self.heartbeats[name], time)[1]
         oldest = time - rules.freshness(self.checks[name])
         latest = [
-            (_PRECEDENCE[outcomes[at]], at, agent, outcomes[at])
+            (not outcomes[at].is_outdated, _PRECEDENCE[outcomes[at].outcome], at, agent, outcomes[at].outcome)
             for agent, outcomes in self._results[name].get(location, {}).items()
             if (at := max((at for at in outcomes if at <= time), default=oldest)) > oldest
         ]
         if not latest:
             return Vote("unknown")
-        _, at, agent, outcome = max(latest)
+        is_current, _, at, agent, outcome = max(latest)
+        if not is_current:
+            return Vote("unknown", details=OUTDATED)
         is_faulty = change_at(self._faults.get(location, rules.NEVER_FAULTY), time)[1]
         return Vote("unknown" if is_faulty else outcome, Run(name, location, agent, at), is_faulty)

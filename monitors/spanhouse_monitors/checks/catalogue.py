@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import replace
 from pathlib import Path
 
 import anyio
@@ -20,6 +21,7 @@ from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.checks_file import ChecksFile, Peers
 from spanhouse_monitors.checks.definition import StoredDefinition
 from spanhouse_monitors.checks.masking import has_secrets
+from spanhouse_monitors.checks.revision import Revision
 from spanhouse_monitors.checks.stored_checks import StoredChecks
 
 logger = logging.getLogger("spanhouse")
@@ -61,6 +63,8 @@ class Catalogue:
         self._path = file
         self._is_shared = not is_only_process
         self._group = group
+        self._clock = clock
+        self._revisions: dict[tuple[str, str], Revision] = {}  # also of deleted checks, whose names may return
         self._stored = StoredChecks(store.queries, store.secret_keys, clock)
         self._lock = anyio.Lock()
         self._is_stale = True
@@ -165,4 +169,13 @@ class Catalogue:
             if not checks:
                 self._checks.pop(tenant, None)
             elif checks != self._checks.get(tenant):
-                self._checks[tenant] = checks
+                self._checks[tenant] = {name: self._revise(tenant, check) for name, check in checks.items()}
+
+    def _revise(self, tenant: str, check: Check) -> Check:
+        """Return a check with a revision that continues its previous one."""
+        previous = self.of(tenant).get(check.name)
+        if previous and previous.effective is check.effective:
+            return previous
+        key = tenant, check.name
+        self._revisions[key] = check.revision.after(self._revisions.get(key), self._clock())
+        return replace(check, revision=self._revisions[key])

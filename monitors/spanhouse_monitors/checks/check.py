@@ -5,12 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeAlias
 
+import orjson
 import xxhash
 from spanhouse_alerting.alert import Labels
 
 from spanhouse_monitors.checks.agent_keys import keys_for_agent, type_for_agent
 from spanhouse_monitors.checks.definition import CheckType, Defaults, Definition
 from spanhouse_monitors.checks.masking import mask_url
+from spanhouse_monitors.checks.revision import Revision
 from spanhouse_monitors.checks.schedule import Schedule
 from spanhouse_monitors.checks.values import DownWhen
 
@@ -22,6 +24,10 @@ _NO_DEFAULTS = Defaults()
 def offset_of(name: str, interval: int) -> int:
     """Return an offset that is equal in all processes, and spreads the runs of different checks over the interval."""
     return xxhash.xxh3_64_intdigest(name.encode()) % interval
+
+
+def _fingerprint(*values: object) -> int:
+    return xxhash.xxh32_intdigest(orjson.dumps(values, option=orjson.OPT_SORT_KEYS))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,6 +54,7 @@ class Check:
     certificate: int
     labels: Labels
     source: Source
+    revision: Revision
     definition: Definition = field(repr=False)
     effective: Definition = field(repr=False)
     schedule: Schedule | None = None
@@ -59,14 +66,20 @@ class Check:
         effective = definition.inherit(defaults)
         schedule = None
         if effective.heartbeat:
-            schedule = Schedule.define(effective.heartbeat, effective.time_zone, effective.grace)
+            schedule = Schedule.define(
+                effective.heartbeat, effective.time_zone, effective.grace, effective.alert_after_failures
+            )
+        target, keys = mask_url(effective.target), keys_for_agent(effective)
+        fingerprint = _fingerprint(effective.type, effective.target, keys)
+        # `Revision` needs an offset that moves with an edit. All viewers see it, so it must not depend on secrets.
+        offset = offset_of(f"{name} {_fingerprint(effective.type, target, keys['expect'])}", effective.interval)
         return cls(
             name=name,
             type=effective.type,
-            target=mask_url(effective.target),
+            target=target,
             interval=schedule.period if schedule else effective.interval,
             timeout=effective.timeout,
-            offset=offset_of(name, effective.interval),
+            offset=offset,
             locations=tuple(dict.fromkeys(effective.locations)),
             service=effective.service,
             reference=effective.reference,
@@ -75,6 +88,7 @@ class Check:
             certificate=effective.expect.certificate,
             labels=effective.labels,
             source=source,
+            revision=Revision(fingerprint, frozenset({(effective.interval, offset)})),
             definition=definition,
             effective=effective,
             schedule=schedule,
@@ -92,5 +106,6 @@ class Check:
             "service": self.service,
             "reference": self.reference,
             "peer": "",
+            "fingerprint": self.revision.fingerprint,
             **keys_for_agent(self.effective),
         }

@@ -200,3 +200,11 @@ def test_update_adds_changes_and_removes_checks(simulation, caplog):
 def test_runs_continue_after_the_clock_jumps(simulation, jump, expected):
     simulation.run(70, simulation.check(), events=[(10, lambda: setattr(simulation, "jump", jump))])
     assert list(simulation.results()) == expected
+
+
+def test_edited_check_runs_soon_and_results_name_their_definition(simulation):
+    check = simulation.check(interval_ms=600_000, fingerprint=1)
+    simulation.run(700, check, events=[(100, lambda: simulation.scheduler.update([check | {"fingerprint": 2}]))])
+    results = [point for point in simulation.points if point.metric.name == "probe.success"]
+    fingerprints = {point.at // SECOND: point.exemplar.attributes["check.fingerprint"] for point in results}
+    assert fingerprints == {5: 1, 125: 2, 605: 2}

@@ -41,18 +41,22 @@ def trace_id(name, location, seconds):
     return hashlib.sha256(f"{name} {location} {seconds}".encode()).hexdigest()[:32]
 
 
-def run_metrics(name, location, seconds, outcome, *, duration=0.25, more=(), cause=REFUSED):
+def run_metrics(name, location, seconds, outcome, *, duration=0.25, more=(), cause=REFUSED, fingerprint=0):
     """Return the metrics of a run. more: the name, value and attributes of other points."""
     attributes, time = {"check.name": name, "check.type": "http", "check.location": location}, nanoseconds(seconds)
     exemplar = Exemplar(
         trace_id=bytes.fromhex(trace_id(name, location, seconds)),
         filtered_attributes=key_values({} if outcome == "up" else cause),
     )
+    revision = [Exemplar(filtered_attributes=key_values({"check.fingerprint": fingerprint}))] if fingerprint else []
     success, duration = (None, None) if outcome == "unknown" else (int(outcome == "up"), duration)
     return [
-        gauge("probe.success", number(success, attributes, at=time), unit=""),
+        gauge("probe.success", number(success, attributes, at=time, exemplars=revision), unit=""),
         gauge("probe.duration", number(duration, attributes, at=time, exemplars=[exemplar]), unit="s"),
-        *(gauge(metric, number(value, attributes | own, at=time), unit="s") for metric, value, own in more),
+        *(
+            gauge(metric, number(value, attributes | own, at=time, exemplars=revision), unit="s")
+            for metric, value, own in more
+        ),
     ]
 
 
@@ -71,7 +75,7 @@ class Site:
         return await self.restart()
 
     async def restart(self):
-        catalogue = Catalogue(self.store, self.file, is_only_process=True)
+        catalogue = Catalogue(self.store, self.file, is_only_process=True, clock=lambda: self.now)
         await catalogue.refresh()
         queries = partial(TenantQueries, self.store)
         self.agreement = Agreement(catalogue, Registry(self.store, queries, clock=lambda: self.now), queries)
