@@ -31,9 +31,12 @@ def count_tornado_errors_once(upstream: Any) -> None:
             original(histograms, handler, error, *args)
 
     def finish_span(tracer: Any, handler: Any, error: Any, *args: Any) -> None:
-        # After the response, the error 404 would start a second span.
-        if not handler._finished or hasattr(handler, upstream._HANDLER_CONTEXT_KEY):
-            original_finish(tracer, handler, error, *args)
+        has_span = hasattr(handler, upstream._HANDLER_CONTEXT_KEY)
+        is_websocket = isinstance(handler, upstream.tornado.websocket.WebSocketHandler)
+        if error and has_span and not handler._headers_written and not is_websocket:
+            handler._spanhouse_error = error  # the span stays open for the error page, until `on_finish`
+        elif has_span or not handler._finished:  # after the response, the error 404 would start a second span
+            original_finish(tracer, handler, vars(handler).pop("_spanhouse_error", error), *args)
 
     upstream._record_on_finish_metrics = record
     upstream._finish_span = finish_span

@@ -44,6 +44,14 @@ def test_error_after_a_response_of_tornado_starts_no_second_span(spans):
     assert [entry.span.name for entry in spans].count("GET /missing") == 1
 
 
+def test_span_of_tornado_covers_the_error_page(spans):
+    [request] = [entry.span for entry in spans if entry.span.name == "GET /broken"]
+    [page] = [entry.span for entry in spans if entry.span.name == "error page"]
+    assert page.parent_span_id == request.span_id
+    assert request.status.code == request.status.STATUS_CODE_ERROR
+    assert [event.name for event in request.events] == ["exception"]
+
+
 def test_unusual_methods_are_kept():
     assert read_attributes({"method": "PROPFIND"}, "/", {})["http.request.method"] == "PROPFIND"
     assert read_attributes({"method": "BREW"}, "/", {})["http.request.method_original"] == "BREW"

@@ -56,10 +56,20 @@ class Missing(tornado.web.RequestHandler):
         raise tornado.web.HTTPError(404)
 
 
+class Broken(tornado.web.RequestHandler):
+    def get(self):
+        raise KeyError("paper")
+
+    def write_error(self, *_, **__):
+        trace.get_tracer("complete").start_span("error page").end()
+
+
 async def main():
     listener, port = tornado.testing.bind_unused_port()
-    tornado.httpserver.HTTPServer(tornado.web.Application([("/missing", Missing)])).add_socket(listener)
+    routes = [("/missing", Missing), ("/broken", Broken)]
+    tornado.httpserver.HTTPServer(tornado.web.Application(routes)).add_socket(listener)
     await tornado.httpclient.AsyncHTTPClient().fetch(f"http://127.0.0.1:{port}/missing")
+    await tornado.httpclient.AsyncHTTPClient().fetch(f"http://127.0.0.1:{port}/broken", raise_error=False)
 
 
 asyncio.run(main())
