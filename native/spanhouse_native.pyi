@@ -75,7 +75,7 @@ def convert_logs(segment: bytes, shards: int = 1) -> list[list[tuple[str, bytes]
     MemoryError as `convert_traces` does.
     """
 
-_Step = tuple[str, int, int]
+_Step = tuple[str, int, int, bool]
 _Field = tuple[int, int, bool, str, int, str, list[_Step]]
 
 @final
@@ -90,5 +90,7 @@ class PrivacyRewriter:
         scrubs: bool,
         has_member_rules: bool,
     ) -> PrivacyRewriter: ...
-    def rewrite(self, request_type: int, body: bytes, censor: object) -> tuple[bytes, list[int]]:
+    def rewrite(
+        self, request_type: int, body: bytes, censor: object, suffix_key: bytes, has_series: bool
+    ) -> tuple[bytes, list[int]]:
         """Return a valid request after the rules, the same object if they change nothing, and the hits by counter."""

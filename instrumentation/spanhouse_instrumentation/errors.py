@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable
 from typing import ParamSpec, TypeVar
 
-from spanhouse_instrumentation.privacy.scrubbing import remove_secrets
+from spanhouse_instrumentation.privacy.query_secrets import remove_secrets
 
 P = ParamSpec("P")
 T = TypeVar("T")

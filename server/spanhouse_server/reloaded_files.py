@@ -35,7 +35,7 @@ class ReloadedFiles:
                 tls=_load_tls(settings),
                 keys=ApiKeyFile(keys_file) if keys_file and for_collector else None,
                 sampling=SamplingFile(sampling_file) if sampling_file and for_collector else None,
-                privacy=_load_privacy(settings),
+                privacy=_load_privacy(settings, for_collector=for_collector),
             )
         except TlsError as error:
             raise ConfigurationError(f"cannot set up TLS: {error}") from error
@@ -53,13 +53,16 @@ class ReloadedFiles:
                 await asyncio.to_thread(file.refresh)
 
 
-def _load_privacy(settings: Settings) -> PrivacyPolicy:
+def _load_privacy(settings: Settings, *, for_collector: bool) -> PrivacyPolicy:
     try:
         key = read_key(settings.privacy_key_file) if settings.privacy_key_file else None
     except InvalidFile as error:
         raise ConfigurationError(f"privacy_key_file: {error}") from error
+    key_path = settings.data_dir / "privacy-suffix.key" if for_collector else None
     try:
-        return PrivacyPolicy(settings.privacy_file, is_strict=settings.privacy == "strict", key=key)
+        return PrivacyPolicy(
+            settings.privacy_file, is_strict=settings.privacy == "strict", key=key, suffix_key_path=key_path
+        )
     except InvalidFile as error:
         raise ConfigurationError(f"privacy_file: {error}") from error
 

@@ -102,7 +102,7 @@ class CollectorMetrics(DeclaredMetrics):
     privacy_key = gauge(
         "spanhouse_privacy_key_fingerprint",
         "number",
-        "A number that is equal for equal `privacy_key_file`s, 0 without one.",
+        "A number that is equal for equal keys of privacy rules, 0 while none is in use.",
     )
     rate_limited = counter(
         "spanhouse_otlp_requests_rate_limited_total",

@@ -4,38 +4,65 @@ from __future__ import annotations
 
 from typing import Any
 
+from spanhouse_collector.privacy.actions import MASK, create_hash
 from spanhouse_collector.privacy.conditions import ItemFilter
-from spanhouse_collector.privacy.rules import Rules, Steps
+from spanhouse_collector.privacy.repeats import mask_repeats, select_texts
+from spanhouse_collector.privacy.rules import Rules, is_dropped_by_preset
 from spanhouse_collector.privacy.schema import list_fields
 from spanhouse_collector.privacy.series import merge_points
-from spanhouse_collector.privacy.values import Censor, Members, Place
+from spanhouse_collector.privacy.values import Censor, Members, is_impersonal
 
 ITEM_ACTIONS = {"spans": "drop_spans", "log_records": "drop_logs", "data_points": "drop_metrics"}
 _FIELDS = {name: [field for field in fields if field.kind != "other"] for name, fields in list_fields().items()}
 _VALUE_FIELDS = {str: "string_value", bool: "bool_value", int: "int_value", float: "double_value", bytes: "bytes_value"}
+# The attributes that name services, instances and other nodes of the map.
+_NODE_KEYS = frozenset(
+    {"service.name", "service.namespace", "service.instance.id", "host.name", "host.id", "peer.id", "peer.service"}
+    | {"server.address", "db.namespace", "db.name", "messaging.destination.name", "messaging.consumer.group.name"}
+)
+_PEER_KEYS = frozenset({"network.peer.address", "net.sock.peer.addr", "net.peer.ip", "peer.ipv4", "peer.ipv6"})
+_CALL_KINDS = (3, 4)  # client and producer
 
 
 class MessageCensor(Censor):
     """Changes OTLP messages in place. has_fewer_items: whether spans, records or points were dropped or merged."""
 
-    def __init__(self, rules: Rules) -> None:
+    def __init__(self, rules: Rules, suffix_key: bytes) -> None:
         super().__init__(rules)
+        self._hash = create_hash(suffix_key)
+        self._has_series = False
         self.has_fewer_items = False
         self._filter = ItemFilter(rules)
 
     def request(self, request: Any) -> None:
         """Apply the rules to an export request of any signal."""
         request.DiscardUnknownFields()
+        self._has_series = hasattr(request, "resource_metrics")
         self._message(request)
 
-    def attribute(self, attribute: Any) -> bool:
-        """Apply the rules to a `KeyValue`, and return whether it stays."""
-        key = attribute.key
+    def attribute(self, attribute: Any, is_label: bool = False, is_of_call: bool = False) -> bool:
+        """Apply the rules to a `KeyValue`, and return whether it stays.
+
+        is_label: it identifies a series. is_of_call: the peer of its span is a server, which the map must name.
+        """
+        key, value = attribute.key, _read(attribute.value)
         steps = self.rules.for_attribute(key)
-        if self.drops(steps):
+        if is_of_call and key in _PEER_KEYS and isinstance(value, str) and is_dropped_by_preset(steps):
+            return True
+        # With other rules, a user asks for equal values.
+        stays_distinct = (is_label or key in _NODE_KEYS) and all(
+            rule.is_preset or rule.action in ("keep", "scrub") for rule in steps
+        )
+        if not self.drops(steps, value):
+            result = self.value(key, value, steps, "attribute")
+        elif stays_distinct and value not in ("", None):
+            result = MASK
+        else:
             return False
-        if steps or attribute.value.WhichOneof("value") != "string_value":
-            self._any_value(key, attribute.value, steps, "attribute")
+        if result is not value and result != value:
+            if stays_distinct and isinstance(result, str):
+                result = f"{result}~{self._hash(value)}"
+            _write(attribute.value, result)
         if self.rules.scrubbing and (new_key := self.scalar(key, self.rules.scrubbing)) != key:
             attribute.key = new_key
         return True
@@ -45,29 +72,39 @@ class MessageCensor(Censor):
         steps = self.rules.for_attribute("body")
         if self.drops(steps):
             return False
-        self._any_value(None, body, steps, "body")
+        value = _read(body)
+        result = self.value(None, value, steps, "body")
+        if result is not value and result != value:
+            _write(body, result)
         return True
 
     def text(self, name: str, text: str) -> str:
         """Return a text that is no attribute after the rules. name: such as `span:name`."""
         steps = self.rules.for_text(name)
-        return "" if not text or self.drops(steps) else self.scalar(text, steps)
+        return "" if not text or self.drops(steps) else self.value(name, text, steps, "attribute")
 
-    def _any_value(self, key: str | None, message: Any, steps: Steps, place: Place) -> None:
-        value = _read(message)
-        result = self.value(key, value, steps, place)
-        if result is not value and result != value:
-            _write(message, result)
+    def _list_personal_texts(self, record: Any) -> list[str]:
+        """Return the values of the attributes that the preset will drop from a log record."""
+        attributes = (item for item in record.attributes if is_dropped_by_preset(self.rules.for_attribute(item.key)))
+        values = (_read(attribute.value) for attribute in attributes)
+        return select_texts(value for value in values if not is_impersonal(value))
+
+    def _mask_repeats(self, record: Any, texts: list[str]) -> None:
+        # In a line of JSON, a mask could take the place of a number or a key.
+        if texts and (message := record.body.string_value) and not message.rstrip().endswith("}"):
+            record.body.string_value = mask_repeats(message, texts)
 
     def _message(self, message: Any) -> None:
         type_name = message.DESCRIPTOR.name
         if type_name == "Metric":
             self._filter.enter_metric(message)
             series = _list_series(message)
+        is_label = self._has_series and type_name != "Exemplar"
+        is_call = type_name == "Span" and message.kind in _CALL_KINDS
         for field in _FIELDS[type_name]:
             value = getattr(message, field.name)
             if field.kind == "attributes":
-                _retain(value, [self.attribute(attribute) for attribute in value])
+                _retain(value, [self.attribute(attribute, is_label, is_call) for attribute in value])
             elif field.kind == "text" and field.is_repeated:
                 value[:] = [self.text(field.target, text) for text in value]
             elif field.kind == "text":
@@ -92,7 +129,9 @@ class MessageCensor(Censor):
             return False
         # Without its items, the name of a metric or the attributes of a resource must not stay either.
         had_items = name.startswith(("resource_", "scope_", "metrics")) and not _is_empty(child)
+        personal_texts = self._list_personal_texts(child) if name == "log_records" else []
         self._message(child)
+        self._mask_repeats(child, personal_texts)
         return not (had_items and _is_empty(child))
 
 

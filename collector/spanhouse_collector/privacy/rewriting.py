@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
+from opentelemetry.proto.logs.v1.logs_pb2 import LogRecord
 from opentelemetry.proto.metrics.v1.metrics_pb2 import Metric
 from spanhouse_storage import native
 
@@ -13,7 +14,8 @@ from spanhouse_collector.privacy.messages import ITEM_ACTIONS, MessageCensor
 from spanhouse_collector.privacy.rules import Hits, Rules, Steps
 from spanhouse_collector.privacy.schema import list_fields
 from spanhouse_collector.privacy.series import merge_points
-from spanhouse_collector.signals import OtlpSignal
+from spanhouse_collector.privacy.suffix_key import SuffixKey
+from spanhouse_collector.signals import METRICS, OtlpSignal
 
 if TYPE_CHECKING:
     from spanhouse_native import PrivacyRewriter
@@ -34,29 +36,32 @@ class Rewritten(NamedTuple):
 class Rewriter:
     """Applies a list of rules to valid requests. Thread-safe."""
 
-    def __init__(self, rules: Rules) -> None:
+    def __init__(self, rules: Rules, suffix_key: SuffixKey | None = None) -> None:
         self.rules = rules
+        self._suffix_key = suffix_key or SuffixKey()
         self._idle: list[tuple[PrivacyRewriter, _Counters]] = []  # each has a cache that only one thread can use
 
     def rewrite(self, signal: OtlpSignal, body: bytes) -> Rewritten:
         if native.is_available():
             # The module may be too old, or refuse an encoding that no library writes.
-            with suppress(ImportError, ValueError):
+            with suppress(ImportError, TypeError, ValueError):
                 return self._rewrite_natively(signal, body)
-        censor = MessageCensor(self.rules)
+        censor = MessageCensor(self.rules, self._suffix_key.read())
         request = signal.request_type.FromString(body)
         censor.request(request)
         return Rewritten(request.SerializeToString(), censor.hits, censor.has_fewer_items)
 
     def _rewrite_natively(self, signal: OtlpSignal, body: bytes) -> Rewritten:
+        key = self._suffix_key.read()
+        request_type = _TYPE_INDEXES[signal.request_type.DESCRIPTOR.name]
         try:
             rewriter, counters = self._idle.pop()
         except IndexError:
             counters = {}
-            rewriter = _NativeCensor(self.rules, counters).create_rewriter()
-        censor = _NativeCensor(self.rules, counters)
+            rewriter = _NativeCensor(self.rules, key, counters).create_rewriter()
+        censor = _NativeCensor(self.rules, key, counters)
         try:
-            body, counts = rewriter.rewrite(_TYPE_INDEXES[signal.request_type.DESCRIPTOR.name], body, censor)
+            body, counts = rewriter.rewrite(request_type, body, censor, key, signal is METRICS)
             censor.hits.update({name: count for name, count in zip(counters, counts, strict=False) if count})
         finally:
             self._idle.append((rewriter, counters))
@@ -67,8 +72,8 @@ class Rewriter:
 class _NativeCensor(MessageCensor):
     """Describes rules to the native module, and handles the values that it passes back. counters: numbers of hits."""
 
-    def __init__(self, rules: Rules, counters: _Counters) -> None:
-        super().__init__(rules)
+    def __init__(self, rules: Rules, suffix_key: bytes, counters: _Counters) -> None:
+        super().__init__(rules, suffix_key)
         self._counters = counters
 
     def create_rewriter(self) -> PrivacyRewriter:
@@ -89,26 +94,32 @@ class _NativeCensor(MessageCensor):
         key = next((rule.key for rule in self.rules.rules if rule.key), b"")
         return PrivacyRewriter(types, item_rules, key, bool(self.rules.scrubbing), self.rules.has_member_rules)
 
-    def describe_steps(self, key: str, in_body: bool) -> list[tuple[str, int, int]]:
+    def describe_steps(self, key: str, in_body: bool) -> list[tuple[str, int, int, bool]]:
         return self._describe(self.rules.for_attribute(key, in_body))
 
-    def rewrite_attribute(self, data: bytes) -> bytes | None:
+    def rewrite_attribute(self, data: bytes, is_label: bool, is_of_call: bool) -> bytes | None:
         attribute = KeyValue.FromString(data)
         attribute.DiscardUnknownFields()
-        return attribute.SerializeToString() if self.attribute(attribute) else None
+        return attribute.SerializeToString() if self.attribute(attribute, is_label, is_of_call) else None
 
     def rewrite_body(self, data: bytes) -> bytes | None:
         body = AnyValue.FromString(data)
         body.DiscardUnknownFields()
         return body.SerializeToString() if self.body(body) else None
 
+    def mask_repeats_serialized(self, original: bytes, rewritten: bytes) -> bytes:
+        record = LogRecord.FromString(rewritten)
+        self._mask_repeats(record, self._list_personal_texts(LogRecord.FromString(original)))
+        return record.SerializeToString()
+
     def merge_serialized(self, data: bytes) -> bytes:
         metric = Metric.FromString(data)
         self.has_fewer_items |= merge_points(metric)
         return metric.SerializeToString()
 
-    def _describe(self, steps: Steps) -> list[tuple[str, int, int]]:
+    def _describe(self, steps: Steps) -> list[tuple[str, int, int, bool]]:
         counters = self._counters
         return [
-            (rule.action, rule.length, counters.setdefault((rule.origin, rule.action), len(counters))) for rule in steps
+            (rule.action, rule.length, counters.setdefault((rule.origin, rule.action), len(counters)), rule.is_preset)
+            for rule in steps
         ]

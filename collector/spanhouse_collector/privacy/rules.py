@@ -10,11 +10,12 @@ from fnmatch import translate
 from functools import cached_property
 
 from spanhouse_collector.privacy import actions
+from spanhouse_collector.privacy.names import URL_SECRET, translate_name
 
 _MAX_CACHED_KEYS = 10_000
 _MAX_CACHED_LENGTH = 512
-# These attributes lack the `?` or `#` by which the action `url` recognizes a query or fragment.
-_URL_SECRETS = frozenset({"url.query", "url.fragment"})
+# Results are matched with the definitions of checks by these attributes, so `scrub` leaves them.
+_CHECK_KEYS = frozenset({"check.name", "check.step", "check.location", "check.fingerprint", "spanhouse.agent.location"})
 
 
 @dataclass(frozen=True, eq=False)
@@ -32,8 +33,8 @@ class Rule:
 
     @cached_property
     def expression(self) -> re.Pattern[str]:
-        # The preset cannot know how senders spell a header. Its capitals mark the start of a word, as in `*Token`.
-        parts = (f"(?{'i' if self.is_preset and text.islower() else ''}:{translate(text)})" for text in self.patterns)
+        is_exact = self.action in ("keep", "truncate")  # more names would escape the later rules
+        parts = (translate_name(text, is_exact=is_exact, is_preset=self.is_preset) for text in self.patterns)
         return re.compile("|".join(parts) or "(?!)")
 
     @cached_property
@@ -60,12 +61,23 @@ class Rules:
         self._steps: dict[tuple[str, bool], Steps] = {}
         self._text_steps: dict[str, Steps] = {}
 
+    @cached_property
+    def within_texts(self) -> Rules:
+        """The rules for pairs in texts other than log bodies. `truncate` and `*` are meant for whole attributes."""
+        rules = [rule for rule in self.rules if rule.action != "truncate"]
+        for index, rule in enumerate(rules):
+            if "*" in rule.patterns and rule.action not in ("keep", "scrub"):
+                rules[index] = replace(rule, patterns=tuple(set(rule.patterns) - {"*"}))
+        return Rules(rules)
+
     def for_attribute(self, key: str, in_body: bool = False) -> Steps:
         """Return the rules to apply in order. in_body: it is a member of a log body, so `body.KEY` names it too."""
         steps = self._steps.get((key, in_body))
         if steps is None:
             names = (key, f"body.{key}") if in_body else (key,)
             steps = _select([rule for rule in self.rules if any(map(rule.expression.match, names))], names)
+            if key in _CHECK_KEYS and not in_body:
+                steps = tuple(rule for rule in steps if rule.action != "scrub") or (Rule("keep", "checks"),)
             if len(self._steps) >= _MAX_CACHED_KEYS:
                 self._steps.clear()
             if len(key) <= _MAX_CACHED_LENGTH:
@@ -89,6 +101,10 @@ def is_dropping(steps: Steps) -> bool:
     return bool(steps) and steps[-1].action == "drop"
 
 
+def is_dropped_by_preset(steps: Steps) -> bool:
+    return is_dropping(steps) and steps[-1].is_preset
+
+
 def inherit(steps: Steps, outer_steps: Steps) -> Steps:
     """Return the rules for a member of a map, which are those of the map unless it has a rule of its own."""
     deciding = tuple(rule for rule in steps if rule.action != "scrub")
@@ -102,6 +118,8 @@ def _select(matching: Sequence[Rule], names: Sequence[str]) -> Steps:
     if not any(rule.action != "truncate" and name in rule.patterns for rule in deciding for name in names):
         deciding += [rule for rule in matching if rule.is_preset and rule.action != "scrub"][:1]
     for rule in deciding:
-        if rule.action == "drop" or (rule.action == "url" and names[0] in _URL_SECRETS):
-            return (replace(rule, action="drop"),)
+        if rule.action == "drop" or (rule.action == "url" and URL_SECRET.search(names[0])):
+            # The preset makes exceptions for some values, which must not escape a rule such as `mask: '*'`.
+            is_preset = all(other.is_preset or other.action in ("keep", "truncate") for other in deciding)
+            return (replace(rule, action="drop", change=actions.keep, is_preset=is_preset),)
     return (*(scrubbing if is_readable else ()), *deciding)

@@ -1,7 +1,7 @@
-"""Application of privacy rules to values, also to the members of JSON and logfmt in log lines.
+"""Application of privacy rules to values, also to the members of JSON and logfmt in texts.
 
-Ingest turns these members into attributes (native/src/logs/). This module finds all that it does, and also pairs within
-quotes, on later lines and in JSON that is cut off.
+Ingest turns members of lines into attributes (native/src/logs/). This module finds all that it does, and also pairs
+within quotes, on later lines and in JSON that is cut off.
 """
 
 from __future__ import annotations
@@ -10,10 +10,13 @@ import json
 import re
 from collections import Counter
 from contextlib import suppress
+from functools import partial
 from typing import Any, Literal
 
 from spanhouse_collector.privacy.actions import MASK
-from spanhouse_collector.privacy.rules import Hits, Rules, Steps, inherit, is_dropping
+from spanhouse_collector.privacy.pairs import Change, change_pairs, mask_arguments, mask_queries
+from spanhouse_collector.privacy.repeats import MESSAGE_KEYS, mask_repeats, select_texts
+from spanhouse_collector.privacy.rules import Hits, Rules, Steps, inherit, is_dropped_by_preset, is_dropping
 
 Place = Literal["attribute", "body", "line"]
 
@@ -23,14 +26,6 @@ _MAX_PREFIX = 256  # characters of a map's key that are repeated in those of its
 _COLOR = re.compile(r"(?:\x1b|(?<!\\)\\++u001[bB])(?:\[[0-9;:?]*+[A-Za-z]|\(B)|\x1b\]8;[^\x1b\x07]*+(?:\x07|\x1b\\)")
 # Container runtimes write a time, the stream and a letter before the line.
 _JSON_PREFIX = re.compile(r"(?:[0-9][0-9T:.Z+-]*+ std(?:out|err) [FP] ){0,2}\ufeff?[ \t\r\n]*+(?=\{)")
-_KEY = re.compile(r'(?<![\w.@-])([\w.@-]++)=|"([\w.@-]++)": ?', re.ASCII)
-_VALUE = re.compile(
-    r'"(?:[^"\\\n]|\\.)*+"?|\\".*?(?:\\"|$)|'
-    r"""'[^'\n]*+'?|(?:\[[^\]\n]*+|\{[^}\n]*+|(?i:bearer|basic) (?=[\w.~+/-]++=*+(?!\S)))?[^ \t\r\n"]*+""",
-    re.MULTILINE,
-)
-_PARAMETER_VALUE = re.compile(r"""[^\s"'&]*+(?=&[\w.%-]++=)""")
-_NUMBER = re.compile(r"-?(?:0|[1-9][0-9]{0,18})(?:\.[0-9]{1,18})?")
 
 
 class Members(tuple[tuple[str, Any], ...]):
@@ -45,9 +40,12 @@ class Censor:
     def __init__(self, rules: Rules) -> None:
         self.rules = rules
         self.hits: Hits = Counter()
+        self._removed: list[Any] = []  # the members that the preset has dropped
 
-    def drops(self, steps: Steps) -> bool:
+    def drops(self, steps: Steps, value: Any = None) -> bool:
         """Return whether the rules remove a value, and count that."""
+        if is_dropped_by_preset(steps) and is_impersonal(value):
+            return False
         if is_dropping(steps):
             self.hits[steps[-1].origin, "drop"] += 1
         return is_dropping(steps)
@@ -65,6 +63,8 @@ class Censor:
         if not isinstance(value, (list, Members)):
             if place != "attribute" and all(rule.action not in ("mask", "hash") for rule in steps):
                 value = self._line(value, depth)
+            elif place == "attribute" and isinstance(value, str) and _is_readable(steps):
+                value = self._pairs(value, depth, in_body=False)
             if place == "body" and depth == MAX_DEPTH and isinstance(value, str):
                 value = self.scalar(value, self.rules.scrubbing)
             # A line is scrubbed as a whole, which keeps its format.
@@ -72,14 +72,24 @@ class Censor:
         if depth <= 0:
             return MASK
         if isinstance(value, list):
+            if place == "attribute" and _is_readable(steps):
+                value = mask_arguments(value, lambda text: self.value(key, text, steps, place))
             return [self.value(key, item, steps, place, depth - 1) for item in value]
         members = []
+        earlier_removals = len(self._removed)
         for name, member in value:
             member_key = name if key is None else f"{key[:_MAX_PREFIX]}.{name}"
             member_steps = inherit(self.rules.for_attribute(member_key, place != "attribute"), steps)
-            if not self.drops(member_steps):
+            if not self.drops(member_steps, member):
                 new_name = name if place == "line" else self.scalar(name, self.rules.scrubbing)
                 members.append((new_name, self.value(member_key, member, member_steps, place, depth - 1)))
+            elif is_dropped_by_preset(member_steps):
+                self._removed.append(member)
+        if key is None and (removed := self._removed[earlier_removals:]):
+            texts = select_texts(removed)
+            for index, (name, member) in enumerate(members):
+                if name in MESSAGE_KEYS and isinstance(member, str):
+                    members[index] = name, mask_repeats(member, texts)
         return Members(members)
 
     def _line(self, text: Any, depth: int) -> Any:
@@ -95,52 +105,56 @@ class Censor:
             try:
                 members = json.loads(text[prefix.end() :], object_pairs_hook=Members)
             except json.JSONDecodeError:
-                return self._pairs(text, depth)
+                return self._pairs(text, depth, in_body=True)
             except (ValueError, RecursionError):  # valid JSON, but with thousands of digits or levels
                 return MASK
             result = self.value(None, members, (), "line", depth - _LINE_DEPTH)
             return text if result == members else prefix[0] + _to_json(result) + text[len(text.rstrip("\r\n")) :]
-        return self._pairs(text, depth)
+        return self._pairs(text, depth, in_body=True)
 
-    def _pairs(self, text: str, depth: int) -> str:
-        parts = []
-        copy_start = position = 0
-        while pair := _KEY.search(text, position):
-            key, position = pair[1] or pair[2], pair.end()
-            steps = self.rules.for_attribute(key, True)
-            is_in_url = bool(pair[1]) and text.endswith(("?", "&"), 0, pair.start())
-            if not _changes(steps) or not (raw := _read_value(text, position, is_in_url=is_in_url)):
-                continue
-            position += len(raw)
-            if self.drops(steps):
-                parts.append(text[copy_start : pair.start()])
-                copy_start = position + text.startswith("&" if is_in_url else " ", position)
-                continue
-            value = _parse_value(raw)
-            result = self.value(key, value, steps, "line", depth - _LINE_DEPTH) if depth > 0 else MASK
-            if result != value:
-                is_plain = pair[1] and raw[0] != '"' and not re.search(r"[\s\"']", str(result))
-                parts += text[copy_start : pair.end()], str(result) if is_plain else _to_json(result)
-                copy_start = position
-        return "".join(parts) + text[copy_start:]
+    def _pairs(self, text: str, depth: int, *, in_body: bool) -> str:
+        if not self.rules.has_member_rules:
+            return text
+        text = change_pairs(text, partial(self._find_change, depth, in_body), removes=in_body)
+        # The queries in the lines of an access log are what it is read for. `scrub` finds the secrets among them.
+        if "?" not in text or (in_body and (" " in text or not text.startswith(("/", "http")))):
+            return text
+        steps = self.rules.within_texts.for_attribute("url.query", in_body)
+        if _changes(steps) and (result := mask_queries(text)) != text:
+            self.hits[steps[-1].origin, steps[-1].action] += 1
+            return result
+        return text
+
+    def _find_change(self, depth: int, in_body: bool, name: str) -> tuple[Change, bool] | None:
+        rules = self.rules if in_body else self.rules.within_texts
+        steps = rules.for_attribute(name, in_body)
+        if not _changes(steps):
+            return None
+
+        def change(value: Any) -> Any:
+            if self.drops(steps, value):
+                return None
+            if not in_body:
+                return self.scalar(value, steps)
+            return self.value(name, value, steps, "line", depth - _LINE_DEPTH) if depth > 0 else MASK
+
+        # Ingest makes an attribute of each pair in a line, which a user's rule must reach whatever its value is.
+        return change, not in_body or steps[-1].is_preset
+
+
+def is_impersonal(value: Any) -> bool:
+    """Return whether a value is a flag or a measurement. Parsers of JSON can turn an id into a whole float."""
+    if isinstance(value, float):
+        return value == 0 or not value.is_integer()
+    return isinstance(value, bool) or value in ("true", "false")
+
+
+def _is_readable(steps: Steps) -> bool:
+    return all(rule.action in ("scrub", "truncate") for rule in steps)
 
 
 def _changes(steps: Steps) -> bool:
     return any(rule.action not in ("scrub", "keep") for rule in steps)
-
-
-def _read_value(text: str, start: int, *, is_in_url: bool) -> str:
-    """Return the value of a pair, without the punctuation of the sentence around it."""
-    match = (is_in_url and _PARAMETER_VALUE.match(text, start)) or _VALUE.match(text, start)
-    raw = match[0] if match else ""
-    return raw.rstrip(",;" if any(bracket in raw for bracket in "[({") else ",;)]}") or raw
-
-
-def _parse_value(raw: str) -> Any:
-    if raw[0] == '"' or _NUMBER.fullmatch(raw):
-        with suppress(ValueError):
-            return json.loads(raw)
-    return raw.strip("\\\"'")
 
 
 def _to_json(value: Any) -> str:

@@ -12,7 +12,7 @@ from opentelemetry.trace import SpanKind, StatusCode, get_tracer
 
 from spanhouse_instrumentation.connections.database import Database
 from spanhouse_instrumentation.errors import suppress_errors
-from spanhouse_instrumentation.privacy.scrubbing import remove_secrets
+from spanhouse_instrumentation.privacy.query_secrets import remove_secrets
 
 SLOW_NS = 5_000_000
 

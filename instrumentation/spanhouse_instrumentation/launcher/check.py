@@ -20,7 +20,7 @@ from spanhouse_instrumentation.launcher.inventory import InstrumentationStatus, 
 from spanhouse_instrumentation.launcher.target import resolve_command
 from spanhouse_instrumentation.noise.provider import create_counters, load_noise
 from spanhouse_instrumentation.otel_variables import SIGNALS, Signal
-from spanhouse_instrumentation.privacy.scrubbing import remove_secrets
+from spanhouse_instrumentation.privacy.query_secrets import remove_secrets
 from spanhouse_instrumentation.privacy.setup import create_censor
 from spanhouse_instrumentation.resource.command_line import parse_command_line
 from spanhouse_instrumentation.resource.service_name import guess_service_name

@@ -1,19 +1,25 @@
-"""Actions of privacy rules. Each action replaces a single attribute value, for example by a hash."""
+"""Actions of privacy rules, which replace a single value."""
 
 from __future__ import annotations
 
 import hmac
 import ipaddress
+from collections.abc import Callable
 from decimal import Decimal
+from functools import lru_cache
 from typing import Any
 
-from spanhouse_instrumentation.privacy.censor import MASK
-from spanhouse_instrumentation.privacy.rules import Action
-from spanhouse_instrumentation.privacy.scrubbing import generalize_url, scrub_text
+from .pairs import MASK as MASK
+from .scrubbing import generalize_url, scrub_text
+
+Action = Callable[[Any], Any]
 
 _HASH_DIGITS = 16
+_MAX_CACHED_LENGTH = 128
 _IPV4_PREFIX, _IPV6_PREFIX = 24, 48
 _MIN_CARD_NUMBER, _MAX_CARD_NUMBER = 10**12, 10**19
+
+_scrub_short_text = lru_cache(maxsize=4096)(scrub_text)  # keys and most values are repeated
 
 
 def keep(value: Any) -> Any:
@@ -74,7 +80,7 @@ def url(value: Any) -> str:
 def scrub(value: Any) -> Any:
     """Replace secrets within an attribute value, such as tokens and card numbers."""
     if isinstance(value, str):
-        return scrub_text(value)
+        return _scrub_short_text(value) if len(value) <= _MAX_CACHED_LENGTH else scrub_text(value)
     if isinstance(value, bytes):
         return scrub_text(value.decode("latin-1")).encode("latin-1")
     if isinstance(value, int) and _MIN_CARD_NUMBER <= value < _MAX_CARD_NUMBER:

@@ -8,9 +8,6 @@ from typing import Any, Protocol
 from opentelemetry.sdk.resources import Resource
 from opentelemetry.util.types import AttributeValue
 
-# Sent in place of a masked value.
-MASK = "***"
-
 
 class Censor(Protocol):
     """An object that applies privacy rules to all telemetry data. Results depend on the arguments alone."""

@@ -1,9 +1,11 @@
-"""Masking of well-known secrets in the query strings of URLs."""
+"""Masking of well-known secrets in the query strings of URLs, and in the messages of `spanhouse-run`."""
 
 from __future__ import annotations
 
 import re
 from typing import Any
+
+from spanhouse_instrumentation.privacy.scrubbing import scrub_text
 
 # Errors of HTTP clients quote the URL.
 ATTRIBUTES = ("url.*", "http.url", "http.target", "http.*.header.*", "exception.*")
@@ -27,6 +29,9 @@ _CHARACTER = r"""(?:[^\s&#'"]|['"](?![\s,)\]}]|$))"""
 _PARAMETER = _compile("(?:^|[?&;#])", "=", _CHARACTER)
 # A URL can be the value of a parameter, as in `/login?next=%2F%3Ftoken%3D…`.
 _NESTED_PARAMETER = _compile("(?:%3F|%26)", "%3D", f"(?:(?!%26){_CHARACTER})")
+_CREDENTIALS = re.compile(r"[^\s/:@'\"]+:(?!//)[^\s@'\"]+@")
+_QUOTED_CREDENTIALS = re.compile(r"(?<=')[^\s/:']+:(?!\d+')[^\s']+(?=')")  # in `requests`' errors about invalid proxies
+_QUERY = re.compile(r"\?[^\s'\"()=]+=[^\s'\"()]*")
 
 
 def mask_query_secrets(value: Any) -> Any:
@@ -35,3 +40,9 @@ def mask_query_secrets(value: Any) -> Any:
         return value
     value = _PARAMETER.sub(r"\1REDACTED", value)
     return _NESTED_PARAMETER.sub(r"\1REDACTED", value)
+
+
+def remove_secrets(message: str) -> str:
+    """Replace secrets in a log message, including credentials without a URL scheme and the queries of URLs."""
+    message = _CREDENTIALS.sub("[password]@", scrub_text(message))
+    return _QUERY.sub("?...", _QUOTED_CREDENTIALS.sub("[password]", message))

@@ -7,20 +7,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
-from fnmatch import translate
+from dataclasses import dataclass, field, replace
+from functools import cached_property, partial
 from typing import Any
 
 from spanhouse_instrumentation.errors import suppress_errors
-from spanhouse_instrumentation.privacy.censor import MASK
+from spanhouse_instrumentation.privacy.names import URL_SECRET, translate_name
+from spanhouse_instrumentation.privacy.pairs import MASK, Change, change_pairs, mask_arguments, mask_queries
 
 # Returns the value to send instead of a string, bytes, a number or a boolean. Equal values have equal results.
 Action = Callable[[Any], Any]
 
 _MAX_CACHED_KEYS = 10_000  # programs have some hundred
 _MATCH_NOTHING = "(?!)"
-# These attributes lack the `?` or `#` by which the action `url` recognizes a query or fragment.
-_URL_SECRETS = frozenset({"url.query", "url.fragment"})
 _MAX_DEPTH = 32  # of nested values; deeper ones are masked
 
 
@@ -37,7 +36,9 @@ class Rule:
     _pattern: re.Pattern[str] = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
-        self._pattern = re.compile("|".join(map(translate, self.patterns)) or _MATCH_NOTHING)
+        is_exact = self.is_default or self.name in ("keep", "truncate")
+        parts = (translate_name(pattern, is_exact=is_exact) for pattern in self.patterns)
+        self._pattern = re.compile("|".join(parts) or _MATCH_NOTHING)
 
     @property
     def is_scrubbing(self) -> bool:
@@ -72,7 +73,7 @@ class Rules:
     @suppress_errors(default=MASK)
     def text(self, value: str) -> str:
         """Replace secrets within a string, such as the name of a span or the message of its status."""
-        return str(_apply_all(self._text_rules, value))
+        return str(_apply_all(self._text_rules, self._censor_pairs(value)))
 
     def current(self) -> Rules:
         return self
@@ -85,6 +86,8 @@ class Rules:
             rules = inherited_rules
         if rules and rules[-1].action is None:
             return rules[-1].apply(value)
+        if isinstance(value, str) and self._pair_rules and _is_readable(rules):
+            value = self._censor_pairs(value)
         if isinstance(value, (str, bytes, int, float)) or value is None:
             return _apply_all(rules, value)
         if not depth:
@@ -92,8 +95,35 @@ class Rules:
         if isinstance(value, Mapping):
             return self._censor_members(key, value, rules, depth)
         if isinstance(value, Sequence):
+            if _is_readable(rules):
+                value = mask_arguments(list(value), lambda text: self._censor(key, text, rules, 0))
             return tuple(self._censor(key, item, rules, depth - 1) for item in value)
         return _apply_all(rules, value)
+
+    @cached_property
+    def _pair_rules(self) -> Rules | None:
+        """The rules for pairs within texts. Without rules of its own, a program does not pay for the search."""
+        rules = [rule for rule in self.rules if not rule.is_default and rule.name != "truncate"]
+        for index, rule in enumerate(rules):
+            if "*" in rule.patterns and rule.name not in ("keep", "scrub"):
+                rules[index] = replace(rule, patterns=tuple(set(rule.patterns) - {"*"}))
+        return Rules(rules) if rules else None
+
+    def _censor_pairs(self, text: str) -> str:
+        if not (rules := self._pair_rules):
+            return text
+        text = change_pairs(text, rules._find_change)
+        if "?" in text and rules._find_change("url.query"):
+            return mask_queries(text)
+        return text
+
+    def _find_change(self, name: str) -> tuple[Change, bool] | None:
+        rules = self._rules_by_key.get(name)
+        if rules is None:
+            rules = self._select_rules(name)
+        if all(rule.name in ("keep", "scrub") for rule in rules):
+            return None
+        return partial(_apply_all, rules), True
 
     def _censor_members(
         self, key: str, value: Mapping[Any, Any], rules: tuple[Rule, ...], depth: int
@@ -107,7 +137,7 @@ class Rules:
         deciding = [rule for rule in matching if not rule.is_scrubbing]
         if any(rule.is_default for rule in deciding):
             deciding = [rule for rule in deciding if rule.is_default or key in rule.patterns]
-        if deciding and deciding[0].name == "url" and key in _URL_SECRETS:
+        if deciding and deciding[0].name == "url" and URL_SECRET.search(key):
             deciding = [Rule("drop", (key,))]
         rules = tuple(deciding[:1])
         if not deciding or deciding[0].is_readable:
@@ -118,6 +148,10 @@ class Rules:
             self._rules_by_key.clear()
         self._rules_by_key[key] = rules
         return rules
+
+
+def _is_readable(rules: tuple[Rule, ...]) -> bool:
+    return all(rule.is_scrubbing or rule.name == "truncate" for rule in rules)
 
 
 def _first(rules: Sequence[Rule], name: str) -> list[Rule]:

@@ -1,40 +1,72 @@
-"""Removal of secrets from strings, and of user ids from URLs."""
+"""Removal of secrets from strings, and of user ids from URLs.
+
+native/src/privacy/ passes a text to `scrub_text` only if it may match one of these patterns.
+"""
 
 from __future__ import annotations
 
 import json
 import re
 
+from .recognition import is_card, is_mail, is_placeholder
+
 # Before punctuation, a quote ends a string of JSON.
 _URL_PASSWORD = re.compile(r'(?<=://)[^/\s:"]{0,256}:(?:[^/\s"]|"(?![,:}\]])){1,256}@')
-# In URLs, forms and connection strings.
-_SECRET_PAIR = re.compile(
-    r"((?:token|secret|passw(?:or)?d|signature|api[_-]?key)=(?:['\"](?![,:}\]]))?)[^\s&#'\"<>\\]+",
+_KEYWORD = r"(?:token|secret|passw(?:or)?d|signature|api[_-]?key)"
+# A separator ends a value only before the next pair, because a password can contain it too.
+_VALUE = r"""(?P<value>(?:[^\s&#'"<>\\,;]|[,;](?![\w.-]+=))+)"""
+_SECRET_PAIR = re.compile(rf"""{_KEYWORD}=(?:['"](?![,:}}\]]))?{_VALUE}""", re.IGNORECASE | re.ASCII)
+# These names mean a secret only in a URL, and not with a short value such as `code=DE`.
+_SECRET_PARAMETER = re.compile(
+    r"(?:[?&#]|&amp;|;(?=jsessionid))"
+    r"(?:(?:[\w-]{1,30}[_-])?(?:key|sig|auth|jwt|otp|pass|pwd|ticket|session|sid|credential)"
+    rf"|code|appid|j?sessionid|phpsessid|samlresponse)=(?=[\w%+/.~-]{{4}}){_VALUE}",
     re.IGNORECASE | re.ASCII,
 )
-# A word in lower case after "basic" is prose, not base64.
-_BEARER = re.compile(r"\b(bearer|basic(?! (?-i:[a-z]+)\.?(?![\w.~+/=-])))(\s+)[A-Za-z0-9._~+/=-]{8,}", re.IGNORECASE)
+_SECRET_OPTION = re.compile(
+    rf"""(?<![\w-])--(?!no-)[\w-]{{0,30}}{_KEYWORD}(?: ['"]?|['"], ?['"])(?!-|(?:is|or|and|option|flag) ){_VALUE}""",
+    re.IGNORECASE | re.ASCII,
+)
+_SQL_PASSWORD = re.compile(
+    r"(?:password(?: =)?|identified(?: with \w+)? by) '(?P<value>(?:[^'\"\n]|'')+)", re.IGNORECASE | re.ASCII
+)
+_HEADER = re.compile(
+    r"(?:cookie: (?=[\w.-]+=)|authorization: (?:token|apikey|negotiate|ntlm) )(?P<value>(?:; |[^\s'\"\\])+)",
+    re.IGNORECASE | re.ASCII,
+)
+# A whole command of Redis. Messages and names of spans begin with "auth" too.
+_REDIS_AUTH = re.compile(
+    r'(?<![^"\n])(?:(?i:hello) \d )?(?:AUTH|auth(?= (?:[^\s"]+ )?(?=[^\s"]{7})[^\s\d"]*\d)) '
+    r"(?!(?i:failed|failure|error|ok|success|successful|required|login|plain|tls)\b)"
+    r'(?P<value>[^\s"\\]+(?: [^\s"\\]+)?)(?![^"\r\n])',
+    re.ASCII,
+)
+# Each pattern with a text that all its matches contain, in lower case.
+_NAMED_SECRETS = (
+    ("=", _SECRET_PAIR),
+    ("=", _SECRET_PARAMETER),
+    ("--", _SECRET_OPTION),
+    (" '", _SQL_PASSWORD),
+    (": ", _HEADER),
+    ("auth ", _REDIS_AUTH),
+)
+_FLAG_OR_MEASUREMENT = re.compile(r"(?i:true|false)|\d{1,6}\.\d+(?:m?s)?")
+_BEARER = re.compile(r"\b(authorization\W{1,4})?(bearer|basic)\s+([A-Za-z0-9._~+/=-]{8,})", re.IGNORECASE)
+_PROSE = re.compile(r"[A-Za-z][a-z]{1,15}(?:[/-][a-z]{2,16})?\.*|error_description=")
 # The lookarounds at the start keep both searches linear in strings without spaces. Characters attached to a token or an
 # address are replaced with it.
 _JWT = re.compile(r"(?<![\w-])(?=[\w-]+\.[\w-])[\w-]*\beyJ[\w-]{8,}\.[\w-]+(?:\.[\w-]*)?", re.ASCII)
-_MAIL = re.compile(
-    r"(?<![\w.+-])[\w.+-]+(?:@|%40)(?!\d+\.\d+\.\d+(?![\w.]))"  # not a version, as in express@4.18.2
-    r"[\w-]+(?:\.[\w-]+)+(?:[\w.+@-]*[\w+@-])?"
-)
+_MAIL = re.compile(r"(?<![\w.+-])[\w.+-]+(?:@|%40)[\w-]+(?:\.[\w-]+)+(?:[\w.+@-]*[\w+@-])?")
 # Without separators or in the groups printed on cards. Numbers that begin with 0, 1, 7, 8 or 9 are mostly timestamps
 # and counters.
 _CARD = re.compile(
-    r"(?<!\w)[2-6](?:\d{12,18}|\d{3}([ -])\d{4}\1\d{4}\1\d{4}|\d{3}([ -])\d{6}\2\d{4,5})(?!\w)", re.ASCII
+    r"(?<!\w)[2-6](?:\d{12,18}|\d{3}([ -])\d{4}\1\d{4}\1\d{4}(?:\1\d{3})?|\d{3}([ -])\d{6}\2\d{4,5})(?!\w)", re.ASCII
 )
-_CREDENTIALS = re.compile(r"[^\s/:@'\"]+:(?!//)[^\s@'\"]+@")
-_QUOTED_CREDENTIALS = re.compile(r"(?<=')[^\s/:']+:(?!\d+')[^\s']+(?=')")  # in `requests`' errors about invalid proxies
-_QUERY = re.compile(r"\?[^\s'\"()=]+=[^\s'\"()]*")
-_INTEGER_PART = re.compile(r"(?<![\w.-])-?\d{1,10}\.\Z")
+_CARD_CONTEXT = 32
 _JSON_START = re.compile(r'[\s\[{]*[\[{]\s*"')
 _BETWEEN_QUOTES = re.compile(r'(?:[^"\\]+|\\.)+', re.DOTALL)
 _STRING_OR_BARE_CARD = re.compile(r'("(?:[^"\\]+|\\.)*"?)|(?<=[:,\[\s])-?\[card\](?:\.\d+)?(?=[,\]}\s])', re.DOTALL)
 _MAX_JSON_DEPTH = 3  # JSON within a string of JSON, such as the result of a tool in a conversation
-_DOUBLE_DIGIT_SUMS = {digit: sum(divmod(2 * int(digit), 10)) for digit in "0123456789"}
 
 _NUMBER = re.compile(r"\d+")
 _HEXADECIMAL = re.compile(r"[0-9A-Fa-f-]{8,}")  # includes UUIDs
@@ -85,42 +117,48 @@ def _replace_secrets(text: str) -> str:
     text = _replace_cards(text)
     if "://" in text:
         text = _URL_PASSWORD.sub("[password]@", text)
-    text = _BEARER.sub(r"\1\2[token]", text)
-    if "=" in text:
-        text = _SECRET_PAIR.sub(r"\1[token]", text)
+    text = _BEARER.sub(_replace_bearer, text)
+    lower_text = text.lower()
+    for marker, pattern in _NAMED_SECRETS:
+        if marker in lower_text:
+            text = pattern.sub(_replace_value, text)
     if "eyJ" in text:
         text = _JWT.sub("[token]", text)
-    return _MAIL.sub("[mail]", text) if "@" in text or "%40" in text else text
+    if "@" in text or "%40" in text:
+        text = _MAIL.sub(lambda match: "[mail]" if is_mail(match) else match[0], text)
+    return text
 
 
-def remove_secrets(message: str) -> str:
-    """Replace secrets in a log message, including credentials without a URL scheme and the queries of URLs."""
-    message = _CREDENTIALS.sub("[password]@", scrub_text(message))
-    return _QUERY.sub("?...", _QUOTED_CREDENTIALS.sub("[password]", message))
+def _replace_bearer(match: re.Match[str]) -> str:
+    header, scheme, token = match.groups()
+    is_header = header or (scheme == "Bearer" and match[0] == match.string)
+    if not is_header and _PROSE.fullmatch(token):
+        return match[0]
+    return match[0].removesuffix(token) + "[token]"
+
+
+def _replace_value(match: re.Match[str]) -> str:
+    text, start = match.string, match.start("value")
+    is_quoted = text[start - 1] in "'\""
+    value = match["value"] if is_quoted else match["value"].rstrip(",;)]}")
+    if not value or _FLAG_OR_MEASUREMENT.fullmatch(value) or is_placeholder(text, match.start(), start - is_quoted):
+        return match[0]
+    return text[match.start() : start] + "[token]" + match["value"].removeprefix(value)
 
 
 def _replace_cards(text: str) -> str:
     parts: list[str] = []
     copy_start = position = 0
     while match := _CARD.search(text, position):
-        if _has_valid_check_digit(match[0]) and not _is_fraction(match, copy_start):
+        before = text[max(copy_start, match.start() - _CARD_CONTEXT) : match.start()]
+        # A fifth group is the end of a long number, or a security code.
+        numbers = (match[0], match[0][: len("4111 1111 1111 1111")])
+        if card := next((number for number in numbers if is_card(number, before)), None):
             parts += text[copy_start : match.start()], "[card]"
-            copy_start = position = match.end()
+            copy_start = position = match.start() + len(card)
         else:  # a card number may begin with the next group of digits
             position = match.start() + 1
     return "".join(parts) + text[copy_start:] if parts else text
-
-
-def _is_fraction(number: re.Match[str], earliest_start: int) -> bool:
-    """Return whether digits follow the point of a decimal number. A float has as many of them as a card."""
-    start = max(earliest_start, number.start() - len("-1234567890."))
-    return number[0].isdigit() and bool(_INTEGER_PART.search(number.string, start, number.start()))
-
-
-def _has_valid_check_digit(number: str) -> bool:
-    """Return whether the last digit of a card number is right by the Luhn algorithm (ISO/IEC 7812-1, annex B)."""
-    digits = number.replace(number[4], "") if number[4] in " -" else number
-    return (sum(map(int, digits[-1::-2])) + sum(map(_DOUBLE_DIGIT_SUMS.__getitem__, digits[-2::-2]))) % 10 == 0
 
 
 def generalize_url(url: str) -> str:

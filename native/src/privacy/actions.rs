@@ -20,7 +20,7 @@ pub enum Action {
     Drop,
     Mask,
     Hash,
-    Truncate(usize),
+    Truncate(u32),
     Bucket,
     IpPrefix,
     Url,
@@ -32,13 +32,20 @@ pub enum Action {
 pub struct Step {
     pub action: Action,
     pub counter: usize,
+    pub is_preset: bool,
+}
+
+impl Step {
+    pub fn drops_by_preset(self) -> bool {
+        self.is_preset && self.action == Action::Drop
+    }
 }
 
 /// At most `scrub`, the first matching rule, and one of the preset.
 pub type Steps = [Step; 3];
 
 impl Action {
-    pub fn new(name: &str, length: usize) -> Self {
+    pub fn new(name: &str, length: u32) -> Self {
         match name {
             "keep" => Self::Keep,
             "drop" => Self::Drop,
@@ -63,7 +70,9 @@ impl Action {
             (Self::Mask, _) => return Some(Value::String(b"***")),
             (Self::Hash, Value::String(data) | Value::Bytes(data)) => hash(hmac, data, text),
             (Self::Hash, Value::Int(_)) => hash(hmac, &value.text(), text),
-            (Self::Truncate(length), Value::String(data)) => return Some(Value::String(truncate(data, length))),
+            (Self::Truncate(length), Value::String(data)) => {
+                return Some(Value::String(truncate(data, length as usize)));
+            }
             (Self::Truncate(_), Value::Bool(_) | Value::Int(_) | Value::Double(_)) => return Some(value),
             (Self::Bucket, _) => return bucket(value),
             (Self::IpPrefix, Value::String(address)) => ip_prefix(address, text)?,
@@ -84,6 +93,15 @@ pub fn is_clean(value: Value) -> bool {
     }
 }
 
+/// Returns whether a value is a flag or a measurement, which the preset does not drop.
+pub fn is_impersonal(value: Value) -> bool {
+    match value {
+        Value::Bool(_) | Value::String(b"true" | b"false") => true,
+        Value::Double(number) => number.fract() != 0.0 || number == 0.0,
+        _ => false,
+    }
+}
+
 /// Matches every text that `scrub_text` changes, also JSON whose escapes hide a secret.
 pub fn may_have_secret(text: &[u8]) -> bool {
     static SECRET: LazyLock<Regex> = LazyLock::new(|| {
@@ -91,16 +109,26 @@ pub fn may_have_secret(text: &[u8]) -> bool {
             r"(?:\b|\\[a-z]|\\u\w{4})[2-6](?:\d{12,18}|\d{3}[ -]\d{4}[ -]\d{4}[ -]\d{4}|\d{3}[ -]\d{6}[ -]\d{4,5})\b";
         // Python's regular expressions take a long s and two Turkish letters for s and i.
         let scheme = r"(?i:bearer|ba(?:s|\xC5\xBF)(?:i|\xC4[\xB0\xB1])c)[^!-\[\]-~]";
-        let parameter = r"(?i:token|secret|passw(?:or)?d|signature|api[_-]?key)=";
-        compile(&format!(r"@|%40|eyJ|\\u0(?:0[0-7]|1[37])|{card}|{scheme}|{parameter}"))
+        let secret = r"(?:token|secret|passw(?:or)?d|signature|api[_-]?key)";
+        let names = r"key|code|sig|auth|jwt|otp|pass|pwd|ticket|session|sid|sessionid|appid|credential|samlresponse";
+        let pair = format!(r#"(?i:{secret}=|--[\w-]*{secret}[ "'\\]|[?&#;](?:[\w-]*[_-]|j|phpses)?(?:{names})=)"#);
+        let statement = r#"(?i:password(?: =)?|identified(?: with \w+)? by) '|AUTH |(?:^|["\n]|\\n|\d )auth "#;
+        let header = r"(?i:cookie|authorization): ";
+        compile(&format!(r"@|%40|eyJ|\\u0(?:0[0-7]|1[37])|{card}|{scheme}|{pair}|{statement}|{header}"))
     });
-    // Each match has the digits of a card or one of the other bytes. Adding is much faster than the search.
+    !is_plain(text) && has_start_of_secret(text) && SECRET.is_match(text)
+}
+
+/// Returns whether a text lacks the digits of a card and the bytes that other secrets and pairs need.
+/// Adding is much faster than the searches.
+#[inline(always)]
+pub fn is_plain(text: &[u8]) -> bool {
     static WEIGHTS: [u8; 256] = {
         let (mut weights, mut byte) = ([0; 256], 0);
         while byte < 256 {
             weights[byte] = match byte as u8 {
                 b'0'..=b'9' => 1,
-                b'@' | b'%' | b'J' | b'\\' | b'=' | ..=b' ' | 0x7F.. => MIN_CARD_DIGITS as u8,
+                b'@' | b'%' | b'J' | b'\\' | b'=' | b':' | b',' | ..=b' ' | 0x7F.. => MIN_CARD_DIGITS as u8,
                 _ => 0,
             };
             byte += 1;
@@ -108,7 +136,7 @@ pub fn may_have_secret(text: &[u8]) -> bool {
         weights
     };
     let weight: usize = text.iter().map(|&byte| usize::from(WEIGHTS[usize::from(byte)])).sum();
-    weight >= MIN_CARD_DIGITS && has_start_of_secret(text) && SECRET.is_match(text)
+    weight < MIN_CARD_DIGITS
 }
 
 /// Sorts out most prose. Each block is read without branches, so that the compiler uses vector instructions.
@@ -124,7 +152,10 @@ fn has_start_of_secret(text: &[u8]) -> bool {
             let is_encoded_at = (byte == b'%') & (bytes[at + 1] == b'4');
             let is_card = is_digit(0) & is_digit(3) & is_digit(5) & is_digit(6) & is_digit(7) & is_digit(8);
             let is_scheme = is_letter(0, b'b') & (is_letter(2, b'a') | is_letter(2, b's'));
-            has_start | u8::from(is_special | is_encoded_at | is_card | is_scheme)
+            let is_argument = (byte == b'\'') | (byte == b'-') & (bytes[at + 1] == b'-');
+            let is_auth = is_letter(0, b'a') & is_letter(1, b'u') & is_letter(3, b'h');
+            let is_cookie = is_letter(0, b'k') & (bytes[at + 3] == b':');
+            has_start | u8::from(is_special | is_encoded_at | is_card | is_scheme | is_argument | is_auth | is_cookie)
         }) != 0
     };
     (0..text.len()).step_by(BLOCK).any(|start| {
@@ -134,7 +165,7 @@ fn has_start_of_secret(text: &[u8]) -> bool {
     })
 }
 
-fn hash(hmac: &Hmac<Sha256>, data: &[u8], output: &mut Vec<u8>) {
+pub fn hash(hmac: &Hmac<Sha256>, data: &[u8], output: &mut Vec<u8>) {
     let digest = hmac.clone().chain_update(data).finalize().into_bytes();
     let halves = digest[..8].iter().flat_map(|byte| [byte >> 4, byte & 15]);
     output.extend(halves.map(|half| b"0123456789abcdef"[usize::from(half)]));

@@ -5,22 +5,41 @@ use std::io::Write;
 use pyo3::PyResult;
 
 use super::Rewrite;
-use super::actions::{Action, Steps, is_clean};
+use super::actions::{Action, Steps, is_clean, is_impersonal};
 use super::values::{LINE_DEPTH, MAX_DEPTH, MAX_PREFIX, Search, find_json, has_color, only_scrubs};
 use crate::attributes::Value;
 use crate::logs::Parser;
 
+const MAX_REPEATS: usize = 32;
+
+/// Returns whether a text may contain one of the removed values.
+pub fn may_repeat(text: &[u8], removed: &[Vec<u8>]) -> bool {
+    let occurs = |value: &[u8]| text.windows(value.len()).any(|part| part[0] == value[0] && part == value);
+    removed.len() > MAX_REPEATS || removed.iter().any(|value| value.is_empty() || occurs(value))
+}
+
 impl Rewrite<'_, '_> {
+    /// Remembers a value if `repeats.py` would search messages for it.
+    pub fn note_removed(&mut self, value: &[u8]) {
+        if (4..=256).contains(&value.len()) {
+            self.removed.push(value.to_vec());
+        }
+    }
+
     /// Writes a body that is a line of JSON after the rules for its members, and returns whether it could.
     pub fn write_json_body(&mut self, number: u32, line: &[u8], sent: &[u8]) -> PyResult<bool> {
         let (start, hits) = (self.output.len(), self.hits.len());
+        let earlier_values = self.removed.len();
         let (body, text) = (self.open(number, line.len() + 3), self.open(1, line.len()));
         let mut search = Search { rewrite: self, in_body: true, error: Ok(()) };
         let is_written = search.write_line(line).is_some();
         search.error?;
         let is_changed = self.hits.len() > hits;
         let result = if is_changed { &self.output[text.end..] } else { line };
-        if !is_written || self.settings.scrubs && !is_clean(Value::String(result)) {
+        let removed = self.removed.split_off(earlier_values);
+        // In the line, a value with one of these bytes is escaped.
+        let is_repeated = may_repeat(result, &removed) || removed.iter().flatten().any(|&byte| needs_escape(byte));
+        if !is_written || is_repeated || self.settings.scrubs && !is_clean(Value::String(result)) {
             self.output.truncate(start);
             self.hits.truncate(hits);
             return Ok(false);
@@ -74,10 +93,16 @@ impl Search<'_, '_, '_> {
     fn write_member(&mut self, parser: &mut Parser, prefix: &mut Vec<u8>, name: &[u8], depth: usize) -> Option<()> {
         let prefix_length = prefix.len();
         prefix.extend_from_slice(name);
-        let steps = self.steps(prefix)?;
+        let mut steps = self.steps(prefix)?;
+        if steps[0].drops_by_preset() && starts_with_impersonal(parser.rest())? {
+            steps = Steps::default();
+        }
         if steps[0].action == Action::Drop {
             self.rewrite.hits.push(steps[0].counter);
-            if parser.peek()? == b'"' { parser.string().map(drop) } else { read_short_value(parser).map(drop) }?;
+            let value = if parser.peek()? == b'"' { parser.string()? } else { read_short_value(parser)?.into() };
+            if steps[0].is_preset {
+                self.rewrite.note_removed(&value);
+            }
         } else {
             prefix.push(b'.');
             write_string(name, &mut self.rewrite.output);
@@ -126,6 +151,15 @@ fn read_short_value<'a>(parser: &mut Parser<'a>) -> Option<&'a [u8]> {
     Some(&rest[..rest.len() - parser.rest().len()]).filter(|value| value.len() <= MAX_PREFIX)
 }
 
+fn starts_with_impersonal(json: &[u8]) -> Option<bool> {
+    let mut parser = Parser::new(json);
+    match parser.peek()? {
+        b'{' | b'[' => Some(false),
+        b'"' => Some(is_impersonal(Value::String(&parser.string()?))),
+        _ => parse_word(read_short_value(&mut parser)?).map(is_impersonal),
+    }
+}
+
 fn parse_word(word: &[u8]) -> Option<Value<'static>> {
     match std::str::from_utf8(word).ok()? {
         "null" => Some(Value::Empty),
@@ -143,8 +177,11 @@ fn write_float(number: f64, output: &mut Vec<u8>) -> Option<()> {
     (number.abs() * (2_u64 << decimals) as f64 % 2.0 != 1.0).then_some(())
 }
 
+fn needs_escape(byte: u8) -> bool {
+    (byte < b' ') | (byte == b'"') | (byte == b'\\')
+}
+
 fn write_string(text: &[u8], output: &mut Vec<u8>) {
-    let needs_escape = |byte: u8| (byte < b' ') | (byte == b'"') | (byte == b'\\');
     output.push(b'"');
     if text.iter().fold(false, |has_escape, &byte| has_escape | needs_escape(byte)) {
         for &byte in text {

@@ -6,8 +6,10 @@ use foldhash::HashSet;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
-use super::actions::{Action, Steps};
-use super::values::{only_scrubs, split_attribute, split_value};
+use super::actions::{Steps, is_plain};
+use super::attributes::Owner;
+use super::lines::may_repeat;
+use super::values::{only_scrubs, split_value};
 use super::{Kind, MessageType, Rewrite, Role};
 use crate::attributes::Value;
 use crate::error::{Error, Result};
@@ -21,6 +23,7 @@ impl Rewrite<'_, '_> {
         }
         let (mut reader, mut seen_numbers) = (Reader::new(message), 0_u32);
         let (mut has_lost_items, mut has_items) = (false, false);
+        let owner = self.find_owner(message_type.role, message)?;
         loop {
             let rest = reader.rest();
             let Some((number, wire)) = reader.field()? else { return Ok(has_lost_items && !has_items) };
@@ -39,21 +42,30 @@ impl Rewrite<'_, '_> {
             let start = self.output.len();
             match (&field.kind, wire) {
                 (Kind::Attributes, Wire::Bytes(attribute)) => {
-                    self.attribute(number, attribute, sent)?;
+                    self.attribute(number, attribute, sent, owner)?;
                     self.series_changes +=
                         usize::from(message_type.role == Role::Point && self.output[start..] != *sent);
                 }
                 (Kind::Body, Wire::Bytes(body)) => self.body(number, body, sent)?,
-                (Kind::Text(_, steps), Wire::Bytes(text)) if self.is_unchanged(steps, Value::String(text)) => {
+                (Kind::Text(_, steps), Wire::Bytes(text)) if only_scrubs(steps) && is_plain(text) => {
                     self.output.extend_from_slice(sent);
                 }
-                (Kind::Text(name, steps), Wire::Bytes(text)) => self.text(number, name, steps, text)?,
+                (Kind::Text(name, steps), Wire::Bytes(text)) => self.text(number, name, steps, text, sent)?,
                 (&Kind::Message(index), Wire::Bytes(child)) => {
                     let stays = self.child(number, &self.settings.types[index], child)?;
                     (has_lost_items, has_items) = (has_lost_items || !stays, has_items || stays && field.is_repeated);
                 }
                 _ => self.output.extend_from_slice(sent),
             }
+        }
+    }
+
+    fn find_owner(&self, role: Role, message: &[u8]) -> Result<Owner> {
+        match role {
+            Role::Record => Ok(Owner::Record),
+            Role::Span if is_call(message)? => Ok(Owner::Call),
+            _ if self.has_series && role != Role::Exemplar => Ok(Owner::Series),
+            _ => Ok(Owner::Other),
         }
     }
 
@@ -64,9 +76,15 @@ impl Rewrite<'_, '_> {
             return Ok(false);
         }
         let content = self.open(number, child.len());
+        self.removed.clear();
         if self.message(child_type, child)? {
             self.output.truncate(start);
             return Ok(false);
+        }
+        if child_type.role == Role::Record && may_repeat(&self.output[content.end..], &self.removed) {
+            let record = self.output.split_off(content.end);
+            let result = self.censor.call_method1("mask_repeats_serialized", (child, record.as_slice()))?;
+            self.output.extend_from_slice(result.extract()?);
         }
         let may_collide = child_type.role == Role::Metric && self.series_changes > series_changes;
         if may_collide && self.has_equal_points(child_type, &self.output[content.end..])? {
@@ -106,32 +124,6 @@ impl Rewrite<'_, '_> {
         Ok(false)
     }
 
-    #[inline(always)]
-    fn attribute(&mut self, number: u32, attribute: &[u8], sent: &[u8]) -> PyResult<()> {
-        let Some((key, value)) = split_attribute(attribute) else {
-            return self.ask_python("rewrite_attribute", number, attribute);
-        };
-        let steps = self.steps(key, false)?;
-        if self.is_unchanged(&steps, value)
-            || matches!(value, Value::Map(_)) && self.is_untouched(key, &steps, value, false)?
-        {
-            self.output.extend_from_slice(sent);
-        } else if steps[0].action == Action::Drop {
-            self.hits.push(steps[0].counter);
-        } else {
-            let (start, hits) = (self.output.len(), self.hits.len());
-            let content = self.open(number, attribute.len());
-            self.write_bytes(1, key);
-            if self.write_value(2, &steps, value, true).is_none() {
-                self.output.truncate(start);
-                self.hits.truncate(hits);
-                return self.ask_python("rewrite_attribute", number, attribute);
-            }
-            self.close(content);
-        }
-        Ok(())
-    }
-
     fn body(&mut self, number: u32, body: &[u8], sent: &[u8]) -> PyResult<()> {
         let steps = self.steps(b"body", false)?;
         let may_have_members = self.settings.has_member_rules && only_scrubs(&steps);
@@ -139,16 +131,17 @@ impl Rewrite<'_, '_> {
         match split_value(body) {
             Some(Value::String(line)) if may_be_json(line) && self.write_json_body(number, line, sent)? => {}
             Some(value) if self.is_untouched(b"", &steps, value, true)? => self.output.extend_from_slice(sent),
-            _ => self.ask_python("rewrite_body", number, body)?,
+            _ => self.write_result(number, self.censor.call_method1("rewrite_body", (body,))?)?,
         }
         Ok(())
     }
 
-    fn text(&mut self, number: u32, name: &str, steps: &Steps, text: &[u8]) -> PyResult<()> {
-        let hits = self.hits.len();
-        if text.is_empty() {
-            self.write_bytes(number, text);
-        } else if self.write_scalar(steps, Value::String(text), number).is_none() {
+    fn text(&mut self, number: u32, name: &str, steps: &Steps, text: &[u8], sent: &[u8]) -> PyResult<()> {
+        let (hits, value) = (self.hits.len(), Value::String(text));
+        let has_pairs = self.may_change_pairs(steps, value)?;
+        if text.is_empty() || !has_pairs && self.is_unchanged(steps, value) {
+            self.output.extend_from_slice(sent);
+        } else if has_pairs || self.write_scalar(steps, value, number).is_none() {
             self.hits.truncate(hits);
             let result = self.censor.call_method1("text", (name, String::from_utf8_lossy(text)))?;
             self.write_bytes(number, result.extract::<String>()?.as_bytes());
@@ -156,13 +149,22 @@ impl Rewrite<'_, '_> {
         Ok(())
     }
 
-    /// Writes what a method of the censor makes of a serialized message, unless that is `None`.
-    #[cold]
-    fn ask_python(&mut self, method: &str, number: u32, message: &[u8]) -> PyResult<()> {
-        let result = self.censor.call_method1(method, (PyBytes::new(self.censor.py(), message),))?;
+    /// Writes the serialized message that a method of the censor has returned, unless that is `None`.
+    pub fn write_result(&mut self, number: u32, result: Bound<PyAny>) -> PyResult<()> {
         if !result.is_none() {
             self.write_bytes(number, result.extract()?);
         }
         Ok(())
     }
+}
+
+/// Returns whether a span has the kind client or producer.
+fn is_call(span: &[u8]) -> Result<bool> {
+    let mut reader = Reader::new(span);
+    while let Some(field) = reader.field()? {
+        if let (6, Wire::Varint(kind)) = field {
+            return Ok(matches!(kind, 3 | 4));
+        }
+    }
+    Ok(false)
 }

@@ -3,9 +3,11 @@
 //! Python selects the rules for each key once. This module handles the common values, and passes the others to Python.
 
 mod actions;
+mod attributes;
 mod conditions;
 mod lines;
 mod messages;
+mod pairs;
 mod values;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -24,8 +26,8 @@ use crate::error::Error;
 const MAX_CACHED_KEYS: usize = 10_000;
 const MAX_CACHED_LENGTH: usize = 512;
 
-/// The name of an action, the length for `truncate`, and the number under which its hits are counted.
-type StepDescription = (String, usize, usize);
+/// The name of an action, the length for `truncate`, the number of its counter, and whether it is of the preset.
+type StepDescription = (String, u32, usize, bool);
 /// Number, wire type, whether it is repeated, kind, and the index of its type or the name and the rules of its text.
 type FieldDescription = (usize, u8, bool, String, usize, String, Vec<StepDescription>);
 type ItemRuleDescription = (String, usize, Vec<(String, Vec<String>)>);
@@ -55,6 +57,7 @@ enum Role {
     Span,
     Record,
     Point,
+    Exemplar,
     Other,
 }
 
@@ -69,6 +72,7 @@ impl MessageType {
         let role = match name {
             "ResourceSpans" | "ResourceLogs" | "ResourceMetrics" => Role::Resource,
             "Metric" => Role::Metric,
+            "Exemplar" => Role::Exemplar,
             "Span" => Role::Span,
             "LogRecord" => Role::Record,
             _ if name.ends_with("DataPoint") => Role::Point,
@@ -129,6 +133,8 @@ impl PrivacyRewriter {
         request_type: usize,
         body: Bound<'py, PyBytes>,
         censor: Bound<'py, PyAny>,
+        suffix_key: &[u8],
+        has_series: bool,
     ) -> PyResult<(Bound<'py, PyBytes>, Vec<usize>)> {
         let mut rewrite = Rewrite {
             settings: &self.settings,
@@ -138,6 +144,9 @@ impl PrivacyRewriter {
             hits: Vec::new(),
             outer_matches: Vec::new(),
             series_changes: 0,
+            suffix_hmac: Hmac::new_from_slice(suffix_key).expect("a key can have any length"),
+            has_series,
+            removed: Vec::new(),
         };
         let result =
             catch_unwind(AssertUnwindSafe(|| rewrite.message(&self.settings.types[request_type], body.as_bytes())));
@@ -161,6 +170,10 @@ struct Rewrite<'a, 'py> {
     outer_matches: Vec<Vec<bool>>,
     /// How many points were dropped, and attributes of points changed.
     series_changes: usize,
+    suffix_hmac: Hmac<Sha256>,
+    has_series: bool,
+    /// The values that the preset has removed from the current log record, whose message may repeat them.
+    removed: Vec<Vec<u8>>,
 }
 
 impl Rewrite<'_, '_> {
@@ -192,8 +205,8 @@ impl Rewrite<'_, '_> {
 
 fn read_steps(descriptions: Vec<StepDescription>) -> Steps {
     let mut steps = Steps::default();
-    for (step, (action, length, counter)) in steps.iter_mut().zip(descriptions) {
-        *step = Step { action: Action::new(&action, length), counter };
+    for (step, (action, length, counter, is_preset)) in steps.iter_mut().zip(descriptions) {
+        *step = Step { action: Action::new(&action, length), counter, is_preset };
     }
     steps
 }

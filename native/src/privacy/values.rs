@@ -8,6 +8,7 @@ use regex::bytes::Regex;
 
 use super::Rewrite;
 use super::actions::{Action, Steps, is_clean};
+use super::pairs::may_have_pairs;
 use crate::attributes::{Value, split_short_attribute};
 use crate::logs::{Parser, compile};
 use crate::wire::{Reader, Wire, write_varint};
@@ -78,6 +79,22 @@ impl Rewrite<'_, '_> {
     #[inline(always)]
     pub fn is_unchanged(&self, steps: &Steps, value: Value) -> bool {
         only_scrubs(steps) && !value.is_nested() && (steps[0].action == Action::Keep || is_clean(value))
+    }
+
+    /// Returns whether rules may change a pair within a text or a list that is no log body.
+    #[inline(always)]
+    pub fn may_change_pairs(&mut self, steps: &Steps, value: Value) -> PyResult<bool> {
+        let has_pairs = match value {
+            Value::String(text) => self.settings.has_member_rules && may_have_pairs(text),
+            _ => matches!(value, Value::Array(_)),
+        };
+        let is_readable = |action| matches!(action, Action::Keep | Action::Scrub | Action::Truncate(_));
+        if !has_pairs || !steps.iter().all(|step| is_readable(step.action)) {
+            return Ok(false);
+        }
+        let mut search = Search { rewrite: self, in_body: false, error: Ok(()) };
+        let is_unchanged = search.value(b"", value, 0).is_some();
+        search.error.map(|()| !is_unchanged)
     }
 
     /// Writes an `AnyValue` after its rules. Returns `None` to leave it to Python.
@@ -173,7 +190,7 @@ impl Search<'_, '_, '_> {
         (key.len() <= MAX_PREFIX && steps[0].action != Action::AskPython).then_some(steps)
     }
 
-    fn key(&mut self, key: &[u8]) -> Option<()> {
+    pub fn key(&mut self, key: &[u8]) -> Option<()> {
         only_scrubs(&self.steps(key)?).then_some(())
     }
 
@@ -194,6 +211,9 @@ impl Search<'_, '_, '_> {
                 self.value(&prefix, value, depth + 1)
             }),
             Value::String(text) | Value::Bytes(text) if self.in_body => self.line(text, depth),
+            // In a list, an option names the next item.
+            Value::String([b'-', b'-', ..]) => None,
+            Value::String(text) if self.rewrite.settings.has_member_rules => self.pairs(text),
             _ => Some(()),
         }
     }
@@ -215,13 +235,7 @@ impl Search<'_, '_, '_> {
             self.json(&mut parser, b"", depth + LINE_DEPTH)?;
             return parser.peek().is_none().then_some(());
         }
-        let is_key_byte = |byte: &&u8| byte.is_ascii_alphanumeric() || b"_.@-".contains(byte);
-        for (end, &byte) in text.iter().enumerate() {
-            if byte == b'=' || byte == b'"' && text.get(end + 1) == Some(&b':') {
-                self.key(&text[end - text[..end].iter().rev().take_while(is_key_byte).count()..end])?;
-            }
-        }
-        Some(())
+        self.pairs(text)
     }
 
     fn json(&mut self, parser: &mut Parser, prefix: &[u8], depth: usize) -> Option<()> {

@@ -38,6 +38,7 @@ PIECES = [
         "\u00a0",
     ],
     *['{"a":"', r"\u0040", r"\n", '"}', "\x1b[32m", r"\u001b[0m", " id=", " user.id=", ' note="', '"id": ', "\ufeff"],
+    *["AUTH ", "--token", "--id", "?code=", "Cookie: ", "password '", '{"user":', "{id:", " id = ", r"\"id\":", "$1"],
 ]
 ADDRESSES = [
     "203.0.113.9",

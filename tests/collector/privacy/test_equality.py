@@ -63,15 +63,18 @@ def test_server_equals_spanhouse_run_for_random_rules_and_values(implementation)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("signal", [TRACES, LOGS, METRICS], ids=lambda signal: signal.name)
-def test_native_module_equals_python_for_random_requests(signal, monkeypatch):
+def test_native_module_equals_python_for_random_requests(signal, monkeypatch, tmp_path):
     require_native()
+
+    path = tmp_path / "privacy.yaml"
 
     def rewrite_all():
         for seed in range(random_requests.SEEDS):
             generator = random.Random(seed)
             rules = random_requests.create_rules(generator) + random_requests.create_server_rules(generator)
             generator.shuffle(rules)
-            rewriter = create_rewriter(json.dumps(rules))
+            path.write_text(json.dumps(rules))
+            (rewriter,) = PrivacyPolicy(path, is_strict=seed % 3 == 0, key=KEY).rewriters("default")
             body = random_requests.create_request(generator, signal).SerializeToString()
             result = rewriter.rewrite(signal, body)
             assert rewriter.rewrite(signal, body) == result, "a repeated request would not be recognized"

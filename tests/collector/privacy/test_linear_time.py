@@ -7,21 +7,27 @@ import re
 from re import _compiler, _parser
 
 import pytest
-from spanhouse_collector.privacy import scrubbing, values
+from spanhouse_collector.privacy import pairs, scrubbing, values
 from spanhouse_collector.privacy.parser import parse_rules
-from spanhouse_instrumentation.privacy import scrubbing as sender_scrubbing
+
+from tests.collector.privacy.otlp_values import rewrite_attributes, rewrite_body
 
 # These are only tried at one position.
-ANCHORED = {"_JSON_START", "_JSON_PREFIX", "_VALUE", "_PARAMETER_VALUE", "_SCHEME", "_HOST", "_HEXADECIMAL", "_NUMBER"}
-ANCHORED |= {"glob", "condition"}
+ANCHORED = {"_JSON_START", "_JSON_PREFIX", "_OPENING_QUOTE", "_SCHEME", "_HOST", "_HEXADECIMAL", "_NUMBER"}
+ANCHORED |= {"glob", "condition", "_OPTION", "_COMMA", "_CLOSING_BRACE"}
 GLOB, CONDITION = parse_rules("[{drop: '*a*a*a*b'}, {drop_spans: '*a*a*a*b'}]", "rules", None)
 PATTERNS = [
-    *(item for module in (scrubbing, values) for item in vars(module).items() if isinstance(item[1], re.Pattern)),
+    *(
+        item
+        for module in (pairs, scrubbing, values)
+        for item in vars(module).items()
+        if isinstance(item[1], re.Pattern)
+    ),
     ("glob", GLOB.expression),
     ("condition", CONDITION.condition_expressions["span:name"]),
 ]
 UNITS = [*"a4 \\\"'[{@.-=&:", "a.", "a@", "a@a.", "eyJ", "-eyJ", "eyJa.", "://", "://a:", "basic ", "4111 ", "[ ", "?a"]
-UNITS += ['\\"', '"a', "\x1b[", "\x1b]8;", "\\u001b[1", "&token", "1 stdout F "]
+UNITS += ['\\"', '"a', "\x1b[", "\x1b]8;", "\\u001b[1", "&token", "1 stdout F ", ",a", "--a", "a?.", "auth "]
 PREFIXES = ["", "a@", "bearer ", '"']
 
 
@@ -116,6 +122,10 @@ def test_matcher_finds_a_quadratic_pattern():
     assert next(find_superlinear_texts("mail", re.compile(r"\w+@\w+"))) == ("", "a")
 
 
-def test_spanhouse_run_has_the_same_patterns():
-    patterns = {name: value for name, value in vars(scrubbing).items() if isinstance(value, re.Pattern)}
-    assert patterns == {name: getattr(sender_scrubbing, name) for name in patterns}
+@pytest.mark.slow
+@pytest.mark.parametrize("unit", ["{a:", "id=[", "id=?,", "id='", '"id":1,', "id=a.id ", "a@b.", "\\"])
+def test_long_texts_are_searched_in_linear_time(unit, implementation):
+    # Quadratic time would exceed the timeout of the test.
+    text = "al@shop.example " + unit * (500_000 // len(unit))
+    assert rewrite_body("[{drop: id}, {scrub: '*'}]", [text])[0].startswith("[mail]")
+    assert rewrite_attributes("[{drop: id}, {scrub: '*'}]", {"a": text})["a"].startswith("[mail]")

@@ -1,0 +1,1 @@
+../../../instrumentation/spanhouse_instrumentation/privacy/recognition.py
