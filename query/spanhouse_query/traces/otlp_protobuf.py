@@ -94,5 +94,6 @@ _VALUES: Mapping[str, Callable[[str], AnyValue]] = {
     "x": lambda text: AnyValue(bytes_value=base64.b64decode(text)),
     "a": lambda text: AnyValue(array_value=ArrayValue.FromString(base64.b64decode(text))),
     "k": lambda text: AnyValue(kvlist_value=KeyValueList.FromString(base64.b64decode(text))),
+    "j": lambda text: AnyValue(string_value=text),  # JSON from a log line, which may be cut off
     "n": lambda text: AnyValue(),
 }

@@ -92,7 +92,7 @@ def _create_items(signal: OtlpSignal, rows: Sequence[Any], resources: dict[int, 
             spans = [_span(attributes, *columns)]
             request.resource_spans.add(resource=resource).scope_spans.add(scope=scope, spans=spans)
         elif signal is LOGS:
-            records = [_record(attributes, columns)]
+            records = [_record(attributes, types, columns)]
             request.resource_logs.add(resource=resource).scope_logs.add(scope=scope, log_records=records)
         else:
             metrics = [{"name": columns[0], "gauge": {"data_points": [{"attributes": attributes, "as_int": 0}]}}]
@@ -114,13 +114,16 @@ def _span(attributes: list[Any], name: str, status_message: str, events: list[An
     }
 
 
-def _record(attributes: list[Any], columns: Sequence[Any]) -> dict[str, Any]:
+def _record(attributes: list[Any], types: str, columns: Sequence[Any]) -> dict[str, Any]:
     body, severity, severity_text, event_name, message_key, level_key, first_member = columns
     # Ingest applies the rules before it takes the message and the severity from a line.
     if message_key:
-        members = {member.key: plain_value(member.value) for member in attributes[first_member:]}
+        members = {}
+        for member, letter in zip(attributes[first_member:], types[first_member:], strict=True):
+            value = plain_value(member.value)
+            members[member.key] = orjson.Fragment(value) if letter == "j" else value
         level = {level_key: severity_text} if level_key else {}
-        body = json.dumps({message_key: body, **level, **members}, ensure_ascii=False, separators=(",", ":"))
+        body = orjson.dumps({message_key: body, **level, **members}).decode()
     record = {"body": {"string_value": body}, "attributes": attributes, "event_name": event_name}
     return record if level_key else {**record, "severity_number": severity, "severity_text": severity_text}
 
