@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import ClassVar
 
@@ -20,6 +20,9 @@ from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 
 _RENEWAL_TIME = 7 * 60_000  # after a start, monitors wait for up to five minutes until late data has arrived
+
+AlertCensor = Callable[[str, Labels, Labels, str], tuple[Labels, Labels, str]]
+"""Applies the privacy rules of a tenant to the labels, the annotations and the generator URL of an alert."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

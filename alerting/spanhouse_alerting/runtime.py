@@ -17,6 +17,7 @@ from spanhouse_alerting.analysis.stored_slo import StoredSlo
 from spanhouse_alerting.commits.journal import Journal
 from spanhouse_alerting.configuration import Configuration, TenantConfig
 from spanhouse_alerting.delivery.targets import Targets
+from spanhouse_alerting.external_alerts import AlertCensor
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
 from spanhouse_alerting.files.stored_receiver import StoredReceiver
@@ -50,6 +51,7 @@ class AlertingOptions:
     member: GroupMember | None = None
     group_configuration: GroupConfiguration | None = None
     receiver_targets: Targets = field(default_factory=Targets)
+    censor: AlertCensor | None = None
     clock: Callable[[], int] = unix_milliseconds
     monotonic: Callable[[], float] = time.monotonic
 

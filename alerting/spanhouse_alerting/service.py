@@ -102,6 +102,7 @@ class Alerting:
             clock=options.clock,
             monotonic=options.monotonic,
         )
+        self.censor = options.censor
         self.receiver_targets = options.receiver_targets
         self.group_configuration = options.group_configuration
         self._configuration = options.configuration

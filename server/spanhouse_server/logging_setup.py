@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 import logging
 import sys
+from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, TextIO
 
 from spanhouse_server.terminal import escape_control_characters
 
@@ -17,13 +18,27 @@ _RECORD_ATTRIBUTES = {*vars(logging.makeLogRecord({})), "message", "asctime", "t
 
 def configure_logging(level: str, log_format: str) -> None:
     """Configure log output. level: minimum severity of messages. log_format: `text` or `json`."""
-    handler = logging.StreamHandler(sys.stderr)
+    handler = _Handler(sys.stderr)
     handler.setFormatter(JsonFormatter() if log_format == "json" else TextFormatter())
     logging.basicConfig(level=level.upper(), handlers=[handler], force=True)
     if level != "debug":
         logging.getLogger("uvicorn").setLevel(logging.WARNING)
         for library in _LIBRARIES:
             logging.getLogger(library).setLevel(logging.CRITICAL)
+
+
+def scrub_log(scrub: Callable[[str], str]) -> None:
+    """Pass all further log output, with its fields and stack traces, through a function."""
+    for handler in logging.getLogger().handlers:
+        if isinstance(handler, _Handler):
+            handler.scrub = scrub
+
+
+class _Handler(logging.StreamHandler[TextIO]):
+    scrub: Callable[[str], str] = str
+
+    def format(self, record: logging.LogRecord) -> str:
+        return self.scrub(super().format(record))
 
 
 class TextFormatter(logging.Formatter):

@@ -21,6 +21,7 @@ from spanhouse_alerting.http_api.summary import AlertingSource
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
+from spanhouse_collector.privacy.alerts import censor_alert
 from spanhouse_collector.privacy.saved_rules import SavedRules
 from spanhouse_collector.signals import METRICS, TRACES
 from spanhouse_query import QueryConfig, QueryMetrics
@@ -34,6 +35,7 @@ from spanhouse_query.mcp import endpoints as mcp_api
 from spanhouse_query.web.path_prefix import PathPrefixMiddleware
 from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_runtime.periodic import OperationalError
+from spanhouse_runtime.tenant import OWN_TENANT
 from spanhouse_storage import DataDirectory, Store, StoreError, check_schema
 from spanhouse_storage.deletion.coordination import follow_deletions
 from starlette.applications import Starlette
@@ -58,7 +60,7 @@ from spanhouse_server.important_traces import ArchiverJob
 from spanhouse_server.internal_telemetry.process_metrics import ProcessMetrics
 from spanhouse_server.internal_telemetry.self_metrics import SelfMetrics
 from spanhouse_server.internal_telemetry.self_tracing import SelfTracing
-from spanhouse_server.logging_setup import configure_logging
+from spanhouse_server.logging_setup import configure_logging, scrub_log
 from spanhouse_server.maintenance import endpoints as maintenance_api
 from spanhouse_server.maintenance.maintenance import Maintenance
 from spanhouse_server.monitor_service import MonitorService
@@ -154,6 +156,7 @@ class Server:
 
     async def run(self) -> None:
         """Start the parts, and wait until a shutdown is requested. Each step skips what this process does not need."""
+        scrub_log(partial(self._files.privacy.scrub, OWN_TENANT))
         self._listen()
         self._load_alerting_files()
         self._lock_data_directory()
@@ -256,13 +259,15 @@ class Server:
 
     async def _follow_saved_rules(self) -> None:
         """Read the privacy rules that admins have saved. Without them, the collector must not start."""
-        if not self._role.collects:
-            return
-        self._saved_rules = SavedRules(self._store, self._files.privacy, self._data_directory.privacy_rules)
-        try:
-            await self._saved_rules.load()
-        except OperationalError as error:
-            raise ServerError(f"cannot read the saved privacy rules: {error}") from error
+        if self._role.collects:
+            self._saved_rules = SavedRules(self._store, self._files.privacy, self._data_directory.privacy_rules)
+            try:
+                await self._saved_rules.load()
+            except OperationalError as error:
+                raise ServerError(f"cannot read the saved privacy rules: {error}") from error
+        else:  # for received alerts. This process starts in any case, so that admins can correct the rules.
+            self._saved_rules = SavedRules(self._store, self._files.privacy, None)
+            await self._saved_rules.refresh()
         self._stack.callback(asyncio.create_task(self._saved_rules.follow(), name="privacy-rules").cancel)
 
     async def _start_collector(self) -> None:
@@ -306,12 +311,14 @@ class Server:
     async def _start_alerting(self) -> None:
         if self._alerting_files is None:
             return
+        is_only_server = self._settings.embedded and self._group is None
         options = AlertingOptions(
             configuration=self._alerting_files,
             query=self._query_config(),
             is_only_process=self._settings.embedded,
             catch_up=self._collector.store_recent_data if self._collector else None,
             member=self._group,
+            censor=partial(censor_alert, self._files.privacy, is_only_server=is_only_server),
             group_configuration=self._monitors.group_configuration,
             receiver_targets=Targets(self._settings.receiver_targets, allows_private=self._settings.access == "open"),
         )

@@ -5,6 +5,7 @@ import signal
 from base64 import b64encode
 from zipfile import ZipFile
 
+import httpx
 import pytest
 
 from tests.demo.node_service import installed_services
@@ -100,6 +101,28 @@ def test_markers_are_in_no_file_backup_or_log(module, tmp_path, pytestconfig):
     tables = read_tables(data_dir)
     assert find_markers(tables | read_files(tmp_path)) == []
     assert find_missing_places(tables, languages) == []
+
+
+def test_searches_alerts_and_the_log_follow_the_rules(tmp_path):
+    mail = f"{MARKER}@shop.example"
+    alerts = [
+        {
+            "labels": {"alertname": "Locked", "user_id": user},
+            "annotations": {"summary": f"{user} has the address {mail}"},
+        }
+        for user in (f"{MARKER}1", f"{MARKER}2")
+    ]
+    with running_server("up", tmp_path / "data", "--privacy=strict", "--no-local-agent") as server:
+        with httpx.Client(base_url=server.url, trust_env=False, timeout=60) as client:
+            assert client.post("/alertmanager/api/v2/alerts", json=alerts).is_success
+            assert len(client.get("/alertmanager/api/v2/alerts?filter=alertname=Locked").json()) == 2
+            assert client.put("/api/v1/privacy/rules", json={"text": f"- drop: to {mail}"}).json()["warnings"]
+        server.get_json(f"/api/v1/logs?q={MARKER}")
+        eventually(lambda: "GET /api/v1/logs" in str(server.get_json("/api/v1/traces", "_spanhouse")))
+        assert server.stop() == 0
+    assert find_markers(read_tables(tmp_path / "data")) == ["documents"]  # the rule itself
+    log = b"".join(path.read_bytes() for path in tmp_path.glob("*.log"))
+    assert (b"'to [mail]' probably matches nothing" in log, MARKER.encode() in log) == (True, False)
 
 
 def test_invalid_rules_stop_the_start(tmp_path):

@@ -26,6 +26,8 @@ def test_rule_is_added_previewed_and_saved(server: RunningServer, browser: Brows
         editor, preview = page.get_by_label("Rules in YAML"), page.get_by_role("region", name="Preview")
         editor.fill("- maks: a")
         expect(page.get_by_role("alert").filter(has_text="line 1: a rule has one action")).to_be_visible()
+        editor.fill("- drop: a b")
+        expect(page.get_by_role("alert").filter(has_text="Line 1: 'a b' probably matches nothing")).to_be_visible()
         editor.fill("")
         page.get_by_role("button", name="Add rule for user.email").click()
         expect(preview.get_by_role("listitem")).to_contain_text("Before <b>ada</b>@example.comAfter removed")

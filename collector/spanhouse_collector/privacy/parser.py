@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Iterable
 
@@ -27,12 +28,16 @@ _SIMPLE_ACTIONS = {
 _ITEM_FIELDS = {"drop_spans": ("span:name",), "drop_logs": ("body", "severity"), "drop_metrics": ("metric:name",)}
 ACTIONS = (*_SIMPLE_ACTIONS, "hash", "truncate", *_ITEM_FIELDS)
 _DEFAULT_LENGTH = 256
+_MAX_OPEN_BRACKETS = 16  # the time of PyYAML, and of `fnmatch` within a name, grows with the square of their number
 _TEXT_PREFIXES = tuple({name.partition(":")[0] + ":" for name in TEXT_NAMES})
 
 
-def parse_rules(content: str | bytes, source: str, key: bytes | None) -> list[Rule]:
-    """Parse a list of rules. source: its name in errors and metrics. key: for `hash`. Raises InvalidFile."""
-    parser = _Parser(source, source, key)
+def parse_rules(content: str | bytes, source: str, key: bytes | None, max_length: float = math.inf) -> list[Rule]:
+    """Parse a list of rules. Raises InvalidFile.
+
+    source: its name in errors and metrics. key: for `hash`. max_length: of all names and values, with aliases expanded.
+    """
+    parser = _Parser(source, source, key, max_length)
     return parser.parse_list(parser.compose(content))
 
 
@@ -49,18 +54,26 @@ def parse_tenants(content: bytes, path: str, key: bytes | None) -> dict[str, lis
     return {tenant: parser.parse_list(node) for tenant, node in sections.items()}
 
 
+class _ShallowLoader(yaml.BaseLoader):
+    def fetch_more_tokens(self) -> None:
+        if self.flow_level > _MAX_OPEN_BRACKETS:
+            raise yaml.MarkedYAMLError(problem="too many brackets are open", problem_mark=self.get_mark())
+        super().fetch_more_tokens()
+
+
 class _Parser:
-    def __init__(self, path: str, source: str, key: bytes | None) -> None:
+    def __init__(self, path: str, source: str, key: bytes | None, max_length: float = math.inf) -> None:
         self._path = path
         self._source = source
         self._key = key
+        self._remaining_length = max_length
 
     def error(self, node: yaml.Node, reason: str) -> InvalidFile:
         return InvalidFile(f"{self._path}:{node.start_mark.line + 1}: {reason}")
 
     def compose(self, content: str | bytes) -> yaml.Node:
         try:
-            root: yaml.Node | None = yaml.compose(content, yaml.BaseLoader)
+            root: yaml.Node | None = yaml.compose(content, _ShallowLoader)
         except yaml.MarkedYAMLError as error:
             line = error.problem_mark.line + 1 if error.problem_mark else 1
             hint = "; put quotes around a pattern that begins with *" if "alias" in str(error) else ""
@@ -97,6 +110,8 @@ class _Parser:
         if action in _ITEM_FIELDS:
             return Rule(action, origin, conditions=self._parse_conditions(action, entries[action]))
         patterns = tuple(name.strip() for text in self._parse_texts(entries[action]) for name in text.split(","))
+        if any(pattern.rpartition("]")[2].count("[") > _MAX_OPEN_BRACKETS for pattern in patterns):
+            raise self.error(node, "too many brackets are open")
         self._check_text_names(node, patterns, TEXT_NAMES)
         if action == "hash":
             if self._key is None:
@@ -127,6 +142,9 @@ class _Parser:
         items = node.value if isinstance(node, yaml.SequenceNode) else [node]
         if not items or not all(isinstance(item, yaml.ScalarNode) and item.value.strip(", ") for item in items):
             raise self.error(node, "expected a text or a list of texts, such as http.request.header.*")
+        self._remaining_length -= sum(len(item.value) for item in items)
+        if self._remaining_length < 0:
+            raise self.error(node, "the rules are too long with their aliases expanded")
         return tuple(item.value for item in items)
 
     def _check_text_names(self, node: yaml.Node, patterns: Iterable[str], names: Iterable[str]) -> None:

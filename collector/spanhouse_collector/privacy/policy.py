@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
+import logging
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_runtime.reloadable_file import ReloadableFile
-from spanhouse_runtime.tenant import OWN_TENANT
+from spanhouse_runtime.tenant import DEFAULT_TENANT, OWN_TENANT
 
 from spanhouse_collector.config import EVERY_OTHER
+from spanhouse_collector.privacy import actions
 from spanhouse_collector.privacy.parser import parse_rules, parse_tenants
+from spanhouse_collector.privacy.review import review_rules
 from spanhouse_collector.privacy.rewriting import Rewriter
 from spanhouse_collector.privacy.rules import Rule, Rules
+from spanhouse_collector.privacy.suffix_key import SuffixKey
+
+logger = logging.getLogger(__name__)
 
 _MIN_KEY_BYTES = 16
 _STRICT = Path(__file__).with_name("strict.yaml")
+_HEADING = re.compile("privacy|(privacy[-_]?)?rules", re.IGNORECASE)
+# Users search for the values that rules protect, in forms that no rule recognizes.
+_DROP_SEARCHES = Rewriter(Rules([Rule("drop", "self_tracing", ("url.query",))]))
 
 
 def read_key(path: Path) -> bytes:
@@ -30,8 +40,16 @@ def read_key(path: Path) -> bytes:
 class PrivacyPolicy(ReloadableFile):
     """The rules in force. key: for the action `hash`. The constructor raises InvalidFile."""
 
-    def __init__(self, path: Path | None = None, *, is_strict: bool = False, key: bytes | None = None) -> None:
+    def __init__(
+        self,
+        path: Path | None = None,
+        *,
+        is_strict: bool = False,
+        key: bytes | None = None,
+        suffix_key_path: Path | None = None,
+    ) -> None:
         self.key = key
+        self.suffix_key = SuffixKey(key, suffix_key_path)
         preset = parse_rules(_read(_STRICT), "strict", None) if is_strict else []
         self._preset = [replace(rule, is_preset=True) for rule in preset]
         self._saved: dict[str, Rewriter] = {}
@@ -42,9 +60,26 @@ class PrivacyPolicy(ReloadableFile):
         """Whether any tenant has rules."""
         return bool(self._saved) or any(self._configured.values())
 
-    def rewriters(self, tenant: str) -> list[Rewriter]:
+    def rewriters(self, tenant: str, *, is_metrics: bool = False) -> list[Rewriter]:
         """Return the lists of rules to apply to a tenant's data, one after the other."""
-        return list(filter(None, (self.configured_rewriter(tenant), self._saved.get(tenant))))
+        rewriters = [self.configured_rewriter(tenant)]
+        if tenant == OWN_TENANT and is_metrics:
+            rewriters = [self._own_metrics]
+        elif tenant == OWN_TENANT and self.has_rules:
+            rewriters.append(_DROP_SEARCHES)
+        return list(filter(None, (*rewriters, self._saved.get(tenant))))
+
+    def scrub(self, tenant: str, text: str) -> str:
+        """Replace the secrets in a text if a tenant has a rule with `scrub`."""
+        is_scrubbing = any(rewriter.rules.scrubbing for rewriter in self.rewriters(tenant))
+        return str(actions.scrub(text)) if is_scrubbing else text
+
+    def warnings(self, tenant: str) -> list[str]:
+        """Return the probable mistakes in the file that concern a tenant. They name no other tenant."""
+        warnings = self._warnings
+        if warnings and warnings.keys().isdisjoint((tenant, EVERY_OTHER)):
+            return ["privacy_file has rules only for other tenants"]
+        return [*warnings.get(tenant, ()), *warnings.get(EVERY_OTHER, ())]
 
     def configured_rewriter(self, tenant: str) -> Rewriter | None:
         """Return a tenant's rules from the file and the preset."""
@@ -53,16 +88,38 @@ class PrivacyPolicy(ReloadableFile):
 
     def set_saved_rules(self, rules: Mapping[str, Sequence[Rule]]) -> None:
         """Replace the saved rules of all tenants. They get what the file and the preset leave, so cannot undo them."""
-        self._saved = {tenant: Rewriter(Rules(rules[tenant])) for tenant in rules if rules[tenant]}
+        self._saved = {tenant: self._create_rewriter(rules[tenant]) for tenant in rules if rules[tenant]}
+
+    def _create_rewriter(self, rules: Sequence[Rule]) -> Rewriter:
+        return Rewriter(Rules(rules), self.suffix_key)
 
     def _load(self) -> dict[str, object]:
         sections = parse_tenants(_read(self._paths[0]), str(self._paths[0]), self.key) if self._paths else {}
+        sections, self._warnings = _review_sections(sections)
         common = [*sections.get(EVERY_OTHER, ()), *self._preset]
         lists = {tenant: [*rules, *common] for tenant, rules in sections.items()}
+        lists[EVERY_OTHER] = common
         # Spanhouse's alerts about itself must not depend on rules that were written for applications.
-        lists |= {EVERY_OTHER: common, OWN_TENANT: sections.get(OWN_TENANT, [])}
-        self._configured = {tenant: Rewriter(Rules(rules)) if rules else None for tenant, rules in lists.items()}
+        self._own_metrics = self._create_rewriter(sections[OWN_TENANT]) if sections.get(OWN_TENANT) else None
+        self._configured = {tenant: self._create_rewriter(rules) if rules else None for tenant, rules in lists.items()}
         return {"rules": sum(map(len, sections.values()))}
+
+
+def _review_sections(sections: dict[str, list[Rule]]) -> tuple[dict[str, list[Rule]], dict[str, list[str]]]:
+    """Log the probable mistakes in a file. Return its rules and the warnings, both by tenant."""
+    warnings = {tenant: review_rules(rules) for tenant, rules in sections.items()}
+    names = ", ".join(sections)
+    if _HEADING.fullmatch(names):
+        warning = f"privacy_file: `{names}:` is taken for a heading, so its rules apply to all tenants; remove it"
+        warnings = {EVERY_OTHER: [f"{warning}, or add `'*': []` if it is a tenant", *warnings[names]]}
+        sections = {EVERY_OTHER: sections[names]}
+    elif sections and sections.keys().isdisjoint((DEFAULT_TENANT, EVERY_OTHER)):
+        message = "privacy_file has rules for the tenants %s, but none for default; add `'*': []` if that is intended"
+        logger.warning(message, names)
+    for messages in warnings.values():
+        for message in messages:
+            logger.warning("%s", message)
+    return sections, warnings
 
 
 def _read(path: Path) -> bytes:

@@ -19,6 +19,7 @@ from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_collector.privacy.parser import parse_rules
 from spanhouse_collector.privacy.policy import PrivacyPolicy
+from spanhouse_collector.privacy.review import review_rules
 from spanhouse_collector.privacy.rules import Rule
 
 logger = logging.getLogger(__name__)
@@ -26,19 +27,20 @@ logger = logging.getLogger(__name__)
 DOCUMENT_KIND = "privacy policy"
 SOURCE = "saved"
 _INTERVAL = 2.0
+_MAX_EXPANDED_LENGTH = 100_000
 _TASK = "read the saved privacy rules"
 _SQL = "SELECT tenant, revision, updated, content FROM documents FINAL WHERE kind = {kind:String}"
 
 
 def parse_saved_rules(text: str, key: bytes | None) -> list[Rule]:
     """Parse the rules of a tenant. Raises InvalidFile."""
-    return parse_rules(text, SOURCE, key) if text.strip() else []
+    return parse_rules(text, SOURCE, key, _MAX_EXPANDED_LENGTH) if text.strip() else []
 
 
 class SavedRules:
     """Gives a policy the saved rules of all tenants. copy: a file with them, in case their table is damaged."""
 
-    def __init__(self, store: Store, policy: PrivacyPolicy, copy: Path) -> None:
+    def __init__(self, store: Store, policy: PrivacyPolicy, copy: Path | None) -> None:
         self._store = store
         self._policy = policy
         self._copy = copy
@@ -55,8 +57,8 @@ class SavedRules:
             rows = await self._select()
         except PartUnreadable:
             rows, is_damaged = [], True
-        if is_damaged and self._copy.exists():
-            rows += self._read_copy()
+        if is_damaged and self._copy and self._copy.exists():
+            rows += self._read_copy(self._copy)
         await asyncio.to_thread(self._apply, rows)
 
     async def follow(self) -> None:
@@ -99,16 +101,20 @@ class SavedRules:
         rules = parse_saved_rules(text, self._policy.key or secrets.token_bytes(32))
         if self._policy.key is None and any(rule.action == "hash" for rule in rules):
             logger.warning("privacy_key_file is not set, so the rules of the tenant %s hash with a random key", tenant)
+        for warning in review_rules(rules):
+            logger.warning("%s", warning, extra={"tenant": tenant})
         return rules
 
-    def _read_copy(self) -> list[dict[str, Any]]:
+    def _read_copy(self, path: Path) -> list[dict[str, Any]]:
         try:
-            return list(json.loads(self._copy.read_bytes()))
+            return list(json.loads(path.read_bytes()))
         except (OSError, ValueError) as error:
-            message = f"the saved privacy rules are damaged; to accept data without them, delete {self._copy}"
+            message = f"the saved privacy rules are damaged; to accept data without them, delete {path}"
             raise OperationalError(message) from error
 
     def _write_copy(self) -> None:
+        if self._copy is None:
+            return
         try:
             write_durably(self._copy, [json.dumps(list(self._rows.values())).encode()])
         except OSError as error:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from spanhouse_storage import native
 
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
-from spanhouse_collector.signals import Arrival, OtlpSignal, ValidationResult
+from spanhouse_collector.signals import METRICS, Arrival, OtlpSignal, ValidationResult
 from spanhouse_collector.validation.request import ValidRequest
 
 if TYPE_CHECKING:
@@ -18,7 +18,9 @@ if TYPE_CHECKING:
     from spanhouse_collector.privacy.rules import Hits
 
 _MAX_LABELS = 1000
-_QUOTATION = re.compile(r"""(?<![A-Za-z])b?['"].*|(?<=the first is ).*""", re.DOTALL)
+_SUFFIX = re.compile(rb"~[0-9a-f]{16}")
+# Messages quote requests with `repr`, which never puts a plain word in double quotes, as their own examples do.
+_QUOTATION = re.compile(r"""(?P<example>"\w+")|(?<![A-Za-z])b?['"].*|(?<=the first is ).*""", re.DOTALL)
 
 
 class PrivacyStage:
@@ -27,7 +29,7 @@ class PrivacyStage:
         self._metrics = metrics
         self._labels: set[tuple[str, str, str]] = set()
         if policy and policy.key:
-            metrics.privacy_key.set(1 + int.from_bytes(hmac.digest(policy.key, b"fingerprint", "sha256")[:3]))
+            self._report_key(policy.key)
 
     @property
     def has_rules(self) -> bool:
@@ -40,7 +42,7 @@ class PrivacyStage:
 
     def apply(self, signal: OtlpSignal, tenant: str, request: ValidRequest, arrival: Arrival) -> ValidRequest:
         """Return a request after the rules. Items that they drop count neither as accepted nor as rejected."""
-        rewriters = self._policy.rewriters(tenant) if self._policy else ()
+        rewriters = self._policy.rewriters(tenant, is_metrics=signal is METRICS) if self._policy else ()
         if not rewriters:
             return request
         parts = []
@@ -48,6 +50,8 @@ class PrivacyStage:
             for rewriter in rewriters:
                 body, hits, has_fewer_items = rewriter.rewrite(signal, body)
                 self._count(tenant, hits)
+                if self._policy and hits and signal is METRICS and _SUFFIX.search(body):
+                    self._report_key(self._policy.suffix_key.read())
                 if has_fewer_items:
                     result = _count_items(signal, body, arrival)
             parts.append((body if result.items else b"", result))
@@ -56,7 +60,13 @@ class PrivacyStage:
 
     def without_quotations(self, message: str) -> str:
         """Cut a message about an invalid request where it quotes it, because no rule has seen that text."""
-        return _QUOTATION.sub("[hidden by privacy rules]", message) if message and self.has_rules else message
+        if not self.has_rules:
+            return message
+        return _QUOTATION.sub(lambda match: match["example"] or "[hidden by privacy rules]", message)
+
+    def _report_key(self, key: bytes) -> None:
+        """Publish the fingerprint of a key in use, so that an alert fires if collectors have different ones."""
+        self._metrics.privacy_key.set(1 + int.from_bytes(hmac.digest(key, b"fingerprint", "sha256")[:3]))
 
     def _count(self, tenant: str, hits: Hits) -> None:
         for (origin, action), count in hits.items():

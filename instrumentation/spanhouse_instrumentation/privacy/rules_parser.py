@@ -10,6 +10,7 @@ import yaml
 
 from spanhouse_instrumentation.errors import warn
 from spanhouse_instrumentation.privacy import actions
+from spanhouse_instrumentation.privacy.mistakes import describe_mistake
 from spanhouse_instrumentation.privacy.rules import Rule
 from spanhouse_instrumentation.settings import PREFIX, split_list
 
@@ -71,13 +72,16 @@ def _parse_rule(node: yaml.Node, location: str, read_key: Callable[[], bytes]) -
         entries[key] = entries.get(key, ()) + patterns
     lengths = entries.pop(_LENGTH_OPTION, None)
     try:
-        return _create_rule(entries, lengths, read_key)
+        rule = _create_rule(entries, lengths, read_key)
     except _InvalidRuleError as error:
         if patterns := tuple(dict.fromkeys(_find_possible_patterns(node))):
             warn_of_rules(f"{location}: {error}; dropping {', '.join(patterns)}")
             return Rule("drop", patterns)
         warn_of_rules(f"{location}: {error}; it names no attribute, so all without an earlier rule are masked")
         return Rule("mask", ("*",), actions.mask)
+    for mistake in filter(None, map(describe_mistake, rule.patterns)):
+        warn_of_rules(f"{location}: {mistake}")
+    return rule
 
 
 def _iterate_entries(node: yaml.Node) -> Iterator[tuple[str, tuple[str, ...]]]:

@@ -8,6 +8,7 @@ from anyio import CapacityLimiter, to_thread
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
 from spanhouse_collector.privacy.policy import PrivacyPolicy
+from spanhouse_collector.privacy.review import review_rules
 from spanhouse_collector.privacy.rewriting import Rewriter
 from spanhouse_collector.privacy.rules import Rule, Rules
 from spanhouse_collector.privacy.saved_rules import DOCUMENT_KIND, SOURCE, SavedRules, parse_saved_rules
@@ -55,6 +56,7 @@ class PrivacyRules(Answer):
     rules: list[RuleInForce] = Field(description="Those of the file, of the preset, and the saved ones.")
     text: str = Field(description="The saved rules.")
     revision: int
+    warnings: list[str] = Field(description="About rules that probably have no effect.")
 
 
 class PrivacyFindings(Answer):
@@ -66,7 +68,7 @@ class PrivacyFindings(Answer):
 
 
 class PrivacyApi:
-    """Examines one sample at a time. saved_rules: those of the collector in this process, if there is one."""
+    """Examines one sample at a time. saved_rules: those that this process applies, if any."""
 
     def __init__(self, store: Store, policy: PrivacyPolicy, saved_rules: SavedRules | None) -> None:
         self._documents = Documents(store.queries, DOCUMENT_KIND)
@@ -79,7 +81,9 @@ class PrivacyApi:
         rewriters = await to_thread.run_sync(self._list_rewriters, context.reader.tenant, document.content)
         rules = [_describe(rule) for rewriter in rewriters for rule in rewriter.rules.rules]
         text = document.content if document.content.strip() else ""
-        return PrivacyRules(rules=rules, text=text, revision=document.revision)
+        saved = [rule for rewriter in rewriters for rule in rewriter.rules.rules if rule.origin.startswith(SOURCE)]
+        warnings = self._policy.warnings(context.reader.tenant) + await to_thread.run_sync(review_rules, saved)
+        return PrivacyRules(rules=rules, text=text, revision=document.revision, warnings=warnings)
 
     async def save_privacy_rules(self, context: RequestContext, parameters: SaveParameters) -> PrivacyRules:
         await to_thread.run_sync(self._parse, parameters.body.text, limiter=self._limiter)

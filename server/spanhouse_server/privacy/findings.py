@@ -11,6 +11,7 @@ from functools import lru_cache
 
 from pydantic import Field
 from spanhouse_collector.privacy.actions import MASK
+from spanhouse_collector.privacy.mistakes import describe_mistake
 from spanhouse_collector.privacy.rewriting import Rewriter
 from spanhouse_collector.privacy.scrubbing import scrub_text
 from spanhouse_query.http_api.answers import Answer
@@ -107,5 +108,7 @@ def _is_public_address(text: str) -> bool:
 
 def _format_rule(action: str, name: str) -> str:
     pattern = re.sub(r",|^\s|\s$", "?", glob.escape(name))  # rules split their patterns at commas, and strip them
+    if describe_mistake(pattern):  # this name is right, so its rule must not get a warning
+        pattern = re.sub(r"[^\w.-]|^\W|\W$", "?", name)
     is_plain = re.fullmatch(r"\w[\w.-]*", pattern)
     return f"- {action}: {pattern if is_plain else json.dumps(pattern, ensure_ascii=False)}"

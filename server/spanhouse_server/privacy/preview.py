@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from os.path import commonprefix
 
 from pydantic import Field
+from spanhouse_collector.privacy.review import review_rules
 from spanhouse_collector.privacy.rewriting import Rewriter
 from spanhouse_query.http_api.answers import Answer
 
@@ -41,6 +42,7 @@ class PrivacyPreview(Answer):
     dropped: ItemCounts
     changes: list[ChangedAttribute] = Field(description="The most frequent first.")
     truncated: bool = Field(description="Whether more than 200 attributes change.")
+    warnings: list[str] = Field(description="About rules that probably have no effect.")
 
 
 def count_items(items: Sequence[Item]) -> ItemCounts:
@@ -78,4 +80,5 @@ def preview_rules(items: Sequence[Item], rewriter: Rewriter) -> PrivacyPreview:
         dropped=count_items(dropped),
         changes=by_frequency[:MAX_ATTRIBUTES],
         truncated=len(changes) > MAX_ATTRIBUTES,
+        warnings=review_rules(rewriter.rules.rules),
     )

@@ -1,12 +1,15 @@
 """Saved privacy rules, their preview, and the search for personal data. test_permissions.py covers the roles."""
 
+import json
+import re
 import secrets
 import time
 
+import httpx
 import pytest
 
 from tests.access.server.installation import Installation
-from tests.support.command import running_server
+from tests.support.command import running_command, running_server
 from tests.support.damage import active_parts, damage, largest_file
 from tests.support.logs import logs_request, record, wait_for_records
 from tests.support.metrics import gauge, metrics_request, number
@@ -16,6 +19,7 @@ from tests.support.spans import key_values, request, span
 pytestmark = pytest.mark.slow
 
 RULES = "/api/v1/privacy/rules"
+ALERTS = "/alertmanager/api/v2/alerts"
 
 
 def admin(installation, tenant):
@@ -61,8 +65,8 @@ def test_saved_rules_apply_at_once_to_their_tenant_and_are_audited(laptop):
         assert saved["rules"] == [{"origin": "saved:2", "action": "mask", "target": "user.id"}]
         assert stored_attributes(laptop.server, "saving") == {"user.id": "***", "plan": "gold"}
         assert stored_attributes(laptop.server, "other") == {"user.id": "4711", "plan": "gold"}
-        assert other.get(RULES).json() == {"rules": [], "text": "", "revision": 0}
-        assert save(client, "", 1).json() == {"rules": [], "text": "", "revision": 2}
+        assert other.get(RULES).json() == {"rules": [], "text": "", "revision": 0, "warnings": []}
+        assert save(client, "", 1).json() == {"rules": [], "text": "", "revision": 2, "warnings": []}
         assert stored_attributes(laptop.server, "saving")["user.id"] == "4711"
         records = client.get("/api/v1/audit?limit=1000").json()["records"]
     changes = [item for item in records if (item["action"], item["tenant"]) == ("change_privacy", "saving")]
@@ -129,6 +133,35 @@ def test_preview_shows_changes_and_dropped_items(sampled):
         ("client.ip", "10.1.2.3", "10.1.2.0/24", 1),
         ("user.id", "4711", None, 1),
     ]
+
+
+def test_sample_has_lines_with_every_type_of_value(laptop):
+    now, long_list = time.time_ns(), ["x" * 100] * 1000  # which is stored cut off
+    line = '{"msg":"hi","to":[{"id":"%s"}],"map":{},"none":null,"ratio":1.5}'
+    records = [
+        record(line % "ada", at=now),
+        record(json.dumps({"msg": "long", "tags": long_list}), at=now),
+        record("long", at=now, attributes={"list": long_list, "map": {"a": long_list}, "bytes": b"x" * 100_000}),
+    ]
+    laptop.server.export(logs_request({"web": records}), "types")
+    wait_for_records(laptop.server, "web", 3, "types")
+    with admin(laptop, "types") as client:
+        assert client.get("/api/v1/privacy/findings").json()["sampled"]["log"] == 3
+        changes = client.post("/api/v1/privacy/preview", json={"text": "- mask: to.id"}).json()["changes"]
+    assert (changes[0]["before"], changes[0]["after"]) == (line % "ada", line % "***")
+
+
+def test_query_process_applies_saved_rules_to_alerts(migrated_clickhouse, tmp_path):
+    flags = migrated_clickhouse.flags("default", tmp_path)
+    log = tmp_path / "query.log"
+    with (
+        running_command(log, "query", "--http=127.0.0.1:0", *flags),
+        httpx.Client(trust_env=False, timeout=60) as client,
+    ):
+        client.base_url = eventually(lambda: re.search(r"ready, see (\S+)", log.read_text()))[1]
+        assert save(client, "- mask: plan").is_success
+        assert client.post(ALERTS, json=[{"labels": {"alertname": "Late", "plan": "gold"}}]).is_success
+        assert client.get(ALERTS, params={"filter": "alertname=Late"}).json()[0]["labels"]["plan"] == "***"
 
 
 def test_saved_rules_cannot_undo_the_preset_and_survive_a_restart_with_a_damaged_table(tmp_path):

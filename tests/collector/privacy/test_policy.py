@@ -4,6 +4,7 @@ from pathlib import Path
 import pytest
 from spanhouse_collector.privacy.parser import parse_rules
 from spanhouse_collector.privacy.policy import PrivacyPolicy, read_key
+from spanhouse_collector.privacy.saved_rules import parse_saved_rules
 from spanhouse_collector.privacy.schema import TEXT_NAMES
 from spanhouse_instrumentation.privacy import key as sender_key
 from spanhouse_runtime.config_file import InvalidFile
@@ -18,9 +19,9 @@ def path(tmp_path):
     return tmp_path / "privacy.yaml"
 
 
-def apply(policy, tenant):
+def apply(policy, tenant, **options):
     attributes = ATTRIBUTES
-    for rewriter in policy.rewriters(tenant):
+    for rewriter in policy.rewriters(tenant, **options):
         attributes = rewrite_attributes(rewriter, attributes)
     return attributes
 
@@ -32,7 +33,16 @@ def test_without_rules_nothing_is_applied():
 def test_rules_of_a_tenant_come_before_those_of_all_tenants(path):
     path.write_text("'*':\n  - drop: [a, b]\nshop:\n  - keep: a\n")
     policy = PrivacyPolicy(path, is_strict=True)
-    assert [apply(policy, tenant) for tenant in ("shop", "other", "_spanhouse")] == [{"a": "1"}, {}, ATTRIBUTES]
+    assert [apply(policy, tenant) for tenant in ("shop", "other", "_spanhouse")] == [{"a": "1"}, {}, {}]
+    assert apply(policy, "_spanhouse", is_metrics=True) == ATTRIBUTES
+
+
+def test_own_traces_lose_searches_once_any_tenant_has_rules():
+    policy = PrivacyPolicy()
+    assert policy.rewriters("_spanhouse") == []
+    policy.set_saved_rules({"shop": parse_rules("drop: a", "saved", None)})
+    (rewriter,) = policy.rewriters("_spanhouse")
+    assert rewrite_attributes(rewriter, {"url.query": "q=4711", "a": "1"}) == {"a": "1"}
 
 
 def test_saved_rules_cannot_undo_the_file_or_the_preset(path):
@@ -60,6 +70,9 @@ def test_invalid_file_keeps_the_earlier_rules(path):
         ("- drop: a\n- maks: b", "2: a rule has one action, not maks; did you mean mask?"),
         ("- drop: a\n  mask: b", "1: a rule has one action, not drop, mask"),
         ("- drop: a\n  drop: b", "2: a key is repeated"),
+        pytest.param("[" * 9000, "1: too many brackets are open", id="lists"),
+        pytest.param("{" * 9000, "1: too many brackets are open", id="maps"),
+        pytest.param("drop: a" + "[" * 9000, "1: too many brackets are open", id="name"),
         ("- drop:", "1: expected a text or a list of texts"),
         ("- user.id", "1: expected a rule such as"),
         ("- scrub: *", "1: expected alphabetic or numeric character, but found '\\x00'; put quotes around"),
@@ -79,6 +92,11 @@ def test_error_names_file_and_line(path, content, message):
     with pytest.raises(InvalidFile) as error:
         PrivacyPolicy(path)
     assert str(error.value).startswith(f"{path}:{message}")
+
+
+def test_aliases_count_towards_the_length_of_saved_rules():
+    with pytest.raises(InvalidFile, match="too long with their aliases expanded"):
+        parse_saved_rules(f"drop: [&a '{'a,' * 1000}'{', *a' * 100}]", None)
 
 
 def test_key_file_is_read_as_spanhouse_run_does(path):

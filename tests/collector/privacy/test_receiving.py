@@ -42,6 +42,8 @@ async def test_errors_do_not_quote_the_request(start, policy, monkeypatch, caplo
         invalid_text = create_body("shop", "order").replace(b"marker", b"mark\xffr")
         bad_line = await running.post(b"a", path="/v1/logs?observed_time=marker", content_type="text/plain")
         assert "hidden by privacy rules" in running.status["last_refusal"]["message"]
+        no_streams = await running.post(b"{}", path="/loki/api/v1/push", content_type="application/json")
+        assert 'expected {"streams": [{"stream": {"job": "web"}' in no_streams.text
         repaired = await running.post(invalid_text)
         assert (bad_line.status_code, b"marker" in bad_line.content) == (400, False)
         assert repaired.content.endswith(b"values changed or left out: 2, the first is [hidden by privacy rules]")

@@ -164,7 +164,7 @@ export type AnalysisAnswer = {
 export type AnalysisMeasure = {
     name: string;
     unit: "ns" | "/s" | "ratio" | "";
-    /** Whether spans were sampled, or an exact value needed too much memory. */
+    /** Whether spans were sampled, or an exact value needed too much data. */
     is_estimate: boolean;
 };
 
@@ -2838,6 +2838,8 @@ export type PrivacyPreview = {
     changes: ChangedAttribute[];
     /** Whether more than 200 attributes change. */
     truncated: boolean;
+    /** About rules that probably have no effect. */
+    warnings: string[];
 };
 
 export type PrivacyRules = {
@@ -2846,6 +2848,8 @@ export type PrivacyRules = {
     /** The saved rules. */
     text: string;
     revision: number;
+    /** About rules that probably have no effect. */
+    warnings: string[];
 };
 
 export type ProblemDetails = {
@@ -3858,6 +3862,8 @@ export type StoredDefinition = {
     heartbeat: string;
     time_zone: string;
     grace: string | null;
+    alert_after_failures: number;
+    post_only: boolean;
     public: boolean;
     reference: boolean;
     method: string;

@@ -136,7 +136,15 @@ async def post_alerts(alerting: Alerting, context: RequestContext, parameters: P
     tenant, now = context.reader.tenant, alerting.clock()
     timeout = alerting.config(tenant).alertmanager_file.global_.resolve_timeout
     known = dict(alerting.state(tenant)[ExternalAlert])
-    accepted, problems = await to_thread.run_sync(_accept, parameters.body, known, now, timeout)
+
+    def convert(posted: PostableAlert) -> ExternalAlert:
+        alert = _external_alert(posted, now, timeout)
+        if alerting.censor is None:
+            return alert
+        labels, annotations, url = alerting.censor(tenant, alert.labels, alert.annotations, alert.generator_url)
+        return replace(alert, labels=labels, annotations=annotations, generator_url=url)
+
+    accepted, problems = await to_thread.run_sync(_accept, parameters.body, known, now, convert)
     if accepted:
         await alerting.write(tenant, accepted)
     if problems:
@@ -145,7 +153,10 @@ async def post_alerts(alerting: Alerting, context: RequestContext, parameters: P
 
 
 def _accept(
-    body: PostableAlerts, known: Mapping[str, ExternalAlert], now: int, timeout: int
+    body: PostableAlerts,
+    known: Mapping[str, ExternalAlert],
+    now: int,
+    convert: Callable[[PostableAlert], ExternalAlert],
 ) -> tuple[list[ExternalAlert], list[str]]:
     """Return the valid alerts, and why each of the others is rejected."""
     accepted: dict[str, ExternalAlert] = {}
@@ -153,7 +164,7 @@ def _accept(
     room = MAX_EXTERNAL_ALERTS - len(known)
     for index, posted in enumerate(body.root):
         try:
-            alert = _external_alert(posted, now, timeout)
+            alert = convert(posted)
         except ValueError as error:
             problems.append(f"alert {index}: {error}")
             continue

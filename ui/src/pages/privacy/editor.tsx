@@ -75,6 +75,7 @@ export function Editor({ savedText, draft: { text, revision }, setDraft, reload 
           {error.includes("revision") && ". Copy your text, and select Discard to load theirs."}
         </p>
       )}
+      <Warnings warnings={preview.result?.warnings ?? []} />
       <div class="tools">
         <button type="button" class="main" disabled={!isChanged || isLoading || saving.isRunning} onClick={() => void save()}>
           Save
@@ -88,6 +89,17 @@ export function Editor({ savedText, draft: { text, revision }, setDraft, reload 
       </div>
       {preview.result && <Preview {...preview.result} />}
     </Card>
+  );
+}
+
+export function Warnings({ warnings }: Pick<PrivacyRules, "warnings">) {
+  if (!warnings.length) return null;
+  return (
+    <div class="notice caution" role="alert">
+      {warnings.map((warning) => (
+        <p key={warning}>{warning.replace(/^saved:/, "Line ")}</p>
+      ))}
+    </div>
   );
 }
 

@@ -7,7 +7,7 @@ import { Badge } from "../../components/badge";
 import { Card } from "../../components/card";
 import { Loading, QueryContent } from "../../components/query-content";
 import { AttributeName, describeCounts } from "./attributes";
-import { type Draft, Editor } from "./editor";
+import { type Draft, Editor, Warnings } from "./editor";
 import "./privacy.css";
 
 const SOURCES: Record<string, string> = { strict: "Preset strict", privacy_file: "File", saved: "Saved" };
@@ -44,6 +44,7 @@ function Privacy() {
           {(data) => (
             <div class="stack">
               <Editor savedText={data.text} draft={{ text, revision }} setDraft={setDraft} reload={() => setLoadedAt(String(performance.now()))} />
+              <Warnings warnings={data.warnings} />
               <RulesInForce {...data} />
             </div>
           )}

@@ -1,0 +1,1 @@
+../../../instrumentation/spanhouse_instrumentation/privacy/mistakes.py
