@@ -106,6 +106,5 @@ class Check:
             "service": self.service,
             "reference": self.reference,
             "peer": "",
-            "fingerprint": self.revision.fingerprint,
             **keys_for_agent(self.effective),
         }

@@ -48,7 +48,8 @@ class CheckShares:
 
     def __init__(self, checks: Mapping[str, Check], known: Sequence[Member], live: Sequence[Member]) -> None:
         active = [check for _, check in sorted(checks.items()) if not check.paused and not check.schedule]
-        self.documents = [orjson.dumps(check.for_agent(), option=orjson.OPT_SORT_KEYS) for check in active]
+        documents = (check.for_agent() | {"fingerprint": check.revision.fingerprint} for check in active)
+        self.documents = [orjson.dumps(document, option=orjson.OPT_SORT_KEYS) for document in documents]
         locations = orjson.dumps([check.locations for check in active])
         self.digest = xxhash.xxh3_64_hexdigest(b"".join([*self.documents, locations]))
         self._items = Items([check.name for check in active])

@@ -223,3 +223,9 @@ def test_hundreds_of_agents_share_their_peers_evenly():
     assert Counter(peer for _, peer in pairs) == dict.fromkeys(members, 3)
     assert all(watcher.zone != peer.zone for watcher, peer in pairs)
     assert max(Counter(watcher for watcher, _ in pairs).values()) <= 12
+
+
+async def test_assigned_check_has_its_fingerprint(start):
+    collector = start("checks: {shop: {ping: a}}", create_agents(1))
+    checks = await collector.checks(collector.known[0])
+    assert checks["shop"]["fingerprint"] == collector.catalogue.of("default")["shop"].revision.fingerprint
