@@ -9,16 +9,15 @@ from typing import Any
 from anyio import to_thread
 from spanhouse_access.roles import Action
 
+from spanhouse_query.analyze.groups import identify_groups
 from spanhouse_query.analyze.hints import explain_names
 from spanhouse_query.analyze.models import AnalysisMeasure, AnalysisRow, AnalyzeAnswer, AnalyzeParameters
-from spanhouse_query.analyze.names import COUNTS, Measure, Name, parse_groups, parse_measure
+from spanhouse_query.analyze.names import COUNTS, Measure, parse_groups, parse_measure
 from spanhouse_query.analyze.periods import Analysis, Period, Result
 from spanhouse_query.analyze.statements import ALL
 from spanhouse_query.filters import LOG, SPAN
 from spanhouse_query.filters.condition import report_readings
-from spanhouse_query.filters.formatting import format_value, value_type
 from spanhouse_query.filters.grammar import read_search
-from spanhouse_query.filters.nested_values import NESTED_TYPES, shown_value
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.trace_grammar import read_traces
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
@@ -29,11 +28,14 @@ from spanhouse_query.store_access.reader import Meta, format_range, summarize_sa
 from spanhouse_query.traces.empty_results import explain_result
 
 _MAX_VALUES = 500_000
+_NO_GROUP: dict[str, Any] = {"keys": [], "literals": [], "q": None, "traces": None}
 _FOREIGN_PARAMETERS = {"spans": ("traces",), "logs": ("operation", "kind", "spans", "checks")}
 
 
 async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> AnalyzeAnswer:
     analysis, period = prepare_analysis(context, parameters), _find_period(parameters)
+    earliest = period.previous() if parameters.compare == "true" else period
+    analysis = await analysis.with_units(replace(period.time_range, start=earliest.time_range.start))
     current, previous = await analysis.read(period), None
     places = range(min(current.groups, parameters.limit))
     if parameters.compare == "true":
@@ -41,8 +43,12 @@ async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> Ana
     results = [current, previous] if previous else [current]
     has_other = bool(analysis.groups) and any((parameters.limit, ALL) in result.cells for result in results)
     row_places = [*(places if analysis.groups else ()), *[parameters.limit] * has_other, ALL]
+    identities = await identify_groups(analysis, current, places)
     rows = await to_thread.run_sync(
-        lambda: {place: _describe(analysis, place, current, previous) for place in row_places}
+        lambda: {
+            place: _describe(analysis, place, identities.get(place, _NO_GROUP), current, previous)
+            for place in row_places
+        }
     )
     search = analysis.search or Search("", analysis.subject)
     await explain_result(
@@ -59,7 +65,7 @@ async def analyze(context: RequestContext, parameters: AnalyzeParameters) -> Ana
         other_groups=current.groups - len(places),
         groups=list(rows.values()),
         previous_range=format_range(previous.period.time_range) if previous else None,
-        meta=await _meta(context, analysis, current, results[-1].period),
+        meta=await _meta(context, analysis, current, earliest),
     )
 
 
@@ -101,10 +107,10 @@ def _describe_measure(measure: Measure, results: list[Result]) -> AnalysisMeasur
     return AnalysisMeasure(name=measure.text, unit=measure.unit, is_estimate=is_estimate)
 
 
-def _describe(analysis: Analysis, place: int, current: Result, previous: Result | None) -> AnalysisRow:
+def _describe(
+    analysis: Analysis, place: int, identity: dict[str, Any], current: Result, previous: Result | None
+) -> AnalysisRow:
     cell, measures = current.cells.get((place, ALL)), analysis.measures[:-1]
-    is_group = 0 <= place < analysis.parameters.limit
-    keys = dict(zip(analysis.groups, cell["keys"], strict=True)) if cell and is_group else {}
 
     def values(result: Result, step: int) -> list[float | None]:
         return [measure_value(result, place, step, number, measure) for number, measure in enumerate(measures)]
@@ -114,33 +120,13 @@ def _describe(analysis: Analysis, place: int, current: Result, previous: Result 
         return list(map(list, zip(*by_step, strict=True))) or None
 
     return AnalysisRow(
-        **_describe_keys(analysis, keys),
+        **identity,
         n=cell["n"] if cell else 0,
         values=values(current, ALL),
         series=series(current),
         previous=values(previous, ALL) if previous else None,
         previous_series=series(previous) if previous else None,
     )
-
-
-def _describe_keys(analysis: Analysis, keys: dict[Name, str]) -> dict[str, Any]:
-    """Return the fields that identify a group. keys: its values, each after the letter of its type."""
-    literals = {
-        name: format_value(key[1:], value_type(name.target, key)) if key and key[0] not in NESTED_TYPES else None
-        for name, key in keys.items()
-    }
-    has_filter = all(literals[name] or not key for name, key in keys.items())
-    if analysis.subject is LOG and any(name.owner and not key for name, key in keys.items()):
-        has_filter = False  # the group includes records without a stored trace, which `traces` cannot select
-    filters: dict[str, list[str]] = {"q": [], "traces": []}
-    for name, literal in literals.items() if has_filter else ():
-        parameter = "traces" if analysis.subject is LOG and name.owner else "q"
-        filters[parameter].append(name.condition(literal, analysis.subject))
-    return {
-        "keys": [shown_value(key) if key else None for key in keys.values()],
-        "literals": list(literals.values()),
-        **{parameter: " and ".join(conditions) or None for parameter, conditions in filters.items()},
-    }
 
 
 def measure_value(result: Result, place: int, step: int, number: int, measure: Measure) -> float | None:

@@ -11,11 +11,11 @@ from spanhouse_runtime.durations import parse_duration_ms
 from spanhouse_runtime.units import DAY_MS, MILLISECOND_NS, MINUTE_MS, SECOND_NS
 
 from spanhouse_query.analyze.endpoints import measure_value, prepare_analysis
+from spanhouse_query.analyze.groups import label_keys
 from spanhouse_query.analyze.models import AnalyzeParameters
 from spanhouse_query.analyze.periods import Analysis, Period
 from spanhouse_query.analyze.statements import ALL
 from spanhouse_query.filters import FilterError
-from spanhouse_query.filters.nested_values import shown_value
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import Problem, validation_problem
 from spanhouse_query.metrics.clickhouse import StoredMetrics
@@ -105,6 +105,8 @@ async def _read(analysis: Analysis, window: int, steps: Steps) -> Matrix:
     interval = window // _SAMPLES_PER_WINDOW
     window = interval * _SAMPLES_PER_WINDOW
     ends = steps.last + (steps.instants - steps.last) // interval * interval
+    start = max(0, int(ends[0]) - window)
+    analysis = await analysis.with_units(TimeRange(start * MILLISECOND_NS, steps.last * MILLISECOND_NS))
     values: _Values = {}
     for phase in np.unique(ends % window):
         first, last = ends[ends % window == phase][[0, -1]].tolist()
@@ -113,8 +115,7 @@ async def _read(analysis: Analysis, window: int, steps: Steps) -> Matrix:
     Budget().check_cells(len(values), steps.count)
     numbers = np.array([list(map(by_end.get, ends.tolist())) for by_end in values.values()], np.float64)
     numbers = numbers.reshape(-1, steps.count) / (SECOND_NS if analysis.measures[0].unit == "ns" else 1)
-    names = _label_names(analysis)
-    return Matrix([_labels(names, keys) for keys in values], numbers, ~np.isnan(numbers)).drop_empty()
+    return Matrix(_labels(_label_names(analysis), list(values)), numbers, ~np.isnan(numbers)).drop_empty()
 
 
 async def _read_windows(analysis: Analysis, ends: range) -> _Values:
@@ -150,7 +151,10 @@ def _label_names(analysis: Analysis) -> list[str]:
     return [f"exported_{name}" if name in _RESERVED_LABELS else name for name in names]
 
 
-def _labels(names: Sequence[str], keys: Sequence[str]) -> Labels:
+def _labels(names: Sequence[str], groups: Sequence[Sequence[str]]) -> list[Labels]:
     """PromQL takes an empty label for a missing one, so empty text gets quotes."""
-    labels = {name: shown_value(key) or '""' for name, key in zip(names, keys, strict=True) if key}
-    return {METRIC_NAME: ANALYSIS_GAUGE, **labels}
+    labels = {name: label_keys((keys[index] for keys in groups), empty='""') for index, name in enumerate(names)}
+    return [
+        {METRIC_NAME: ANALYSIS_GAUGE} | {name: labels[name][key] for name, key in zip(names, keys, strict=True) if key}
+        for keys in groups
+    ]

@@ -64,7 +64,7 @@ class AnalysisMeasure(Answer):
 
     name: str
     unit: Literal["ns", "/s", "ratio", ""]
-    is_estimate: bool = Field(description="Whether spans were sampled, or an exact value needed too much memory.")
+    is_estimate: bool = Field(description="Whether spans were sampled, or an exact value needed too much data.")
 
 
 class AnalysisRow(Answer):

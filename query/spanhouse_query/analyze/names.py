@@ -51,6 +51,8 @@ class Name:
     def condition(self, literal: str | None, subject: Subject) -> str:
         """Return the filter for a value, which is in the syntax of filters. None stands for a missing value."""
         prefix = f"{self.owner}." if self.owner else ""
+        if self.target == Field("event") and (self.owner or subject is SPAN) and not literal:
+            return f'not {prefix}event =~ ".*"'  # `event = ""` finds only spans that have an event
         if isinstance(self.target, Field) and self.owner and not literal:
             return f'not {prefix}service =~ ".*"'  # each span has all fields, so the span itself is missing
         if isinstance(self.target, Field):
@@ -78,6 +80,8 @@ class Measure:
     function: str
     argument: Name | None = None
     quantile: float = 0
+    reads_durations: bool = False
+    """Whether the argument is an attribute with values such as `15ms`."""
 
     @property
     def is_own_time(self) -> bool:
@@ -87,7 +91,7 @@ class Measure:
     def unit(self) -> Literal["ns", "/s", "ratio", ""]:
         if self.function in _PLAIN_FUNCTIONS or self.function == "distinct":
             return "/s" if self.function == "rate" else "ratio" if self.function == "error_ratio" else ""
-        return "ns" if self.argument is None or self.argument.target == _DURATION else ""
+        return "ns" if self.reads_durations or self.argument is None or self.argument.target == _DURATION else ""
 
 
 def parse_groups(text: str, subject: Subject) -> list[Name]:

@@ -4,26 +4,33 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, NamedTuple
 
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
 from spanhouse_storage import QueryTooLarge
 from spanhouse_storage.engine import Settings
+from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_query.analyze.models import AnalyzeParameters
-from spanhouse_query.analyze.names import Measure, Name
-from spanhouse_query.analyze.statements import ALL, Statements
+from spanhouse_query.analyze.names import COUNTS, Measure, Name
+from spanhouse_query.analyze.statements import ALL, IS_NO_PART, Statements
 from spanhouse_query.filters import LOG, Subject
+from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.log_filter import build_log_filter
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.span_filter import IS_ENTRY_SPAN, SpanFilter, build_span_filter, has_sampled_spans
 from spanhouse_query.store_access.check_spans import IS_NO_CHECK
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.reader import FilterHint, Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
 Cell = dict[str, Any]
 
 # Exact percentiles keep several copies of each value, and own times the children of each span.
 _BYTES_PER_VALUE = 200
+# How far before the range the children of long spans are read, and their traces (see SPANS_NEAR_RANGE).
+_CHILDREN_REACH = DAY_NS
+_TRACE_REACH = HOUR_NS
 
 
 class _Plan(NamedTuple):
@@ -31,17 +38,23 @@ class _Plan(NamedTuple):
 
     one_in: own times come from one of so many traces. Above 1, percentiles are estimated too.
     is_frugal: whether to estimate distinct values too, to let joins use the disk, and to rank the groups first.
+    lead: how many nanoseconds before the range the earliest selected span began.
     """
 
     one_in: int
+    lead: int
     is_frugal: bool = False
 
     @property
     def estimated(self) -> tuple[str, ...]:
         return ("quantile", "distinct") if self.is_frugal else ("quantile",) * (self.one_in > 1)
 
-    def estimates(self, measure: Measure) -> bool:
-        return measure.function in self.estimated or (measure.is_own_time and self.one_in > 1)
+    def estimates(self, groups: Sequence[Name], measure: Measure) -> bool:
+        if self.lead > _TRACE_REACH and _reads_traces(groups, measure):
+            return True
+        if measure.is_own_time and (self.one_in > 1 or self.lead > _CHILDREN_REACH):
+            return True
+        return measure.function in self.estimated
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,15 +100,44 @@ class Analysis:
     measures: Sequence[Measure]
     sort: int
 
+    async def with_units(self, time_range: TimeRange) -> Analysis:
+        """Return the analysis that reads an attribute as durations if it has more of them than plain numbers."""
+        measures = list(self.measures)
+        names = dict.fromkeys(measure.argument for measure in measures if measure.function not in COUNTS)
+        for name in names:
+            if name and isinstance(name.target, Attribute) and await self._has_durations(name, time_range):
+                measures = [replace(item, reads_durations=True) if item.argument == name else item for item in measures]
+        return replace(self, measures=measures)
+
     async def read(self, period: Period, hashes: Sequence[int] | None = None) -> Result:
         """Compute the measures. hashes: of the groups that get a place, instead of the first ones."""
-        where = await self._select(period.time_range)
+        where = await self.select(period.time_range)
         is_sampled = self.subject is not LOG and await has_sampled_spans(self.reader, where)
-        plan = _Plan(await self._measure_excess(where))
+        plan = _Plan(await self._measure_excess(where), await self._find_lead(where, period.time_range.start))
         try:
             return await self._read(period, where, hashes, plan, is_sampled=is_sampled)
         except QueryTooLarge:
             return await self._read(period, where, hashes, plan._replace(is_frugal=True), is_sampled=is_sampled)
+
+    async def _has_durations(self, name: Name, time_range: TimeRange) -> bool:
+        where, build = await self.select(time_range), Statements(self.subject, [name], [])
+        sql, settings = build.value_forms(where.sql), spill_settings(self.reader.pool.limits.memory)
+        (row,) = await self.reader.rows_with(settings, sql, where.parameters | build.bind.parameters)
+        numbers, durations = int(row["numbers"]), int(row["durations"])
+        if numbers and durations:
+            counted = "durations" if durations > numbers else "numbers"
+            message = f"{name.text} has both durations and numbers without a unit; only the {counted} count"
+            self.reader.add_hint(FilterHint(type="reading", parameter="measure", message=message, suggestions=[]))
+        return durations > numbers
+
+    async def _find_lead(self, where: SpanFilter, start: int) -> int:
+        """Return how long before `start` a selected long span began, if the measures depend on other spans."""
+        needs_others = any(measure.is_own_time or _reads_traces(self.groups, measure) for measure in self.measures)
+        if self.subject is LOG or not needs_others:
+            return 0
+        sql = f"SELECT minOrNull({START_NS}) AS first_start FROM all_spans WHERE duration > {MINUTE_NS} AND {where.sql}"
+        (row,) = await self.reader.rows(sql, where.parameters)
+        return max(0, start - int(row["first_start"] or start))
 
     async def _measure_excess(self, where: SpanFilter) -> int:
         """Return how many times `query_memory` the exact measures may need, at least 1."""
@@ -109,10 +151,18 @@ class Analysis:
     async def _read(
         self, period: Period, where: SpanFilter, hashes: Sequence[int] | None, plan: _Plan, *, is_sampled: bool
     ) -> Result:
-        build = Statements(self.subject, self.groups, self.measures, is_sampled=is_sampled, estimated=plan.estimated)
+        build = Statements(
+            self.subject,
+            self.groups,
+            self.measures,
+            is_sampled=is_sampled,
+            only_requests=self.parameters.spans == "entry",
+            estimated=plan.estimated,
+        )
         order, groups = self.parameters.order.upper(), None
-        settings = _spill_settings(self.reader.pool.limits.memory) if plan.is_frugal else {}
+        settings = spill_settings(self.reader.pool.limits.memory) if plan.is_frugal else {}
         bound = where.parameters | build.bind.parameters | {"limit": self.parameters.limit, "one_in": plan.one_in}
+        bound["first_start"] = period.time_range.start - min(plan.lead, _CHILDREN_REACH)
         if plan.is_frugal and hashes is None:
             rows = await self.reader.rows_with(settings, build.largest_groups(where.sql, self.sort, order), bound)
             hashes, groups = [int(row["hash"]) for row in rows], int(rows[0]["groups"]) if rows else 0
@@ -123,9 +173,9 @@ class Analysis:
         }
         if groups is None:
             groups = int(cells[ALL, ALL]["groups"]) if cells else 0
-        return Result(period, cells, groups, is_sampled, plan.estimates)
+        return Result(period, cells, groups, is_sampled, partial(plan.estimates, self.groups))
 
-    async def _select(self, time_range: TimeRange) -> SpanFilter:
+    async def select(self, time_range: TimeRange) -> SpanFilter:
         parameters, node = self.parameters, self.search.node if self.search else None
         common: dict[str, Any] = {"service": parameters.service or None, "q": parameters.q}
         if self.subject is LOG:
@@ -135,13 +185,17 @@ class Analysis:
             self.reader, time_range, node, operation=parameters.operation, kind=parameters.kind, **common
         )
         is_narrowed = parameters.service or parameters.operation or parameters.kind or node
-        conditions = [where.sql]
+        conditions = [where.sql, IS_NO_PART]
         conditions += [IS_ENTRY_SPAN] * (parameters.spans == "entry")
         conditions += [IS_NO_CHECK] * (parameters.checks == "false" and not is_narrowed)
         return replace(where, sql=" AND ".join(conditions))
 
 
-def _spill_settings(memory: int) -> Settings:
+def _reads_traces(groups: Sequence[Name], measure: Measure) -> bool:
+    return any(name and name.owner for name in (*groups, measure.argument))
+
+
+def spill_settings(memory: int) -> Settings:
     return {
         "max_bytes_before_external_group_by": memory // 4,
         "join_algorithm": "grace_hash",

@@ -13,26 +13,38 @@ from spanhouse_storage.span_columns import HAS_FAILED, START_NS
 
 from spanhouse_query.analyze.names import Measure, Name
 from spanhouse_query.filters import LOG, SPAN, Subject
-from spanhouse_query.filters.ast import Field
+from spanhouse_query.filters.ast import Attribute, Field
+from spanhouse_query.filters.durations import seconds_sql
 from spanhouse_query.filters.literals import SEVERITIES
 from spanhouse_query.filters.nested_values import NESTED_TYPES
 from spanhouse_query.filters.related_spans import SPANS_NEAR_RANGE
-from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT
-from spanhouse_query.filters.values import SEVERITY_LEVEL, Bindings, first_value_of, value_of
+from spanhouse_query.filters.span_filter import MAX_DURATION
+from spanhouse_query.filters.values import SEVERITY_LEVEL, Bindings, all_values_of, first_value_of, is_single, value_of
+from spanhouse_query.services.percentiles import weighted_percentiles_sql
 
 ALL = -1
 """The place of the row for all groups, and the step of the values for the whole range."""
+IS_NO_PART = "(kind != 'internal' OR parent_span_id != span_id)"
+"""A part of a Zipkin span that arrives on its own is stored as a child of that span, with the same id."""
 
+_LIST_TYPES = (*NESTED_TYPES, "j")
 _IS_ROOT = "parent_span_id = toFixedString('', 8)"
 _STEP = "intDiv(toUnixTimestamp64Nano(ts) - {first_step:Int64}, {step:Int64})"
 _END_NS = f"{START_NS} + toInt64(least(duration, {MAX_DURATION}))"
 _IS_IN_SAMPLE = "cityHash64(trace_id) % {one_in:UInt32} = 0"
 # Without PREWHERE, this subquery of IN does not use the primary keys behind `all_spans`.
 _PARENTS = f"SELECT cityHash64(trace_id, span_id) FROM all_spans PREWHERE {_IS_IN_SAMPLE} AND <condition>"
+# Children count from the start of their parent. Long ones count at their end, which can be long after the range.
+# The primary key has intervals of 10 seconds.
+_AFTER_RANGE = "fromUnixTimestamp64Nano({to:Int64}, 'UTC') + INTERVAL 5 MINUTE"
+_MAY_BE_CHILD = f"""tenant = {{tenant:String}} AND {IS_NO_PART}
+    AND ts >= fromUnixTimestamp64Nano({{first_start:Int64}}, 'UTC') - INTERVAL 5 MINUTE
+    AND (ts < {_AFTER_RANGE} OR toStartOfMinute(toStartOfInterval(ts, INTERVAL 10 SECOND)) IN (
+        SELECT minute FROM long_spans WHERE tenant = {{tenant:String}} AND start_minute < {_AFTER_RANGE}))"""
 _CHILDREN = f"""
     ANY LEFT JOIN (
         SELECT cityHash64(trace_id, parent_span_id) AS parent_key, groupArray(({START_NS}, {_END_NS})) AS children
-        FROM all_spans WHERE {SPANS_NEAR_RANGE} AND {_IS_IN_SAMPLE} AND parent_key IN ({_PARENTS})
+        FROM all_spans WHERE {_MAY_BE_CHILD} AND {_IS_IN_SAMPLE} AND parent_key IN ({_PARENTS})
         GROUP BY parent_key
     ) AS c ON parent_key = cityHash64(trace_id, span_id)"""
 _WITHIN_SPAN = f"arrayMap(child -> least(greatest(child.%d, {START_NS}), {_END_NS}), children)"
@@ -45,12 +57,16 @@ class _Aggregate:
     function: str
     arguments: str
     parameter: str = ""
+    result: str = "<aggregate>"
 
-    def sql(self, combinator: str = "") -> str:
-        return f"{self.function}{combinator}{self.parameter}({self.arguments})"
+    def sql(self) -> str:
+        return self.result.replace("<aggregate>", f"{self.function}{self.parameter}({self.arguments})")
+
+    def state_sql(self) -> str:
+        return f"{self.function}State{self.parameter}({self.arguments})"
 
     def merge_sql(self, state: str) -> str:
-        return f"{self.function}Merge{self.parameter}({state})"
+        return self.result.replace("<aggregate>", f"{self.function}Merge{self.parameter}({state})")
 
 
 class Statements:
@@ -66,16 +82,21 @@ class Statements:
         groups: Sequence[Name],
         measures: Sequence[Measure],
         *,
-        is_sampled: bool,
-        estimated: Collection[str],
+        is_sampled: bool = False,
+        only_requests: bool = False,
+        estimated: Collection[str] = (),
     ) -> None:
         self.bind = Bindings("name")
         self._subject = subject
         self._is_sampled = is_sampled
+        # A request fails with a SERVER span within it. Among all spans, that failure would count twice.
+        self._has_failed = HAS_FAILED if only_requests else "status = 'error'"
+        self._groups = groups
         self._estimated = estimated
         self._trace_columns: dict[Name, str] = {}
         self._has_own_time = any(measure.is_own_time for measure in measures)
         self._keys = [self._value(name) for name in groups]
+        self._overlaps = " OR ".join(map(self._may_have_other_values, groups, self._keys)) or "false"
         self._aggregates = [self._aggregate(measure) for measure in measures]
         self._source = self._join()
 
@@ -97,9 +118,9 @@ LIMIT {{limit:UInt32}}
         """
         states = [f"state{number}" for number in range(len(self._aggregates))]
         columns = [
-            f"{aggregate.sql('State')} AS {state}" for aggregate, state in zip(self._aggregates, states, strict=True)
+            f"{aggregate.state_sql()} AS {state}" for aggregate, state in zip(self._aggregates, states, strict=True)
         ]
-        merged = [aggregate.merge_sql(f"cell.{3 + number}") for number, aggregate in enumerate(self._aggregates)]
+        merged = [aggregate.merge_sql(f"cell.{4 + number}") for number, aggregate in enumerate(self._aggregates)]
         keys = [f"key{number}" for number in range(len(self._keys))]
         plain_keys = _array(map(_without_type, keys))
         if has_hashes:
@@ -115,14 +136,17 @@ LIMIT {{limit:UInt32}}
 SELECT
     arrayJoin([own_place::Int64, {ALL}]) AS place, arrayJoin([{"cell.1::Int64, " * has_steps}{ALL}]) AS step,
     any(group_keys) AS keys, cityHash64(keys) AS hash, countIf(cell_number = 1) AS groups, sum(cell.2) AS n,
+    max(cell.3) AS may_overlap,
     [{", ".join(f"toNullable(toFloat64({sql}))" for sql in merged)}] AS measures
 FROM
 (
-    SELECT {group} AS group_keys, {place} AS own_place, groupArray((own_step, stored, {", ".join(states)})) AS cells
+    SELECT {group} AS group_keys, {place} AS own_place,
+        groupArray((own_step, stored, overlaps, {", ".join(states)})) AS cells
     FROM
     (
         WITH {", ".join([*aliases, f"{_STEP if has_steps else 'materialize(0)'} AS own_step"])}
-        SELECT {", ".join([*group_columns, "own_step", "count() AS stored", *columns])}
+        SELECT {", ".join([*group_columns, "own_step", "count() AS stored", *columns])},
+            max({self._overlaps}) AS overlaps
         FROM {self._source.replace("<condition>", condition)}
         WHERE {condition}
         GROUP BY {", ".join([*groups, "own_step"])}
@@ -132,6 +156,39 @@ FROM
 ARRAY JOIN cells AS cell, arrayEnumerate(cells) AS cell_number
 GROUP BY place, step
 """
+
+    def other_values(self, condition: str) -> str:
+        """Return the query for the lists and further values of the only name, by which filters find other groups."""
+        (name,), (key,) = self._groups, self._keys
+        values = f"all_{key}" if name.owner else all_values_of(name.target, self.bind, self._subject)
+        return f"""
+SELECT DISTINCT arrayJoin({values}) AS other FROM {self._join(has_all_values=True)}
+WHERE {condition} AND other != '' AND (left(other, 1) IN {_LIST_TYPES} OR substring(other, 2) != substring({key}, 2))
+LIMIT {{limit:UInt32}}
+"""
+
+    def value_forms(self, condition: str) -> str:
+        """Return the query that counts numbers and durations among the first values of the only name. 0 is both."""
+        (key,) = self._keys
+        return f"""
+SELECT count(toFloat64OrNull(written)) AS numbers, count({self._nanoseconds("written")}) AS durations
+FROM (SELECT substring({key}, 2) AS written FROM {self._source}
+    WHERE {condition} AND written != '0' AND match(written, '[0-9]') LIMIT 10000)
+"""
+
+    def _may_have_other_values(self, name: Name, key: str) -> str:
+        """Return a cheap condition that saves most analyses the query `other_values`."""
+        if name.owner == "trace" or not is_single(name.target):
+            return "true"
+        is_list = f"left({key}, 1) IN {_LIST_TYPES}"
+        if name.owner or not isinstance(name.target, Attribute):
+            return is_list
+        of_resource = value_of(Attribute("resource", name.target.key), self.bind, self._subject)
+        return f"{is_list} OR ({of_resource} != '' AND {of_resource} != {key})"
+
+    def _nanoseconds(self, text: str) -> str:
+        seconds = seconds_sql(f"replaceAll({text}, ' ', '')", self.bind)
+        return f"round({seconds} * 1e9)"
 
     def _value(self, name: Name) -> str:
         """Return the expression for a value after the letter of its type, see `value_of`."""
@@ -144,7 +201,10 @@ GROUP BY place, step
             return f"if({_IS_IN_SAMPLE}, {_OWN_TIME}, NULL)"
         if measure.argument.target == Field("duration") and not measure.argument.owner:
             return f"toFloat64(least(duration, {MAX_DURATION}))"
-        number = f"toFloat64OrNull(substring({self._value(measure.argument)}, 2))"
+        text = f"substring({self._value(measure.argument)}, 2)"
+        if measure.reads_durations:
+            return self._nanoseconds(text)
+        number = f"toFloat64OrNull({text})"
         return f"if(isFinite({number}), {number}, NULL)"
 
     def _aggregate(self, measure: Measure) -> _Aggregate:
@@ -155,7 +215,9 @@ GROUP BY place, step
             case "count" | "rate":
                 return _Aggregate("sum", weight)
             case "error_ratio":
-                is_error = f"{SEVERITY_LEVEL} >= {SEVERITIES.index('error')}" if self._subject is LOG else HAS_FAILED
+                is_error = (
+                    f"{SEVERITY_LEVEL} >= {SEVERITIES.index('error')}" if self._subject is LOG else self._has_failed
+                )
                 return _Aggregate("avgWeighted", f"{is_error}, {weight}")
             case "distinct" if measure.argument:
                 value = self._value(measure.argument)
@@ -167,15 +229,23 @@ GROUP BY place, step
                 )
             case "avg":
                 return _Aggregate("avgWeighted", f"{self._number(measure)}, {weight}")
-            case "quantile" if estimates or self._is_sampled:
-                function = "quantileBFloat16Weighted" if estimates else "quantileExactWeightedInterpolated"
-                return _Aggregate(function, f"{self._number(measure)}, {SPAN_WEIGHT if self._is_sampled else 1}", level)
+            case "quantile" if estimates:
+                # The function takes whole weights, so they count in thousandths.
+                whole_weight = f"toUInt64(round(least({weight}, 1e12) * 1000))"
+                return _Aggregate("quantileBFloat16Weighted", f"{self._number(measure)}, {whole_weight}", level)
+            case "quantile" if self._is_sampled:
+                number = self._number(measure)
+                percentiles = weighted_percentiles_sql([measure.quantile], "<aggregate>.1", "<aggregate>.2")
+                result = f"if(empty(<aggregate>), NULL, {percentiles}[1])"
+                return _Aggregate(
+                    "groupArrayIf", f"(assumeNotNull({number}), {weight}), isNotNull({number})", result=result
+                )
             case "quantile":
                 return _Aggregate("quantileExactInclusive", self._number(measure), level)
             case function:
                 return _Aggregate(function, self._number(measure))
 
-    def _join(self) -> str:
+    def _join(self, *, has_all_values: bool = False) -> str:
         """Return the table of the subject, with the columns that come from other spans of each row's trace."""
         source = f"{self._subject.table} AS own_rows{_CHILDREN * self._has_own_time}"
         if not self._trace_columns:
@@ -185,6 +255,8 @@ GROUP BY place, step
             value = value_of(name.target, self.bind, SPAN)
             conditions.append(f"{_IS_ROOT} AND {value} != ''" if name.owner == "root" else f"{value} != ''")
             columns.append(f"argMinIf({value}, (NOT {_IS_ROOT}, ts, span_id), {conditions[-1]}) AS {column}")
+            if has_all_values:
+                columns.append(f"groupUniqArrayArray({all_values_of(name.target, self.bind, SPAN)}) AS all_{column}")
         only_roots = all(name.owner == "root" for name in self._trace_columns)
         return f"""{source}
     ANY LEFT JOIN (

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 from spanhouse_storage.span_columns import is_connection_wait
 
-from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT
+from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.filters.values import Bindings
-from spanhouse_query.services.percentiles import STANDARD_QUANTILES
+from spanhouse_query.services.percentiles import STANDARD_QUANTILES, weighted_percentiles_sql
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange
 from spanhouse_query.traces.normalization import (
     COLLECTION_KEYS,
@@ -61,7 +61,7 @@ def statements_sql(periods: Sequence[TimeRange], bind: Bindings) -> str:
     Equal query texts are grouped first, so that each is normalized once.
     `source` is the position of the attribute in TEXT_KEYS from 1 on, or 0 for the name of the span.
     """
-    levels = ", ".join(map(str, STANDARD_QUANTILES))
+    percentiles = weighted_percentiles_sql(STANDARD_QUANTILES, "groupArrayArray(durations)", "groupArrayArray(weights)")
     ranks = ", ".join(f"row_number() OVER (ORDER BY {measure} DESC, total_ns DESC, id)" for measure in _RANKINGS)
     return f"""
 SELECT
@@ -75,8 +75,7 @@ SELECT
     max(lengthUTF8(text) = {MAX_LENGTH}) AS is_cut,
     sum(length(durations)) AS stored, sum(weight) AS calls, sum(failed) AS errors, sum(time) AS total_ns,
     max(arrayMax(durations)) AS largest,
-    arrayMap(v -> round(v)::UInt64, quantilesExactWeightedInterpolatedArray({levels})(durations, weights))
-        AS percentiles,
+    arrayMap(v -> round(v)::UInt64, {percentiles}) AS percentiles,
     sumMap(map(caller, weight)) AS callers,
     count() OVER () AS total, sum(calls) OVER () AS all_calls, sum(stored) OVER () AS all_stored,
     sum(total_ns) OVER () AS all_ns
@@ -91,7 +90,7 @@ FROM
         service::String AS caller,
         if(database[1] != '', database[1], database[2]) AS system,
         max(attributes['db.query.summary']) AS summary,
-        groupArray(limited) AS durations, groupArray({SPAN_WEIGHT}) AS weights,
+        groupArray(limited) AS durations, groupArray(adjusted_count) AS weights,
         sum(adjusted_count) AS weight, sumIf(adjusted_count, status = 'error') AS failed,
         sum(adjusted_count * limited) AS time
     FROM ({_calls_sql(periods, bind)}

@@ -7,14 +7,19 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE
 
 _MAX_GENERATIONS = 250
 _HAS_PARENT = "parent_span_id != toFixedString('', 8)"
+_FROM = "fromUnixTimestamp64Nano({from:Int64}, 'UTC')"
 _TO = "fromUnixTimestamp64Nano({to:Int64}, 'UTC')"
+_FIRST_START = f"""(
+    SELECT minOrNull(greatest(start_minute, {_FROM} - INTERVAL 1 HOUR)) FROM long_spans
+    WHERE tenant = {{tenant:String}} AND start_minute < {_FROM}
+        AND minute BETWEEN toStartOfMinute({_FROM}) AND {_TO})"""
 _LAST_END = f"""(
     SELECT max(minute) FROM long_spans
     WHERE tenant = {{tenant:String}} AND start_minute < {_TO} AND minute BETWEEN {_TO} AND {_TO} + INTERVAL 1 HOUR)"""
 SPANS_NEAR_RANGE = f"""tenant = {{tenant:String}}
-    AND ts >= fromUnixTimestamp64Nano({{from:Int64}}, 'UTC') - INTERVAL 5 MINUTE
+    AND ts >= ifNull({_FIRST_START}, {_FROM}) - INTERVAL 5 MINUTE
     AND ts < greatest({_TO}, assumeNotNull({_LAST_END})) + INTERVAL 5 MINUTE"""
-"""SQL condition for the spans within five minutes of a range, and for long spans that end within an hour after it."""
+"""SQL condition for the spans within five minutes of a range, which its long spans extend by up to an hour."""
 
 
 def spans_with(condition: str, columns: str, *, is_near: bool = False) -> str:

@@ -21,8 +21,6 @@ SpanStatus = Literal["unset", "ok", "error"]
 
 MAX_DURATION = LONGEST_DURATION
 IS_ENTRY_SPAN = IS_REQUEST
-# How many spans a sampled span represents, as the integer that weighted percentiles need (docs/adr/0009).
-SPAN_WEIGHT = "round(adjusted_count)::UInt64"
 
 # Searches read the trace index from the day before their range, and a span may be dated an hour after its arrival.
 _MAX_REACH = 2 * DAY_NS + 2 * HOUR_NS

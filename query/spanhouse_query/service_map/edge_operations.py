@@ -6,7 +6,7 @@ from pydantic import BaseModel, Field
 from spanhouse_storage.span_columns import HAS_FAILED
 
 from spanhouse_query.filters.related_spans import has_relative
-from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT, SpanFilter, has_sampled_spans, keep_on_shards
+from spanhouse_query.filters.span_filter import MAX_DURATION, SpanFilter, has_sampled_spans, keep_on_shards
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.service_map.node_names import check_name
@@ -54,7 +54,7 @@ SELECT
     sum(adjusted_count) AS requests,
     sumIf(adjusted_count, {HAS_FAILED}) AS errors,
     max({duration})::UInt64 AS largest,
-    {exact_percentiles_sql(STANDARD_QUANTILES, duration, "true", weight=SPAN_WEIGHT if is_weighted else None)}
+    {exact_percentiles_sql(STANDARD_QUANTILES, duration, "true", is_weighted=is_weighted)}
         AS percentiles
 FROM all_spans
 WHERE {where.sql}

@@ -20,7 +20,6 @@ from spanhouse_query.filters.related_spans import spans_with
 from spanhouse_query.filters.span_filter import (
     IS_ENTRY_SPAN,
     MAX_DURATION,
-    SPAN_WEIGHT,
     SpanFilter,
     build_span_filter,
     has_sampled_spans,
@@ -174,7 +173,7 @@ SELECT
     maxIf({duration}, {IS_ENTRY_SPAN})::UInt64 AS largest,
     toUnixTimestamp64Nano(minIf(ts, {IS_ENTRY_SPAN})) AS first,
     toUnixTimestamp64Nano(maxIf(ts, {IS_ENTRY_SPAN})) AS last,
-    {exact_percentiles_sql(STANDARD_QUANTILES, duration, IS_ENTRY_SPAN, weight=SPAN_WEIGHT if is_weighted else None)}
+    {exact_percentiles_sql(STANDARD_QUANTILES, duration, IS_ENTRY_SPAN, is_weighted=is_weighted)}
         AS percentiles
 FROM
 (

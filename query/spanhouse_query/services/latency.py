@@ -23,7 +23,7 @@ from spanhouse_query.filters import parse_names
 from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.ast import Field as SpanField
 from spanhouse_query.filters.nested_values import shown_value
-from spanhouse_query.filters.span_filter import MAX_DURATION, SPAN_WEIGHT, SpanFilter, has_sampled_spans
+from spanhouse_query.filters.span_filter import MAX_DURATION, SpanFilter, has_sampled_spans
 from spanhouse_query.filters.values import Bindings, number_of, value_of
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import DEFAULT_POINTS, Duration
@@ -237,7 +237,7 @@ def exact_sql(
         sumIf(adjusted_count, {HAS_FAILED}) AS errors,
         0 AS client_errors,
         max({_DURATION})::UInt64 AS largest,
-        {exact_percentiles_sql(quantiles, _DURATION, weight=SPAN_WEIGHT if is_sampled else None)} AS percentiles{total}
+        {exact_percentiles_sql(quantiles, _DURATION, is_weighted=is_sampled)} AS percentiles{total}
     FROM all_spans
     WHERE {condition}
     GROUP BY keys, step"""

@@ -55,20 +55,35 @@ def percentile_name(percentile: float) -> str:
 
 
 def exact_percentiles_sql(
-    quantiles: Sequence[float], value: str, condition: str | None = None, *, weight: str | None = None
+    quantiles: Sequence[float], value: str, condition: str | None = None, *, is_weighted: bool = False
 ) -> str:
     """Return an SQL expression that computes an array of exact percentiles, as integers.
 
     value: SQL expression for the value of a row.
     condition: SQL condition that selects rows. Without any rows, the percentiles are 0.
-    weight: SQL expression of type UInt64 for the number of values that a row represents. It makes the query ten times
-        slower.
+    is_weighted: whether a row represents `adjusted_count` values (docs/adr/0009). It makes the query much slower.
     """
-    levels = ", ".join(f"{quantile!r}" for quantile in quantiles)
-    function = "quantilesExactWeightedInterpolated" if weight else "quantilesExactInclusive"
-    arguments = ", ".join(argument for argument in (value, weight, condition) if argument)
-    suffix = "If" if condition else ""
-    return f"arrayMap(v -> if(isFinite(v), round(v), 0)::UInt64, {function}{suffix}({levels})({arguments}))"
+    suffix, selection = ("If", f", {condition}") if condition else ("", "")
+    if is_weighted:
+        values, weights = (f"groupArray{suffix}({column}{selection})" for column in (value, "adjusted_count"))
+        percentiles = weighted_percentiles_sql(quantiles, values, weights)
+    else:
+        percentiles = f"quantilesExactInclusive{suffix}({', '.join(map(repr, quantiles))})({value}{selection})"
+    return f"arrayMap(v -> if(isFinite(v), round(v), 0)::UInt64, {percentiles})"
+
+
+def weighted_percentiles_sql(quantiles: Sequence[float], values: str, weights: str) -> str:
+    """Return an SQL expression for the percentiles of an array of values with an array of weights; 0 if they are empty.
+
+    ClickHouse's functions take only whole weights. Here, as in a sketch, x[k] is the first value at which the running
+    total of the weights exceeds k.
+    """
+    low, high = (f"_sorted[arrayFirstIndex(_sum -> _sum > {end}(_rank), _sums)]" for end in ("floor", "ceil"))
+    percentile = f"{low} + (_rank - floor(_rank)) * ({high} - {low})"
+    # A lambda copies the arrays that it captures for each element, so each one runs on a single element.
+    percentiles = ", ".join(f"arrayMap(_rank -> {percentile}, [(_sums[-1] - 1) * {q!r}])[1]" for q in quantiles)
+    sums = f"arrayCumSum(arraySort((_weight, _value) -> _value, {weights}, {values}))"
+    return f"arrayMap((_sorted, _sums) -> [{percentiles}], [arraySort({values})], [{sums}])[1]"
 
 
 # Functions for a WITH clause. h is a merged histogram: Map(Int16, Float64) with ascending keys, as sumMap returns it.

@@ -9,7 +9,6 @@ from spanhouse_query.filters.ast import Attribute
 from spanhouse_query.filters.span_filter import (
     IS_ENTRY_SPAN,
     MAX_DURATION,
-    SPAN_WEIGHT,
     SpanFilter,
     build_span_filter,
     has_sampled_spans,
@@ -67,7 +66,7 @@ SELECT
     sum(adjusted_count) AS requests,
     sumIf(adjusted_count, {HAS_FAILED}) AS errors,
     max({_DURATION})::UInt64 AS largest,
-    {exact_percentiles_sql(STANDARD_QUANTILES, _DURATION, weight=SPAN_WEIGHT if is_sampled else None)} AS percentiles,
+    {exact_percentiles_sql(STANDARD_QUANTILES, _DURATION, is_weighted=is_sampled)} AS percentiles,
     toUnixTimestamp64Nano(min(ts)) AS first_seen,
     toUnixTimestamp64Nano(max(ts)) AS last_seen
 FROM all_spans

@@ -363,6 +363,8 @@ def test_empty_result_has_zero_counts_and_a_hint(service, shop):
         ({"measure": "p99", "signal": "logs"}, "needs a numeric attribute"),
         ({"measure": "count", "sort": "rate"}, "sort must be one of the measures"),
         ({"group_by": "a,b,c,d"}, "at most 3 names"),
+        ({"group_by": '"' + '\\"' * 4100}, "at most 8,192 characters"),
+        ({"measure": "a" * 8193}, "at most 8,192 characters"),
         ({"group_by": "trace.duration"}, "try root.duration"),
         ({"signal": "logs", "operation": "GET"}, "does not apply to signal=logs"),
         ({"traces": "status = error"}, "does not apply to signal=spans"),

@@ -290,9 +290,7 @@ def check_numbers(traffic, answer):
 
 
 def check_latency(traffic, answer, *, error):
-    """Percentiles from spans take whole weights."""
-    weights = [Fraction(round(sample.weight)) if error == 0 else sample.weight for sample in traffic]
-    values = [(sample.duration, weight) for sample, weight in zip(traffic, weights, strict=True)]
+    values = [(sample.duration, sample.weight) for sample in traffic]
     names = [name for name in answer if name.startswith("p") and name[1:2].isdigit()]
     assert len(names) >= len(LEVELS)
     for name in names:
