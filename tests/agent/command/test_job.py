@@ -43,13 +43,13 @@ def test_binary_output_is_unchanged_and_a_success_sends_none(collector):
 
 
 def test_joined_streams_keep_their_order(collector):
-    script = "for i in $(seq 500); do echo out; echo error >&2; done"
+    script = "echo out; echo error >&2; " * 500
     assert subprocess.run(job(collector, script), stdout=PIPE, stderr=STDOUT).stdout == b"out\nerror\n" * 500
 
 
 def test_discarded_output_is_reported(collector):
-    subprocess.run(job(collector, "seq 100000; exit 1"), stdout=DEVNULL, stderr=DEVNULL)
-    assert collector.requests[-1].body.endswith(b"99999\n100000\n")
+    subprocess.run(job(collector, "cat; exit 1"), input=b"line\n" * 99_999 + b"last\n", stdout=DEVNULL, stderr=DEVNULL)
+    assert collector.requests[-1].body.endswith(b"line\nlast\n")
     assert len(collector.requests[-1].body) < 10_000
 
 
@@ -68,13 +68,13 @@ def test_terminal_stays_a_terminal(collector):
 
 
 def test_closed_pipe_ends_the_command(collector):
-    with Child(job(collector, "exec yes"), stdout=PIPE) as process:
+    with Child(job(collector, "exec cat /dev/urandom"), stdout=PIPE) as process:
         process.stdout.close()
         assert process.wait() == 141
 
 
 def test_signal_ends_a_job_whose_output_is_not_read(collector):
-    with Child(job(collector, "exec yes"), stdout=PIPE) as process:
+    with Child(job(collector, "exec cat /dev/urandom"), stdout=PIPE) as process:
         process.stdout.readline()
         process.terminate()
         assert process.wait() == 143
