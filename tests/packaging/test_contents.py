@@ -60,6 +60,11 @@ def test_distributions_contain_the_web_ui(wheel_names, sdist_names):
     assert "query/spanhouse_query/static/index.html" in sdist_names
 
 
+def test_source_distribution_has_no_symbolic_links(sdist):
+    with tarfile.open(sdist) as archive:
+        assert [member.name for member in archive if member.issym()] == []
+
+
 def test_wheel_contains_the_license(wheel_names):
     assert [name for name in wheel_names if name.endswith(".dist-info/licenses/LICENSE")] != []
 
