@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import _thread
+import os
 import queue
 import signal
+import sys
 import threading
 from collections.abc import Callable
 from contextvars import copy_context
 from functools import wraps
+from types import FrameType
 
 from opentelemetry.context import Context, attach
 from opentelemetry.instrumentation.utils import suppress_instrumentation
@@ -19,18 +22,40 @@ _PROGRAM_SIGNALS = frozenset(
     if hasattr(signal, name)
 )
 _THREAD_NAMES = ("spanhouse-", "OtelBatch", "OtelPeriodic")
+_unnamed_thread_ids: set[int] = set()
 
 
 def hide_background_threads() -> None:
-    """Omit the threads of telemetry from those that `threading` lists. A program may wait for all of these to end."""
-    original_enumerate = threading.enumerate
+    """Omit the threads of telemetry from those that Python lists. A program may wait for all of these to end."""
+    original_enumerate, original_frames = threading.enumerate, sys._current_frames
 
     @wraps(original_enumerate)
     def list_threads() -> list[threading.Thread]:
-        return [thread for thread in original_enumerate() if not str(thread.name).startswith(_THREAD_NAMES)]
+        return [thread for thread in original_enumerate() if not _is_background(thread)]
 
+    # Programs that print all stacks look up each of these ids in the list of threads.
+    @wraps(original_frames)
+    def list_frames() -> dict[int, FrameType]:
+        # Without the lock of `enumerate`, because profilers call this in signal handlers.
+        threads = threading._active.copy()  # type: ignore[attr-defined]
+        hidden_ids = _unnamed_thread_ids | {ident for ident, thread in threads.items() if _is_background(thread)}
+        frames = original_frames()
+        for ident in list(frames):
+            if ident in hidden_ids:
+                del frames[ident]
+            elif frames[ident] is sys._getframe():  # the stack of this thread ends at the caller
+                frames[ident] = frames[ident].f_back or frames[ident]
+        return frames
+
+    sys._current_frames = list_frames
     threading.enumerate = list_threads
     threading.active_count = wraps(threading.active_count)(lambda: len(list_threads()))
+    if hasattr(os, "register_at_fork"):  # new threads of a child reuse the ids
+        os.register_at_fork(after_in_child=_unnamed_thread_ids.clear)
+
+
+def _is_background(thread: threading.Thread) -> bool:
+    return str(thread.name).startswith(_THREAD_NAMES)
 
 
 def start_without_signals(start: Callable[[], object]) -> None:
@@ -50,9 +75,25 @@ def start_without_signals(start: Callable[[], object]) -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
 
 
+def start_unnamed_thread(function: Callable[[], object]) -> None:
+    """Call a function in a background thread that `threading` does not manage."""
+
+    def run() -> None:
+        ident = _thread.get_ident()
+        _unnamed_thread_ids.add(ident)
+        try:
+            function()
+        finally:
+            # A log call registers the thread with `threading`, which before Python 3.13 would list it forever.
+            threading._active.pop(ident, None)  # type: ignore[attr-defined]
+            _unnamed_thread_ids.discard(ident)
+
+    start_without_signals(lambda: _thread.start_new_thread(run, ()))
+
+
 def run_in_background(function: Callable[[], object]) -> Callable[[float], bool]:
     """Call a function in a new thread; return a function that waits some seconds for it, and tells whether it ended."""
-    # Not imported by name, because gevent may replace both functions at any time.
+    # Not imported by name, because gevent may replace the functions of `_thread` at any time.
     completion_lock, context = _thread.allocate_lock(), copy_context()
     completion_lock.acquire()
 
@@ -62,18 +103,13 @@ def run_in_background(function: Callable[[], object]) -> Callable[[float], bool]
         finally:
             completion_lock.release()
 
-    def run_in_thread() -> None:
-        run()
-        # A log call registers the thread with `threading`, which before Python 3.13 would list it forever.
-        threading._active.pop(_thread.get_ident(), None)  # type: ignore[attr-defined]
-
     def wait(timeout: float) -> bool:
         if has_ended := completion_lock.acquire(timeout=max(0.0, timeout)):
             completion_lock.release()
         return has_ended
 
     try:
-        start_without_signals(lambda: _thread.start_new_thread(run_in_thread, ()))
+        start_unnamed_thread(run)
     except RuntimeError:  # Python 3.12.0 and 3.12.1 start no thread after the main thread has ended
         run()
     return wait

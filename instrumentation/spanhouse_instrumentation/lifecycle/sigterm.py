@@ -15,7 +15,7 @@ from types import BuiltinFunctionType, FrameType
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.import_hooks import when_imported
 from spanhouse_instrumentation.lifecycle.exit_flush import ExitFlush
-from spanhouse_instrumentation.threads import start_without_signals
+from spanhouse_instrumentation.threads import start_unnamed_thread
 
 _RETRY_INTERVAL = 0.1
 _RETRIES = 10
@@ -112,7 +112,7 @@ class SigtermWatcher:
         reader, self._wakeup_fd = os.pipe()
         os.set_blocking(self._wakeup_fd, False)
         signal.set_wakeup_fd(self._wakeup_fd, warn_on_full_buffer=False)
-        start_without_signals(partial(_thread.start_new_thread, self._watch, (reader, _thread.get_ident())))
+        start_unnamed_thread(partial(self._watch, reader, _thread.get_ident()))
         # Trio warns if there is another wakeup file descriptor.
         when_imported("trio", lambda _: self.stop())
 

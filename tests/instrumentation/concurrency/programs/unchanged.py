@@ -12,6 +12,7 @@ import multiprocessing
 import pickle
 import queue
 import random
+import sys
 import threading
 import time
 import warnings
@@ -32,6 +33,15 @@ def case(function):
         except Exception as error:
             result = f"raised {error!r}"
     results[function.__name__] = result
+
+
+@case
+def each_stack_belongs_to_a_listed_thread():
+    with ThreadPoolExecutor(1, "worker") as executor:
+        executor.submit(int).result()
+        names = {thread.ident: thread.name for thread in threading.enumerate()}
+        frames = sys._current_frames()
+    return [sorted(names[ident] for ident in frames), frames[threading.get_ident()].f_code.co_name]
 
 
 @case
