@@ -173,7 +173,7 @@ class FilterGrammar:
             self._tokens.index = start
             message = f"{token.text} was read as an attribute, because the condition does not fit the field {parts[1]}"
             self._search.readings.append(Reading(message))
-        has_colon = token.kind != "end" and self._tokens.rest[1].text == ":"
+        has_colon = self._tokens.after_next.text == ":"
         name = self.unquoted_name(has_synonyms=True) if has_colon else self._name()
         operator = self._tokens.next
         others = self._subject.other_meanings(token.text, has_colon=has_colon) if isinstance(name, Attribute) else []

@@ -32,6 +32,10 @@ class Tokens:
         return self._tokens[self.index]
 
     @property
+    def after_next(self) -> Token:
+        return self._tokens[min(self.index + 1, len(self._tokens) - 1)]
+
+    @property
     def rest(self) -> Sequence[Token]:
         return self._tokens[self.index :]
 

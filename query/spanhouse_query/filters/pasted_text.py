@@ -44,7 +44,7 @@ _CONDITION = re.compile(
 )
 _OTHER_LANGUAGE = re.compile(
     r"""(?<!\S)(?:_time|_stream):\S
-      | :\([^()]*\s(?:OR|AND)\s | :[\[{]\S+\sTO\b
+      | :\([^()]*\s(?:OR|AND)\s | :[\[{]\S{1,100}+\sTO\b
       | \|[=~] | \w~\d?(?!\S)
       | \|\s*(?:stats|count|sort|limit|head|tail|top|uniq|fields|table|where|filter|grep|json|logfmt|unpack_json)\b""",
     re.VERBOSE,

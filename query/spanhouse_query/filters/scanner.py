@@ -29,7 +29,7 @@ _NEXT_WORD = re.compile(r"\s*(\S*)")
 _FOLLOWING_WORD = re.compile(r"\s+(?!(?:and|or|not)\b)\w+", re.IGNORECASE)
 _WILDCARD = re.compile(r".(?:[\w./:@-]*\*[\w./:@*-]*|\*.*|.*\*).")
 _SPACE = re.compile(r"\s*")
-_UNQUOTED_PART = re.compile(r'[^"(){}]{1,512}?(?=\s*(?:\Z|[)}])|\s+(?:and|or)(?![^\s(]))', re.IGNORECASE)
+_UNQUOTED_PART = re.compile(r'[^"(){}]{1,512}?(?<!\s)(?=\s*+(?:\Z|[)}])|\s++(?:and|or)(?![^\s(]))', re.IGNORECASE)
 _RESERVED = {"trace.duration", "trace.spans", "trace.errors", "trace.services", "and", "or", "not"}
 # Includes operators of other languages, whose users need the list of ours.
 _OPERATORS = {"in", "exists", "has", "like", "contains", "equals", "eq", "between"}

@@ -113,7 +113,7 @@ class Grammar:
         return syntax.LineFilter(tuple(alternatives), is_regex=sign[1] != "=", is_negated=sign[0] == "!")
 
     def _stage(self) -> syntax.Stage:
-        first, second = (*self.tokens.rest[:2], self.tokens.next)[:2]
+        first, second = self.tokens.next, self.tokens.after_next
         # A line filter can follow a stage without arguments.
         is_line_filter = first.text in ("json", "logfmt", "unpack", "decolorize") and second.text in ("!=", "!~")
         if first.text == "(" or (second.text in _OPERATORS and not is_line_filter):
@@ -178,7 +178,7 @@ class Grammar:
             with self.tokens.nesting():
                 return self.tokens.parse_parentheses(self._disjunction)
         name = self._name()
-        operator, value = (*self.tokens.rest[:2], self.tokens.next)[:2]
+        operator, value = self.tokens.next, self.tokens.after_next
         if "~" in operator.text or (operator.text in _MATCH_OPERATORS and value.kind == "string"):
             return self._matcher(name)
         sign = self.tokens.expect(*_OPERATORS)

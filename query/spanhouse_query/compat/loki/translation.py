@@ -124,7 +124,7 @@ def _translate(grammar: Grammar, text: str) -> str:
             raise token.error("a range function of LogQL", hint=token.hint or _COUNT_HINT)
         if word == "offset":
             raise token.error("an operator", hint="write offset directly after a range such as [5m]")
-        has_arguments = tokens.rest[1].text == "("
+        has_arguments = tokens.after_next.text == "("
         if word in RANGE_FUNCTIONS and has_arguments:
             grammar.range_call()
             end = text.rindex(")", 0, tokens.next.position) + 1
