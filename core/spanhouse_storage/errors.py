@@ -78,7 +78,7 @@ class DataDirectoryBusy(StoreError):
 
 
 _TIMEOUT = {159, 160}
-_TOO_LARGE = {158, 241, 307, 396}
+_TOO_LARGE = {158, 167, 168, 241, 307, 396}
 _CANCELLED = {394}
 _DENIED = {164, 497}  # read-only user, missing grant
 _FEATURE_TIER = "allow_feature_tier"  # the server forbids a preview feature, which no grant changes

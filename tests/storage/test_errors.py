@@ -71,6 +71,11 @@ def test_missing_privilege_is_permanent_and_names_the_option(code):
     assert "INSERT ON leases" in str(error)
 
 
+@pytest.mark.parametrize("code", [167, 168])
+def test_statement_that_is_too_deep_or_too_long_is_a_query_that_is_too_large(code):
+    assert type(query_error(driver_error(code))) is QueryTooLarge
+
+
 def test_memory_limit_of_the_server_is_retryable():
     assert type(query_error(driver_error(241, SERVER_LIMIT))) is StoreUnavailable
     assert type(query_error(driver_error(241, QUERY_LIMIT))) is QueryTooLarge
