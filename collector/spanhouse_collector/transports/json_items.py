@@ -34,11 +34,12 @@ def check_item_count(body: bytes, depth: int, max_items: int, item_name: str) ->
 
 def _read_punctuation(chunk: bytes) -> tuple[bytes, bytes]:
     """Return the punctuation outside strings, and what the next chunk continues: a string, or maybe an empty object."""
-    unescaped = chunk.replace(b"\\\\", b"").replace(b'\\"', b"")
-    parts = unescaped.translate(None, _NOT_PUNCTUATION).replace(b'""', b"").split(b'"')
+    if b"\\" in chunk:  # much faster than a search for two bytes
+        chunk = chunk.replace(b"\\\\", b"").replace(b'\\"', b"")
+    parts = chunk.translate(None, _NOT_PUNCTUATION).replace(b'""', b"").split(b'"')
     punctuation = b"".join(parts[::2]).replace(b"{}", b"")
     if len(parts) % 2 == 0:
-        return punctuation, b'"\\' if unescaped.endswith(b"\\") else b'"'
+        return punctuation, b'"\\' if chunk.endswith(b"\\") else b'"'
     if punctuation.endswith(b"{"):
         return punctuation[:-1], b"{"
     return punctuation, b""
