@@ -51,8 +51,6 @@ class Name:
     def condition(self, literal: str | None, subject: Subject) -> str:
         """Return the filter for a value, which is in the syntax of filters. None stands for a missing value."""
         prefix = f"{self.owner}." if self.owner else ""
-        if self.target == Field("event") and (self.owner or subject is SPAN) and not literal:
-            return f'not {prefix}event =~ ".*"'  # `event = ""` finds only spans that have an event
         if isinstance(self.target, Field) and self.owner and not literal:
             return f'not {prefix}service =~ ".*"'  # each span has all fields, so the span itself is missing
         if isinstance(self.target, Field):

@@ -178,7 +178,7 @@ FROM (SELECT substring({key}, 2) AS written FROM {self._source}
 
     def _may_have_other_values(self, name: Name, key: str) -> str:
         """Return a cheap condition that saves most analyses the query `other_values`."""
-        if name.owner == "trace" or not is_single(name.target):
+        if name.owner == "trace" or (isinstance(name.target, Attribute) and not is_single(name.target)):
             return "true"
         is_list = f"left({key}, 1) IN {_LIST_TYPES}"
         if name.owner or not isinstance(name.target, Attribute):

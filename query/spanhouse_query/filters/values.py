@@ -93,9 +93,6 @@ def value_of(name: Field | Attribute, bind: Bind, subject: Subject = SPAN) -> st
 
 def all_values_of(name: Field | Attribute, bind: Bind, subject: Subject) -> str:
     """Return an SQL array of all values that a filter on a name compares. `value_of` returns only the first."""
-    if isinstance(name, Field) and name.name in LIST_COLUMNS and subject is SPAN:
-        text = "x" if name.name == "event" else "lower(hex(x))"
-        return f"arrayMap(x -> concat('s', {text}), {LIST_COLUMNS[name.name]})"
     if isinstance(name, Attribute) and not is_single(name):
         return f"arrayMap(x -> {_attribute_value('x.attributes', 'x.attribute_types', bind(name.key))}, {name.scope}s)"
     if isinstance(name, Attribute) and name.scope == "any":

@@ -97,7 +97,6 @@ def test_row_has_no_filter_that_finds_other_rows_too(service, tenant):
     assert keys_with_filter(service, tenant, "trace.user") == {"ann"}
     assert keys_with_filter(service, tenant, "root.user") == {"ann", "bob"}
     assert keys_with_filter(service, tenant, 'event."step"') == {"a", None}
-    assert keys_with_filter(service, tenant, "event") == {"a", None}
     assert keys_with_filter(service, tenant, "service.version") == {"2"}
 
 
