@@ -20,7 +20,7 @@ from spanhouse_alerting.analysis.growth import Growth, find_growth, hours_until_
 
 Resource: TypeAlias = Literal["disk", "memory"]
 _RESOURCES: Mapping[str, Resource] = {"system.filesystem.utilization": "disk", "system.memory.utilization": "memory"}
-_SERIES_PER_QUERY = 5000
+_SERIES_PER_QUERY = 2000
 _MAX_REPORT_AGE = 10 * MINUTE_MS
 
 # An agent has new series after each upgrade, so all queries group by its id.
@@ -39,24 +39,20 @@ LIMIT 1 BY series
 _COUNT = (
     "SELECT uniq(series) AS n FROM metric_series WHERE tenant = {tenant:String} AND metric IN {metrics:Array(String)}"
 )
-# HAVING leaves out most series for which `growth` would find nothing: those without a recent peak, or far from full.
+# HAVING leaves out the series that change too little to be full within the reach of a forecast.
 _HISTORIES = f"""
-SELECT agent, metric, mountpoint, groupArray(hour), groupArray(share)
+SELECT agent, metric, mountpoint, groupArray(hour), groupArray(high), groupArray(low)
 FROM
 (
-    SELECT series, intDiv(toUnixTimestamp(until) - {{since:Int64}}, 3600) - 1 AS hour, sum / count AS share
+    SELECT series, intDiv(toUnixTimestamp(until) - {{since:Int64}}, 3600) - 1 AS hour, max AS high, min AS low
     FROM metric_numbers_1h
     WHERE tenant = {{tenant:String}} AND metric IN {{metrics:Array(String)}}
         AND until > toDateTime({{since:Int64}}, 'UTC') AND until <= toDateTime({{until:Int64}}, 'UTC')
-        AND series IN (SELECT series FROM ({_SERIES})) AND share BETWEEN 0 AND 1
+        AND series IN (SELECT series FROM ({_SERIES})) AND count > 0 AND low >= 0 AND high <= 1
 ) AS p
 INNER JOIN ({_SERIES}) AS a USING series
 GROUP BY agent, metric, mountpoint
-HAVING 1 - max(share) <= {growth.REACH} * (max(share) - min(share))
-    AND (
-        max(share) >= {growth.NEARLY_FULL}
-        OR max(hour) - argMax(hour, (share, -hour)) < {max(growth.PERIOD_HOURS) + growth.MAX_MEMORY_HOURS}
-    )
+HAVING 1 - max(high) <= {growth.REACH} * (max(high) - min(low))
 """
 _SHARES = f"""
 SELECT agent, metric, mountpoint, argMax(host, last), max(last).2
@@ -113,10 +109,12 @@ async def read_growths(reader: Reader, now: int) -> dict[Space, list[Growth]]:
 
 def _find_growths(lines: list[bytes]) -> dict[Space, list[Growth]]:
     by_space = {}
-    for agent, metric, mountpoint, hours, means in map(orjson.loads, lines):
-        shares = np.full(growth.HISTORY_HOURS, np.nan)
-        np.fmax.at(shares, hours, means)  # an hour can have several series, and revisions that are not merged yet
-        if growths := find_growth(shares):
+    for agent, metric, mountpoint, hours, maxima, minima in map(orjson.loads, lines):
+        highs, lows = np.full((2, growth.HISTORY_HOURS), np.nan)
+        # An hour can have several series, and revisions that are not merged yet.
+        np.fmax.at(highs, hours, maxima)
+        np.fmin.at(lows, hours, minima)
+        if growths := find_growth(highs, lows):
             by_space[Space(agent, _RESOURCES[metric], mountpoint)] = growths
     return by_space
 

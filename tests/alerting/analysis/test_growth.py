@@ -11,7 +11,7 @@ STEADY = 0.3 + 0.002 * HOURS
 
 
 def forecast(shares, present=None):
-    return hours_until_full(find_growth(shares), shares[-1] if present is None else present)
+    return hours_until_full(find_growth(shares, shares), shares[-1] if present is None else present)
 
 
 def test_steady_growth_is_continued_from_the_present_share():
@@ -39,17 +39,34 @@ def test_forecast_needs_two_days():
         STEADY[::-1],
         np.where(HOURS < 230, 0.4, 0.85) + 1e-6 * HOURS,
         0.5 + 0.35 * (HOURS % 24) / 24,
-        0.5 + 0.35 * (HOURS % 120) / 120,
+        0.5 + 0.35 * (np.arange(360) % 120) / 120,
         0.85 - 0.6 * np.exp(-HOURS / 30),
     ],
-    ids=["flat", "falling", "step", "daily saw-tooth", "second tooth", "levelling off"],
+    ids=["flat", "falling", "step", "daily saw-tooth", "third tooth", "levelling off"],
 )
 def test_series_that_will_not_be_full_has_no_forecast(shares):
     assert forecast(shares) == math.inf
 
 
-def test_growth_after_the_clean_up_of_a_full_disk_is_found():
-    assert forecast(np.where(HOURS < 100, 0.97, STEADY)) == pytest.approx(111)
+@pytest.mark.parametrize("level", [0.7, 0.87, 0.97])
+def test_growth_after_a_clean_up_is_found(level):
+    assert forecast(np.where(HOURS < 100, level, STEADY)) == pytest.approx(111)
+
+
+@pytest.mark.parametrize("hours", [[10, 11], [215, 216], [20, 90, 200]])
+def test_irregular_peaks_do_not_change_the_forecast(hours):
+    assert forecast(np.where(np.isin(HOURS, hours), 0.88, STEADY)) == pytest.approx(111, rel=0.05)
+
+
+@pytest.mark.parametrize("interval", [1, 24, 168])
+def test_recurring_peak_fills_the_disk_earlier(interval):
+    highs = STEADY + 0.15 * ((HOURS - 30) % interval == 0)
+
+    assert hours_until_full(find_growth(highs, STEADY), STEADY[-1]) == pytest.approx(36)
+
+
+def test_two_clean_ups_at_one_time_of_day_do_not_hide_a_nearly_full_disk():
+    assert forecast(0.3 + 0.0048 * np.concatenate([HOURS[:120], HOURS[:120], HOURS[:135]])) < 24
 
 
 def test_benchmark_finds_growth_and_ignores_a_step():

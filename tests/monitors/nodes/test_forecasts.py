@@ -88,6 +88,21 @@ def test_nodes_have_their_forecasts(network):
         ]
 
 
+def test_peak_within_an_hour_counts_with_its_full_height(shared_store):
+    network = Network(shared_store)
+    for age in range(80):
+        share = 0.6 - 0.001 * age
+        network.report("db", ago=age * HOUR, disks={"/": share})
+        if age % 24 == 5:
+            network.report("db", ago=age * HOUR + 1000, disks={"/": share + 0.35})
+    network.flush()
+    roll_up(network, network.tenant)
+
+    (insight,) = anyio.run(forecast_hosts, TenantQueries(network.store, network.tenant), 7 * DAY, NOON)
+
+    assert insight.values["seconds_to_limit"] == pytest.approx(50 * 3600, rel=0.05)
+
+
 def test_insights_cover_the_hosts_of_all_batches(network, monkeypatch):
     monkeypatch.setattr(host_capacity, "_SERIES_PER_QUERY", 3)
     insights = anyio.run(forecast_hosts, TenantQueries(network.store, network.tenant), 7 * DAY, NOON)
