@@ -9,6 +9,7 @@ from http.client import responses
 from urllib.parse import quote, urljoin, urlsplit
 
 from spanhouse_agent.checks.attempt import Attempt
+from spanhouse_agent.checks.check import Check
 from spanhouse_agent.checks.connection import format_endpoint, parse_endpoint
 from spanhouse_agent.checks.cookies import CookieJar
 from spanhouse_agent.checks.failure import Failure
@@ -56,6 +57,7 @@ async def fetch(attempt: Attempt, cookies: CookieJar, values: Mapping[str, str])
             await _verify(attempt, response, withheld=request.headers.keys() - allowed.keys())
             return response
         request = _redirect(request, response.status, location)
+        request = replace(request, url=pin_virtual_host(request.url, check))
     raise Failure("protocol", f"more than {_MAX_REDIRECTS} redirects")
 
 
@@ -63,6 +65,23 @@ def is_same_origin(url: str, target: str) -> bool:
     """Return whether a URL has the origin of the target, or is its upgrade to HTTPS."""
     first, current = _origin(target), _origin(url)
     return current == first or (first[0] == "http" and current[:2] == ("https", first[1]))
+
+
+def pin_virtual_host(url: str, check: Check) -> str:
+    """Return a URL from a response with the check's server in place of the name in its header Host.
+
+    A server refers to itself by that name, but DNS may lead to another one, whose answer would hide a failure.
+    """
+    host_header = next((text for name, text in check.headers.items() if name.lower() == "host"), "")
+    scheme, _, server_port = _origin(check.target)
+    try:
+        name, port = parse_endpoint(insert_secrets(host_header, {}).strip(), _PORTS[scheme])
+    except Failure:  # No URL can refer to a missing or invalid name.
+        return url
+    # Some servers, such as nginx, write the port on which they listen.
+    if _origin(url) not in ((scheme, name, port), (scheme, name, server_port)):
+        return url
+    return urlsplit(url)._replace(netloc=urlsplit(check.target).netloc).geturl()
 
 
 def foreign_headers(headers: Mapping[str, str]) -> dict[str, str]:

@@ -19,7 +19,7 @@ from spanhouse_agent.checks.check import Check
 from spanhouse_agent.checks.cookies import CookieJar
 from spanhouse_agent.checks.failure import Failure
 from spanhouse_agent.checks.files import REFERENCE, insert_secrets
-from spanhouse_agent.checks.http import fetch, foreign_headers, is_same_origin
+from spanhouse_agent.checks.http import fetch, foreign_headers, is_same_origin, pin_virtual_host
 from spanhouse_agent.checks.http_body import MISSING, find_value, parse_json
 from spanhouse_agent.checks.http_response import Response
 from spanhouse_agent.checks.route import basic_authorization
@@ -64,6 +64,8 @@ def _prepare(check: Check, step: Check, values: Mapping[str, _Value]) -> Check:
     """Return a step as a check of one request. Its headers keep their references until they are sent."""
     try:
         url = _resolve_url(step.target, check.target, values)
+        if REFERENCE.match(step.target):
+            url = pin_virtual_host(url, check)
         is_foreign = not is_same_origin(url, check.target)
     except (ValueError, Failure):
         raise Failure("content", "the values of earlier steps do not give a valid HTTP URL") from None

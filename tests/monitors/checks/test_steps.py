@@ -168,3 +168,18 @@ def test_steps_of_a_run_form_one_trace(site):
 )
 def test_invalid_check_is_rejected(keys, message):
     assert message in error_of(f"checks: {{shop: {{http: 'http://shop', {keys}}}}}")
+
+
+@pytest.mark.parametrize("has_steps", [False, True])
+def test_urls_with_the_name_of_the_host_header_stay_on_the_server(site, has_steps):
+    with website() as balancer, website() as other:
+        keys = {"http": site.url, "headers": {"Host": f"127.0.0.1:{balancer.port}"}}
+        if has_steps:
+            start = {"name": "start", "follow_redirects": False, "extract": {"next": "header location"}}
+            keys["steps"] = [start, {"name": "follow", "url": "${next}"}]
+        errors = []
+        for destination in (balancer, other):
+            site.pages["/"] = (302, [("Location", f"{destination.url}/broken")], "")
+            errors.append(error_type(keys))
+    assert errors == ["status", None]
+    assert not balancer.requests
