@@ -26,7 +26,7 @@ def type_for_agent(keys: Definition) -> str:
         "proxy": keys.proxy,
         "client certificate": keys.client_certificate,
         "starttls": keys.starttls,
-        "no records": expect.written.get("records") == (),
+        "no records": _expects_no_records(keys),
     }
     names = ", ".join(name for name, is_used in features.items() if is_used)
     return f"{keys.type} with {names}" if names else keys.type
@@ -40,7 +40,7 @@ def keys_for_agent(keys: Definition) -> dict[str, Any]:
         "steps": [_step(step, keys) for step in keys.steps],
     }
     records = _without_empty({"records_include": expect.records_include})
-    if "records" in expect.written:  # An empty list expects that there is no record.
+    if expect.records or _expects_no_records(keys):
         records["records"] = expect.records
     return {
         **request,
@@ -59,6 +59,11 @@ def keys_for_agent(keys: Definition) -> dict[str, Any]:
             **records,
         },
     }
+
+
+def _expects_no_records(keys: Definition) -> bool:
+    # Beside `records_include`, an empty list can only be meant to override the records of the defaults.
+    return keys.expect.written.get("records") == () and not keys.expect.records_include
 
 
 def _step(step: Step, check: Definition) -> dict[str, Any]:

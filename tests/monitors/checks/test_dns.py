@@ -124,6 +124,17 @@ def test_any_text_can_be_expected(server, stored, expected):
     assert error_type(keys | {"expect": {"records": expected}}) is None
 
 
+def test_empty_list_does_not_contradict_included_records(server):
+    expect = {"records": [], "records_include": ["192.0.2.2"]}
+    assert error_type({"dns": "shop.example", "name_server": server.address, "expect": expect}) is None
+
+
+@pytest.mark.parametrize(("record", "expected"), [("MX", "65536 b.example"), ("NS", "b..example")])
+def test_check_with_an_impossible_record_loads_and_its_run_is_invalid(server, record, expected):
+    keys = {"dns": "shop.example", "record": record, "name_server": server.address}
+    assert error_type(keys | {"expect": {"records": expected}}) == "invalid"
+
+
 def test_query_is_repeated_without_edns(server):
     server.has_edns = False
     assert error_type({"dns": "shop.example", "name_server": server.address}) is None
@@ -183,8 +194,6 @@ def test_name_server_must_be_an_allowed_target(server, tmp_path, monkeypatch):
         ("dns: a.example, record: ANY", ".record: Input should be 'A'"),
         ("dns: a.example, expect: {records: b.example}", ".records[0]: expected one record of the type A"),
         ("dns: a.example, record: MX, expect: {records: b.example}", "such as `10 mail.example`"),
-        ("dns: a.example, record: MX, expect: {records: 65536 b.example}", "at most 65535"),
-        ("dns: a.example, record: NS, expect: {records: b..example}", "such as `ns1.example`"),
         ("dns: a.example/path", "without scheme, port or path"),
         ("dns: '*.192.0.2.1:53'", "without scheme, port or path"),
         ("dns: 192.0.2.1, record: A", "an address has only PTR records"),
