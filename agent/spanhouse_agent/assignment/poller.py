@@ -94,7 +94,8 @@ class Poller:
                     break
         if offers:
             problems.clear()
-            self._accept(min(offers, key=lambda offer: offer.is_stale))
+            # During an election all members are stale, and a change to another one could bring older checks back.
+            self._accept(min(offers, key=lambda offer: (offer.is_stale, visible_url(offer.collector) != self.source)))
         self._report(problems)
         is_new = self._clock.steady() - self._started_at < _FIRST_MINUTE
         is_waiting = not is_other_backend and (is_new or not self.assignment.version)

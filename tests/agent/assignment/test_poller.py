@@ -176,6 +176,9 @@ def test_stale_member_is_the_last_choice(stack, create, collector):
     poller = create(collector, copies=[copy])
     poller.poll()
     assert (poller.assignment.version, poller.source) == ("v2", copy.url)
+    copy.headers["X-Spanhouse-Stale"] = "1"
+    poller.poll()
+    assert (poller.assignment.version, poller.source) == ("v2", copy.url)
     copy.status = 503
     poller.poll()
     assert (poller.assignment.version, poller.source) == ("v1", collector.url)

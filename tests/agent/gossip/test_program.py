@@ -63,6 +63,25 @@ def test_agents_report_a_kill_and_the_server_and_show_their_peers(tmp_path, caps
     assert main(["peers", f"--data-dir={tmp_path / 'a'}"]) == 3
 
 
+@pytest.mark.slow
+def test_copy_counts_as_a_server_only_once_it_assigns_the_checks(tmp_path):
+    def statuses():
+        alerts = [alert for notification in notifications for alert in notification["alerts"]]
+        return [alert["status"] for alert in alerts if alert["labels"]["alertname"] == "ServerUnreachable"]
+
+    with running_collector() as collector, running_collector() as copy, ExitStack() as stack:
+        url, notifications = stack.enter_context(running_webhook())
+        collector.status = 502
+        command = [sys.executable, "-m", "spanhouse_agent", f"--data-dir={tmp_path}", "--interval=1s"]
+        command += [f"--collector={collector.url}", f"--copy={copy.url}"]
+        command += ["--gossip-listen=127.0.0.1:0", f"--gossip-webhook={url}/hook"]
+        agent = stack.enter_context(Child(command, env=os.environ | {GOSSIP_KEY: KEY}))
+        stack.callback(agent.kill)
+        eventually(lambda: copy.points and "firing" in statuses())
+        copy.assignment = {"version": "v1", "checks": [], "members": ["a", "b"]}
+        eventually(lambda: "resolved" in statuses())
+
+
 @pytest.mark.parametrize(
     ("flags", "key", "message"),
     [

@@ -1,6 +1,7 @@
 import json
 from collections import Counter, defaultdict
 from dataclasses import replace
+from types import SimpleNamespace
 from urllib.parse import urlencode
 
 import pytest
@@ -37,12 +38,12 @@ class Collector:
         self.path.write_text(text)
         await self.catalogue.refresh()
 
-    async def get(self, query, etag="", tenant="default"):
+    async def get(self, query, etag="", tenant="default", group=None):
         if isinstance(query, Agent):
             query = urlencode({"agent": query.id, "location": query.location, "zone": query.zone})
         headers = [(b"if-none-match", etag.encode())]
         scope = {"type": "http", "path": "/checks", "query_string": query.encode(), "headers": headers}
-        return await self.assignments.respond(Request(scope), tenant)
+        return await self.assignments.respond(Request(scope), tenant, group)
 
     async def checks(self, agent):
         return {check["name"]: check for check in json.loads((await self.get(agent)).body)["checks"]}
@@ -229,3 +230,14 @@ async def test_assigned_check_has_its_fingerprint(start):
     collector = start("checks: {shop: {ping: a}}", create_agents(1))
     checks = await collector.checks(collector.known[0])
     assert checks["shop"]["fingerprint"] == collector.catalogue.of("default")["shop"].revision.fingerprint
+
+
+@pytest.mark.parametrize(("primary", "newer", "is_stale"), [("a", None, False), (None, None, True), ("a", "b", True)])
+async def test_member_is_stale_without_a_primary_or_behind_another_member(start, primary, newer, is_stale):
+    replication = SimpleNamespace(newer_member=lambda: newer)
+    group = SimpleNamespace(members=["b", "a"], primary=lambda: primary, replication=replication)
+    collector = start("checks: {shop: {ping: a}}")
+    first = await collector.get("agent=1&location=eu", group=group)
+    second = await collector.get("agent=1&location=eu", first.headers["etag"], group=group)
+    assert (json.loads(first.body)["members"], second.status_code) == (["a", "b"], 304)
+    assert ["X-Spanhouse-Stale" in response.headers for response in (first, second)] == [is_stale, is_stale]
