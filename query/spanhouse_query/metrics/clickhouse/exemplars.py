@@ -15,6 +15,7 @@ from spanhouse_query.metrics.series.prometheus_names import label_name
 from spanhouse_query.metrics.series.source import Exemplar, Series
 from spanhouse_query.store_access.reader import Reader
 
+# The fingerprint of a check is left out: it depends on the secrets, so a viewer could test guesses with it.
 _EXEMPLARS = """
 SELECT
     series,
@@ -25,7 +26,7 @@ SELECT
     arrayMap(a -> (a.key, base64Encode(a.value)), e.attributes) AS attributes
 FROM {table}
 ARRAY JOIN exemplars AS e
-WHERE {where}
+WHERE {where} AND NOT arrayExists(a -> a.key = 'check.fingerprint', e.attributes)
 ORDER BY metric, series, at
 LIMIT 1 BY series, at, trace_id, span_id
 LIMIT {{limit:UInt32}}

@@ -156,6 +156,20 @@ def test_exemplars_have_trace_ids(service, tenant):
     assert series["exemplars"] == [{"labels": labels, "value": "0.25", "timestamp": at(5) // SECOND}]
 
 
+@pytest.mark.slow
+def test_exemplars_omit_the_fingerprint_of_a_check(service, tenant):
+    exemplars = [
+        Exemplar(time_unix_nano=at(second), as_double=1, filtered_attributes=key_values({key: 7}))
+        for second, key in [(1, "check.fingerprint"), (2, "attempt")]
+    ]
+    feed(service, tenant, {"agent": [gauge("probe.success", number(1, at=at(10), exemplars=exemplars), unit="")]})
+    parameters = {"query": "probe_success", "start": at(0) / SECOND, "end": at(60) / SECOND}
+
+    (series,) = service.get(f"{API}/query_exemplars", parameters, tenant=tenant)["data"]
+
+    assert [exemplar["labels"] for exemplar in series["exemplars"]] == [{"attempt": "7"}]
+
+
 def test_grafana_endpoints_respond(service):
     assert service.get(f"{API}/status/buildinfo")["data"]["application"] == "Spanhouse"
     assert service.get(f"{API}/rules")["data"] == {"groups": []}
