@@ -7,6 +7,13 @@ from fnmatch import translate
 
 _NAME = re.compile(r"[A-Za-z0-9]+(?:[._-][A-Za-z0-9]+)*")
 _WORD_BOUNDARY = "[._-]|(?<=[a-z])(?=[A-Z])"
+# These end the names of OpenTelemetry's attributes: a rule for `name` must not remove `service.name`.
+_GENERIC_WORD = re.compile(
+    "name|namespace|u?id|type|kind|version|body|key|value|text|message|code|status|state|address|ip|port|host|url|path"
+    "|route|target|query|statement|method|operation|service|system|environment|location|step|fingerprint|size|count"
+    "|number|model|mode|device|direction|region|group|destination",
+    re.IGNORECASE,
+)
 # These attributes lack the `?` or `#` by which the action `url` recognizes a query or fragment.
 URL_SECRET = re.compile(r"url[._-]?(?:query|fragment)\Z", re.IGNORECASE)
 
@@ -19,7 +26,6 @@ def translate_name(pattern: str, *, is_exact: bool = False, is_preset: bool = Fa
         return rf"(?s:.*(?:{_WORD_BOUNDARY}|(?<=[A-Z0-9])(?=[A-Z][a-z])))?{spellings}"
     if is_preset:
         return f"(?i:{translate(pattern)})"
-    # One word says too little: a rule for `name` must not remove `service.name`.
-    if is_exact or len(words) == 1 or not _NAME.fullmatch(pattern):
+    if is_exact or _GENERIC_WORD.fullmatch(pattern) or not _NAME.fullmatch(pattern):
         return translate(pattern)
     return rf"(?s:.*\.)?{spellings}"

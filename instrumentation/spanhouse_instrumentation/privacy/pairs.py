@@ -26,8 +26,11 @@ _DELIMITER = re.compile(r"""(?<!\\)(\\*)(''|["'\n\[\]{}])""")
 _JSON_WORD = re.compile(r'[^\s,"\\\]}]*')
 # A separator ends a value only before the next pair, because passwords and lists of addresses contain it too.
 _WORD = re.compile(
-    r'(?:(?i:bearer|basic) (?=[\w.~+/-]+=*(?!\S)))?(?:[^ \t\r\n",;&]|[,;&](?![\w.%-]+=|User I[Dd]=))*',
+    r"(?:(?i:bearer|basic) (?=[\w.~+/-]+=*(?!\S)))?"
+    r'(?:[^ \t\r\n",;&]|, (?=\d+\.\d+\.\d|[0-9a-f]{4}:[0-9a-f:])|[,;&](?![\w.%-]+=|User I[Dd]=))*',
 )
+_PORT = re.compile(r":\d+")
+_PEM = re.compile(r'-----BEGIN [^"]*?(?:-----END [A-Z ]+-----|(?![^"]))')
 _COOKIES = re.compile(r'(?:; (?=[\w.-]+=)|[^ \t\r\n"])*')
 _COMMA = re.compile(r"\s*,\s*")
 _CLOSING_BRACE = re.compile(r"\s*\}")
@@ -137,9 +140,11 @@ def _find_end(pair: re.Match[str]) -> int:
     """Return where the value of a pair ends, without the punctuation of the sentence around it."""
     text, start = pair.string, pair.end()
     if quote := _OPENING_QUOTE.match(text, start):
-        return _find_end_of_string(text, quote.end(), quote[0])
+        return _find_end_of_string(text, quote.end(), quote[0], is_multiline=not _is_json(pair))
     if text.startswith(("[", "{"), start):
-        return _find_closing_bracket(text, start)
+        return _skip(_PORT, text, _find_closing_bracket(text, start))
+    if pem := _PEM.match(text, start):
+        return pem.end()
     if ":" in pair["sign"]:
         return _skip(_JSON_WORD, text, start)
     raw = text[start : _skip(_COOKIES if "cookie" in pair["key"].lower() else _WORD, text, start)]
@@ -147,10 +152,10 @@ def _find_end(pair: re.Match[str]) -> int:
     return start + len(raw.rstrip(",;'\\" if has_brackets else ",;'\\)]}") or raw)
 
 
-def _find_end_of_string(text: str, start: int, quote: str) -> int:
+def _find_end_of_string(text: str, start: int, quote: str, *, is_multiline: bool = False) -> int:
     for delimiter in _DELIMITER.finditer(text, start):
         backslashes, character = delimiter.groups()
-        if character == "\n":
+        if character == "\n" and not is_multiline:
             return delimiter.start(2)
         # Each level of escaping doubles the backslashes, and adds one before a quote.
         if character == quote[-1] and len(backslashes) % (2 * len(quote)) == len(quote) - 1:

@@ -12,6 +12,7 @@ from .recognition import is_card, is_mail, is_placeholder
 
 # Before punctuation, a quote ends a string of JSON.
 _URL_PASSWORD = re.compile(r'(?<=://)[^/\s:"]{0,256}:(?:[^/\s"]|"(?![,:}\]])){1,256}@')
+_DSN_PASSWORD = re.compile(r'(?<![\w.-])[\w.-]+:[^\s:"]+@(?=(?:tcp|unix)\()')  # of Go's driver for MySQL
 _KEYWORD = r"(?:token|secret|passw(?:or)?d|signature|api[_-]?key)"
 # A separator ends a value only before the next pair, because a password can contain it too.
 _VALUE = r"""(?P<value>(?:[^\s&#'"<>\\,;]|[,;](?![\w.-]+=))+)"""
@@ -125,6 +126,7 @@ def _replace_secrets(text: str) -> str:
     if "eyJ" in text:
         text = _JWT.sub("[token]", text)
     if "@" in text or "%40" in text:
+        text = _DSN_PASSWORD.sub("[password]@", text)
         text = _MAIL.sub(lambda match: "[mail]" if is_mail(match) else match[0], text)
     return text
 

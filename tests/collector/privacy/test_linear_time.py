@@ -124,7 +124,7 @@ def test_matcher_finds_a_quadratic_pattern():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("unit", ["{a:", "id=[", "id=?,", "id='", '"id":1,', "id=a.id ", "a@b.", "\\"])
-def test_long_texts_are_searched_in_linear_time(unit, implementation):
+def test_long_texts_are_searched_in_linear_time(unit):
     # Quadratic time would exceed the timeout of the test.
     text = "al@shop.example " + unit * (500_000 // len(unit))
     assert rewrite_body("[{drop: id}, {scrub: '*'}]", [text])[0].startswith("[mail]")

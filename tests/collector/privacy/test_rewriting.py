@@ -230,12 +230,12 @@ def test_strict_preset_removes_personal_data_and_keeps_the_rest(tmp_path):
     }
 
 
-def test_only_the_preset_matches_names_in_any_case(tmp_path):
+def test_only_the_preset_matches_wildcards_in_any_case(tmp_path):
     personal = ["HTTP_COOKIE", "DB_PASSWORD", "headers.X-API-Key", "headers.X-Auth-Token", "accessToken", "apiKey"]
     personal += ["AUTHORIZATION", "UserId", "userID", "ClientIP", "RemoteAddr", "X-Real-IP", "X-Forwarded-Email"]
     personal += ["req.user.id", "client_secret", "oauth.clientSecret"]
     harmless = dict.fromkeys(["voicemail", "inputTokens", "NOTE"], "x")
-    rewriter = strict(tmp_path, "drop: note")
+    rewriter = strict(tmp_path, "drop: note*")
     assert rewrite_attributes(rewriter, dict.fromkeys(personal, "x") | harmless) == harmless
     assert rewrite_body(rewriter, '{"headers": {"X-API-Key": "x"}, "accessToken": "x"}') == '{"headers":{}}'
 

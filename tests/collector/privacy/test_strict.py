@@ -56,6 +56,7 @@ def test_names_match_in_each_spelling(strict):
     names = dict.fromkeys(["user_id", "user-id", "userId", "request.user.id"], "x")
     others = dict.fromkeys(["client_address", "header.x-user-id", "auth.token", "url_query", "context_username"], "x")
     assert rewrite_attributes(strict, names | others) == {}
+    assert rewrite_attributes("drop: ssn", {"customer.ssn": "x", "SSN": "x"}) == {}
     assert rewrite_attributes("drop: [user.id, name]", names | {"service.name": "x"}) == {"service.name": "x"}
 
 
