@@ -107,12 +107,16 @@ def test_id_pairs_an_end_with_its_start(server):
     [
         ("first\n" + "x " * 800 + "error\n\n", "x " * 800 + "error"),
         ("error" + " word" * 100_000, "error" + " word" * 599 + " …"),
-        ("progress\r" * 1000 + "error\r\n", "progress\n" * 110 + "error"),
+        ("progress\r" * 1000 + "error\r\n", "progress\n" * 19 + "error"),
+        ("error" + " word" * 300 + "\nAborted\n", "error" + " word" * 300 + "\nAborted"),
+        ("\x1b[2K\x1b[1;31merror\x1b(B\x1b[m\tin \x1b]8;;file:///a\x1b\\a\x1b]8;;\x07\n", "error\tin a"),
+        ("\x8b\x1f\x00abc\x01\xffconnection lost\n", "[binary data]connection lost"),
+        ("ungültige Länge", "ung\ufffdltige L\ufffdnge"),
     ],
-    ids=["long line", "very long line", "carriage returns"],
+    ids=["long line", "very long line", "carriage returns", "long and short", "colours", "binary", "Latin-1"],
 )
 def test_failure_keeps_its_last_lines(server, output, stored):
-    report(server, "verbose/1", "POST", output.encode())
+    report(server, "verbose/1", "POST", output.encode("latin-1"))
     message = f"the run failed with exit code 1: {stored}"
     assert eventually(lambda: message in [failure["message"] for failure in details(server, "verbose")["failures"]])
 

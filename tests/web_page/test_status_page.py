@@ -70,12 +70,13 @@ def test_heartbeat_and_dns_check_fail_and_recover_in_public(server, admin, visit
     with dns_server({RECORD: ["192.0.2.66"]}) as name_server:
         fields = {"URL or address": RECORD[0], "DNS server": name_server.address, "Expected records": "192.0.2.1"}
         create_public_check(page, "Database", "DNS", fields | {"Interval": "2s"})
-        create_public_check(page, "Backup", "Heartbeat", {"Period or cron expression": "1d"})
+        create_public_check(page, "Backup", "Heartbeat", {"Period or schedule": "1d"})
         url = panel.locator("pre", has_text="curl").inner_text().split()[-1]
-        assert visitor.page.request.post(f"{url}/2", data="disk is full").ok
+        assert visitor.page.request.post(f"{url}/2", data="copying\ndisk is full").ok
 
         expect_states(admin, visitor, "down")
         expect(panel.get_by_role("list", name="Last run")).to_contain_text("failed with exit code 2")
+        assert panel.get_by_text("disk is full").inner_text().endswith("copying\ndisk is full")
         expect(panel.locator("dl")).to_contain_text(re.compile(r"Next run\s*due .*\d"))
         assert violations(page) == []
         expect(visitor.page.get_by_role("heading")).to_have_text(["Some systems are down", "Backup", "Database"])

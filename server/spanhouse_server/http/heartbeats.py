@@ -24,7 +24,12 @@ PATH = "/heartbeat/"
 _METHODS = ("GET", "HEAD", "POST", "PUT")
 _CODES = {"": 0, "start": STARTED, "fail": 1}
 _OUTPUT_BYTES = 1000
+_OUTPUT_LINES = 20
 _LINE_BYTES = 3000
+# Colours, movements of the cursor, links, bells and backspaces.
+_TERMINAL_CODE = re.compile(r"\x1b\[[0-9;:?]*+[A-Za-z]|\x1b\(B|\x1b\][^\x1b\x07\n]*+(?:\x07|\x1b\\)|[\x07\x08]")
+_CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0e-\x1f]")
+_BINARY_PART = re.compile(r"[\x00-\x08\x0e-\x1f\ufffd](?:.*[\x00-\x08\x0e-\x1f\ufffd])?")
 _SUGGESTED_NEIGHBOURS = 8
 _MAX_SUGGESTED_LENGTH = 64
 _READ_SECONDS = 10
@@ -116,13 +121,21 @@ async def _read_output(request: Request) -> str:
             line_start = tail.rfind(b"\n", 0, -_OUTPUT_BYTES) + 1
             first, newline, rest = tail[line_start:].partition(b"\n")
             tail = first[: _LINE_BYTES + 1] + newline + rest
-    output = b"\n".join(line for line in tail.splitlines() if line.strip())
-    if len(output) > _OUTPUT_BYTES and b"\n" in output:
+    lines = [line for line in tail.splitlines() if line.strip()]
+    output = b"\n".join(lines[-_OUTPUT_LINES:])
+    if len(output) > _LINE_BYTES and b"\n" in output:
         output = output.partition(b"\n")[2]
     if len(output) > _LINE_BYTES:  # nor would they recognize half of an address
         word_end = max(output.rfind(b" "), output.rfind(b","))
         output = output[:word_end] + " …".encode()
-    return output.decode(errors="replace").strip()
+    return "\n".join(map(_make_readable, output.splitlines())).strip()
+
+
+def _make_readable(line: bytes) -> str:
+    text = _TERMINAL_CODE.sub("", line.decode(errors="replace"))
+    if _CONTROL_CHARACTER.search(text):  # invalid bytes alone may be text in another encoding
+        return _BINARY_PART.sub("[binary data]", text)
+    return text
 
 
 def _refuse_method(text: str, *allowed: str) -> Response:

@@ -124,7 +124,7 @@ export function CheckForm({ stored, usedNames = [], locations, onCreated, close 
     >
       {field({
         key: "target",
-        label: isHeartbeat ? "Period or cron expression" : "URL or address",
+        label: isHeartbeat ? "Period or schedule" : "URL or address",
         placeholder: TARGET_EXAMPLES[type] ?? "kafka.example:9092/topic",
       })}
       {!stored && field({ key: "name", label: "Name", placeholder: suggestedName || "the host" })}
