@@ -91,6 +91,8 @@ def split_time_zone(text: str) -> tuple[str, str]:
     if expression and last_word[:1].isalpha():
         with suppress(ValueError):
             return expression, check_time_zone(last_word)
+        if re.match("[A-Za-z]+/[A-Za-z]", last_word):  # unlike `MON/2`, this cannot be a field
+            raise ValueError(f"unknown time zone {last_word!r:.60}; expected one such as Europe/Berlin")
     return text, ""
 
 
@@ -146,6 +148,8 @@ def _shortest_period(expression: str) -> int:
     except CronSimError as error:
         raise ValueError(f"invalid cron expression: {str(error).lower()}") from None
     except OnCalendarError as error:
+        if re.match(r"@|[\d*,/]+ ", expression):  # meant for cron, so the error would name the wrong cause
+            raise ValueError(f"expected {_FORMS}") from None
         raise ValueError(f"expected {_FORMS} (as a calendar expression: {str(error).lower()})") from None
     if len(runs) < 2:
         raise ValueError("this expression matches no date, or only dates of certain years")

@@ -63,6 +63,8 @@ def test_grace_time_is_an_hour_and_at_most_the_period(text, minutes):
         ({"heartbeat": "Mon 25:00"}, "bad hour"),
         ({"heartbeat": "2030-*-* 02:00"}, "certain years"),
         ({"heartbeat": "daily Europe"}, "calendar expression"),
+        ({"heartbeat": "Sat 10:00 Europe/Berln"}, "unknown time zone 'Europe/Berln'"),
+        ({"heartbeat": "30 2 * *"}, "five fields(?!.*day-of-week)"),
         ({"heartbeat": "daily UTC", "time_zone": "Asia/Tokyo"}, "another time zone"),
         ({"heartbeat": "1h", "alert_after_failures": 0}, "greater than or equal to 1"),
         ({"heartbeat": "0s"}, "expected a period"),
