@@ -18,6 +18,8 @@ MISSED, UNFINISHED, FAILED = "missed", "unfinished", "failed"
 # An alert that the next run ends within `group_wait` would never be sent.
 _MIN_ALERT_TIME = 2 * MINUTE_MS
 _MAX_OPEN_RUNS = 1000
+# A start can follow its end if its request was slow, or if the clocks of two collectors differ.
+_MAX_START_DELAY = MINUTE_MS
 
 
 class Result(NamedTuple):
@@ -42,7 +44,7 @@ class JobState:
     """What follows from all reports and deadlines up to the time `at`.
 
     starts: of the runs that may still end in time. overdue: the start of the last one that has not.
-    failures: the number of failed runs since the last success.
+    failures: the number of failed runs since the last success. early_end: the last end with an id and no start.
     """
 
     at: int = 0
@@ -52,6 +54,7 @@ class JobState:
     failures: int = 0
     result: Result | None = None
     alert: Alert | None = None
+    early_end: Report | None = None
 
     @property
     def needs_success(self) -> bool:
@@ -127,6 +130,8 @@ class Rules:
         starts = tuple(other for other in state.starts if other != start and other.at >= earliest)
         overdue = None if start == state.overdue else state.overdue
         state = replace(state, at=end.at, ended_at=end.at, starts=starts, overdue=overdue)
+        if end.run and not start:
+            state = replace(state, early_end=end)
         if end.code == 0:
             alert = state.alert and state.alert._replace(is_recovered=True)
             return replace(state, result=Result(end.at, details), failures=0, alert=alert)
@@ -150,7 +155,9 @@ def excuse_silence(votes: Timeline[Vote]) -> Timeline[Vote]:
 
 def _start(state: JobState, start: Report) -> JobState:
     is_repeated = start.run and any(other.run == start.run for other in state.starts)
-    if is_repeated or len(state.starts) >= _MAX_OPEN_RUNS:
+    end = state.early_end
+    has_ended = end and end.run == start.run and start.at - end.at < _MAX_START_DELAY
+    if is_repeated or has_ended or len(state.starts) >= _MAX_OPEN_RUNS:
         return replace(state, at=start.at)
     return replace(state, at=start.at, starts=(*state.starts, start))
 

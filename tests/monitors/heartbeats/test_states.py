@@ -117,6 +117,14 @@ async def test_overlapping_runs_with_ids_and_repeated_reports_are_up(site):
     assert (await site.state(70, "backup")).locations["job"].details.duration == 25
 
 
+async def test_start_that_arrives_after_its_end_is_no_hung_run(site):
+    await site.start(BACKUP)
+    await site.step(0)
+    report(site, 1, run="a")
+    report(site, 2, STARTED, run="a")
+    assert await alerts(site, 70) == []
+
+
 async def test_end_among_many_delayed_reports_counts(site):
     await site.start("{backup: {heartbeat: 1h, grace: 10m}}")
     report(site, 1, STARTED, run="2")
