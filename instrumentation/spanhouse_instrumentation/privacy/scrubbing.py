@@ -35,6 +35,12 @@ _HEADER = re.compile(
     r"(?:cookie: (?=[\w.-]+=)|authorization: (?:token|apikey|negotiate|ntlm) )(?P<value>(?:; |[^\s'\"\\])+)",
     re.IGNORECASE | re.ASCII,
 )
+# As Python prints forms and headers.
+_SECRET_TUPLE = re.compile(
+    rf"""\(b?'[\w-]{{0,30}}{_KEYWORD}', b?'(?P<value>[^'"\n]+)(?='\))""", re.IGNORECASE | re.ASCII
+)
+_ODBC_PASSWORD = re.compile(r""";pwd=(?P<value>[^\s;'"\\/][^\s;'"\\]*)""", re.IGNORECASE | re.ASCII)
+_PRIVATE_KEY = re.compile(r"PRIVATE KEY-----(?:\s|\\[nr])+(?P<value>[\w+/]{40}(?:[\w+/=\s]|\\[nr])*)", re.ASCII)
 # A whole command of Redis. Messages and names of spans begin with "auth" too.
 _REDIS_AUTH = re.compile(
     r'(?<![^"\n])(?:(?i:hello) \d )?(?:AUTH|auth(?= (?:[^\s"]+ )?(?=[^\s"]{7})[^\s\d"]*\d)) '
@@ -48,6 +54,9 @@ _NAMED_SECRETS = (
     ("=", _SECRET_PARAMETER),
     ("--", _SECRET_OPTION),
     (" '", _SQL_PASSWORD),
+    ("')", _SECRET_TUPLE),
+    (";pwd=", _ODBC_PASSWORD),
+    ("private key-", _PRIVATE_KEY),
     (": ", _HEADER),
     ("auth ", _REDIS_AUTH),
 )

@@ -111,9 +111,9 @@ pub fn may_have_secret(text: &[u8]) -> bool {
         let scheme = r"(?i:bearer|ba(?:s|\xC5\xBF)(?:i|\xC4[\xB0\xB1])c)[^!-\[\]-~]";
         let secret = r"(?:token|secret|passw(?:or)?d|signature|api[_-]?key)";
         let names = r"key|code|sig|auth|jwt|otp|pass|pwd|ticket|session|sid|sessionid|appid|credential|samlresponse";
-        let pair = format!(r#"(?i:{secret}=|--[\w-]*{secret}[ "'\\]|[?&#;](?:[\w-]*[_-]|j|phpses)?(?:{names})=)"#);
+        let pair = format!(r#"(?i:{secret}[=']|--[\w-]*{secret}[ "'\\]|[?&#;](?:[\w-]*[_-]|j|phpses)?(?:{names})=)"#);
         let statement = r#"(?i:password(?: =)?|identified(?: with \w+)? by) '|AUTH |(?:^|["\n]|\\n|\d )auth "#;
-        let header = r"(?i:cookie|authorization): ";
+        let header = r"(?i:cookie|authorization): |PRIVATE KEY--";
         compile(&format!(r"@|%40|eyJ|\\u0(?:0[0-7]|1[37])|{card}|{scheme}|{pair}|{statement}|{header}"))
     });
     !is_plain(text) && has_start_of_secret(text) && SECRET.is_match(text)
