@@ -37,8 +37,8 @@ define INSTALL
 	$(UV) pip install --quiet --python $(BIN)/python --no-deps
 endef
 
-# Print the pin of one package with its hashes.
-PIN = awk '/^$(1)==/ {pin = 1} pin {print} pin && !/\\$$/ {exit}' constraints/dev.txt
+# Print the pins of the packages that match a pattern, with their hashes.
+PIN = awk '/^$(1)==/ {pin = 1} pin {print} !/\\$$/ {pin = 0}' constraints/dev.txt
 
 define CREATE_VENV
 	"$(1)" -m venv --clear $(VENV) \
@@ -64,9 +64,11 @@ $(STAMP): $(UV) $(PYTHON_SOURCES) $(NATIVE_SOURCES)
 	@$(MAKE) --no-print-directory --jobs=2 $(PYTHON_STAMP) $(NATIVE_STAMP)
 	@touch $@
 
-# `make install` rebuilds the native module if Python cannot import it. Other targets continue without it.
+# Only `make install` and `make run` download a compiler, and try again if Python cannot import the native module.
+WANTS_NATIVE := $(filter install run,$(MAKECMDGOALS))
+export NATIVE_DOWNLOAD ?= $(if $(WANTS_NATIVE),on,off)
 LACKS_NATIVE = $(shell $(BIN)/python -c 'import spanhouse_native' 2>/dev/null || echo yes)
-ifneq ($(and $(filter install,$(MAKECMDGOALS)),$(NATIVE_SOURCES),$(LACKS_NATIVE)),)
+ifneq ($(and $(WANTS_NATIVE),$(NATIVE_SOURCES),$(LACKS_NATIVE)),)
 $(STAMP): remove-native-stamp
 remove-native-stamp:
 	@rm -f $(NATIVE_STAMP)
@@ -78,27 +80,26 @@ $(PYTHON_STAMP): $(UV) $(PYTHON_SOURCES)
 	@$(INSTALL) --build-constraints constraints/build.txt --editable . --editable instrumentation --editable agent
 	@touch $@
 
-MATURIN_BUILD := maturin build --release --manifest-path native/Cargo.toml --interpreter $(BIN)/python
 NATIVE_DIR := $(VENV)/native
 
-# maturin gets a directory of its own, because uv locks the environment while it installs the other packages.
+# The build tools get a directory of their own, because uv locks the environment while it installs the other packages.
 define INSTALL_NATIVE
-	$(call PIN,maturin) >$(NATIVE_DIR)/maturin.txt \
-	&& ($(INSTALL) --target $(NATIVE_DIR) --only-binary :all: --require-hashes -r $(NATIVE_DIR)/maturin.txt) \
-	&& $(NATIVE_DIR)/bin/$(MATURIN_BUILD) --compatibility off --out $(NATIVE_DIR) \
+	$(call PIN,(maturin|backports-zstd)) >$(NATIVE_DIR)/tools.txt \
+	&& ($(INSTALL) --target $(NATIVE_DIR) --only-binary :all: --require-hashes -r $(NATIVE_DIR)/tools.txt) \
+	&& (root=$$PWD; cd native; NATIVE_BUILD=required PYTHONPATH=../$(NATIVE_DIR) PATH="$$root/$(NATIVE_DIR)/bin:$$PATH" \
+		"$$root/$(BIN)/python" -c 'import build_backend; build_backend.build_wheel("../$(NATIVE_DIR)")') \
 	&& ($(INSTALL) --reinstall $(NATIVE_DIR)/*.whl)
 endef
 
 # If the build fails or is skipped, uninstall the previous module, because its blocks may not match the tables.
 $(NATIVE_STAMP): $(UV) $(NATIVE_SOURCES)
 	@rm -rf $@ $(NATIVE_DIR); mkdir $(NATIVE_DIR)
-	@if [ "$(NATIVE_BUILD)" = skip ]; then problem="to build it, leave out NATIVE_BUILD=skip"; \
-	elif ! $(HAS_CARGO); then problem="cargo is missing: install Rust 1.85 or newer"; \
-	elif echo "Building spanhouse-native"; { $(INSTALL_NATIVE); } >$(NATIVE_DIR)/build.log 2>&1; then touch $@; exit; \
-	else tail -n 20 $(NATIVE_DIR)/build.log >&2; problem="its build failed: correct the error in $(NATIVE_DIR)/build.log"; fi; \
+	@if [ "$(NATIVE_BUILD)" = skip ]; then remedy="run make install without NATIVE_BUILD=skip"; \
+	elif [ "$(NATIVE_DOWNLOAD)" = off ] && ! $(HAS_CARGO); then remedy="run make install NATIVE_DOWNLOAD=on, which downloads Rust"; \
+	elif echo "Building spanhouse-native"; $(INSTALL_NATIVE); then touch $@; exit; \
+	else remedy="correct the error above, and run make install"; fi; \
 	$(UV) pip uninstall --quiet --python $(BIN)/python spanhouse-native; \
-	echo "spanhouse-native is not installed, so storing data takes about three times the CPU time;" \
-		"$$problem, then run make install" >&2; \
+	echo "Without its native module, Spanhouse runs in the reduced mode. To end it, $$remedy." >&2; \
 	[ "$(NATIVE_BUILD)" != required ]
 
 $(TOOLS): $(STAMP)
@@ -303,7 +304,8 @@ wheel: $(TOOLS) ## Build the sdist and the wheels of Spanhouse, its native modul
 	@rm -rf dist
 	UI_BUILD=required $(BIN)/python -m hatchling build --directory dist
 	for project in agent instrumentation; do (cd $$project; ../$(BIN)/python -m hatchling build --directory ../dist); done
-	@if $(HAS_CARGO); then set -x; $(BIN)/$(MATURIN_BUILD) --out dist; \
+	@if $(HAS_CARGO); then set -x; \
+		$(BIN)/maturin build --release --manifest-path native/Cargo.toml --interpreter $(BIN)/python --out dist; \
 	else echo "cargo is missing: the wheel of spanhouse-native was not built" >&2; [ "$(NATIVE_BUILD)" != required ]; fi
 
 .PHONY: release
@@ -326,6 +328,10 @@ lock: $(UV) ## Update the constraints files from pyproject.toml; UPGRADE=1 also 
 	$(PINNED) $(WITHOUT_PANDAS) --no-emit-package chdb --no-emit-package chdb-core --output-file constraints-cluster.txt pyproject.toml
 	$(PINNED) --extra kafka --output-file constraints-agent.txt agent/pyproject.toml instrumentation/pyproject.toml
 	$(PINNED) --output-file constraints/build.txt --group build
+
+.PHONY: lock-toolchain
+lock-toolchain: $(UV) ## Update the pins of the Rust toolchain that a machine without Rust downloads; needs micromamba
+	$(BIN)/python -m tools.lock_toolchain
 
 .PHONY: clean
 clean: ## Remove .venv, caches, build output and coverage data; keeps the data directory

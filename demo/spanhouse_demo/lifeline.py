@@ -51,4 +51,4 @@ def _exit_and_remove_run() -> NoReturn:
     This ends the exporters first. They would create the directory again, to store what they cannot send.
     """
     command = [sys.executable, "-I", "-S", "-c", _REMOVE_DIRECTORY, os.fspath(this_run().path)]
-    os.execv(sys.executable, command)  # noqa: S606 - runs this interpreter
+    os.execv(sys.executable, command)

@@ -32,7 +32,8 @@ def pip_arguments(guide):
     """Return the arguments of each `pip install` of our packages in the code blocks of a guide."""
     text = (ROOT / guide).read_text().replace("\\\n", "")
     commands = re.findall(r"^    (?:\w+=\w+ )?\S*pip install (.*)", text, re.MULTILINE)
-    return [shlex.split(command, comments=True) for command in commands]
+    # With --verbose, pip would mix other output into its report.
+    return [shlex.split(command.replace("--verbose", ""), comments=True) for command in commands]
 
 
 def write_wheel(directory, name, version):

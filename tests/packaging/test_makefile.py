@@ -12,7 +12,7 @@ from tests.packaging.conftest import ROOT
 
 def make(directory, *arguments, path=None):
     """Run `make` in a directory, without the variables of an outer `make`."""
-    outer = {"MAKEFLAGS", "MAKELEVEL", "NATIVE_BUILD", "PYTHON"}
+    outer = {"MAKEFLAGS", "MAKELEVEL", "NATIVE_BUILD", "NATIVE_DOWNLOAD", "PYTHON"}
     environment = {name: value for name, value in os.environ.items() if name not in outer}
     if path is not None:
         environment["PATH"] = path
@@ -116,17 +116,15 @@ def test_install_is_repeated_only_after_changes(checkout):
 
 @pytest.fixture
 def make_with_crate(checkout, programs):
-    """Return a function that runs `make` with a crate and without cargo. uv and maturin only record their calls."""
-    for name in ("mkdir", "rm", "tail", "touch", "ln"):
+    """Return a function that runs `make` with a crate and without cargo. uv and Python only record their calls."""
+    for name in ("mkdir", "rm", "touch"):
         (programs / name).symlink_to(shutil.which(name))
     (checkout / "native/src").mkdir(parents=True)
     (checkout / "native/src/lib.rs").touch()
     (checkout / ".venv/bin").mkdir(parents=True)
-    write_script(checkout / "maturin", "echo maturin >>calls; cargo build")
-    install_maturin = "mkdir .venv/native/bin; ln maturin .venv/native/bin"
-    cases = f"*maturin.txt) {install_maturin};; *.whl) touch module;;"
-    write_script(checkout / ".venv/bin/uv", f'echo "$*" >>calls; case "$*" in {cases} esac')
-    write_script(checkout / ".venv/bin/python", "[ -e module ]")
+    write_script(checkout / ".venv/bin/uv", 'echo "$*" >>calls; case "$*" in *.whl) touch module;; esac')
+    build = 'echo "build with download $NATIVE_DOWNLOAD" >>../calls; cargo build'
+    write_script(checkout / ".venv/bin/python", f'case "$2" in *build_wheel*) {build};; *) [ -e module ];; esac')
 
     def run(*arguments):
         (checkout / "calls").write_text("")
@@ -136,12 +134,26 @@ def make_with_crate(checkout, programs):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("target", ["install", "run"])
+def test_install_and_run_download_a_compiler_also_after_the_demo(make_with_crate, target):
+    make_with_crate("demo")
+    assert "build with download on" in make_with_crate(target)[1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("target", ["demo", "test"])
+def test_demo_and_test_download_no_compiler_even_if_cargo_is_too_old(make_with_crate, programs, target):
+    write_script(programs / "cargo", '[ "$1" = --version ]')
+    assert "build with download off" in make_with_crate(target)[1]
+
+
+@pytest.mark.slow
 def test_missing_cargo_is_reported_in_one_line(make_with_crate):
-    result, calls = make_with_crate("install")
+    result, calls = make_with_crate("install", "NATIVE_DOWNLOAD=off")
     assert result.returncode == 0
     assert "--editable ." in calls
     (line,) = (result.stdout + result.stderr).splitlines()
-    assert "cargo is missing: install Rust" in line
+    assert "reduced mode. To end it, run make install" in line
     assert make_with_crate("install", "NATIVE_BUILD=required")[0].returncode != 0
 
 
@@ -174,9 +186,9 @@ def test_failed_native_build_stops_the_installation_only_if_it_is_required(make_
     result, calls = make_with_crate("install")
     assert result.returncode == 0
     assert "linker not found" in result.stderr
-    assert "its build failed" in result.stderr
+    assert "correct the error above" in result.stderr
     assert "pip uninstall" in calls
-    assert "maturin" not in make_with_crate(".venv/.tools")[1]
+    assert "build with" not in make_with_crate(".venv/.tools")[1]
     assert make_with_crate("install", "NATIVE_BUILD=required")[0].returncode != 0
 
 
