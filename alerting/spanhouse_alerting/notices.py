@@ -6,6 +6,8 @@ import asyncio
 import logging
 from dataclasses import replace
 
+from spanhouse_runtime.background import start_task
+
 from spanhouse_alerting.alert import Alert, Severity, fingerprint
 from spanhouse_alerting.delivery.sending import deliver
 from spanhouse_alerting.notification import Notification, Reason
@@ -82,7 +84,7 @@ class Outage:
         now = self._options.clock()
         for tenant, notice in self._unsent.items():
             if tenant not in self.tasks and all(abs(now - last.at) >= _RETRY_INTERVAL for last in notice.attempts[-1:]):
-                self.tasks[tenant] = asyncio.create_task(self._send(tenant, notice), name="notice")
+                self.tasks[tenant] = start_task(self._send(tenant, notice), "notice")
 
     def _announce(self, alert: Alert) -> None:
         for tenant, receiver in self._options.configuration.fallbacks.items():

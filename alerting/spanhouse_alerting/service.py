@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 
 from prometheus_client import CollectorRegistry
 from spanhouse_query.interface.tenant_data import TenantQueries
+from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_runtime.config_file import format_duration_ms
 from spanhouse_storage import ShardUnavailable, Store, StoreError
 from spanhouse_storage.cluster.health import find_shard_error
@@ -122,12 +123,12 @@ class Alerting:
         """Load the stored state, and begin to work in the background."""
         with suppress(StoreError):  # the background task tries again, and reports it
             await self.journal.refresh()
-        self._task = asyncio.create_task(self._run(), name="alerting")
+        self._task = start_task(self._run(), "alerting")
 
     async def stop(self, seconds: float = 1.0) -> None:
         """Stop the work, and let another process become the leader at once. Wait for this at most some seconds."""
         # A cancelled statement waits for the store, which may hang. The collector needs the rest of the time.
-        self._stopping = asyncio.create_task(self._stop(max(seconds / 2, seconds - 1)), name="alerting-stop")
+        self._stopping = start_task(self._stop(max(seconds / 2, seconds - 1)), "alerting-stop")
         await asyncio.wait([self._stopping], timeout=seconds)
 
     async def step(self) -> None:
@@ -252,8 +253,7 @@ class Alerting:
 
     async def _stop(self, delivery_seconds: float) -> None:
         if self._task is not None:
-            self._task.cancel()
-            await asyncio.gather(self._task, return_exceptions=True)
+            await stop_tasks(self._task)
         notices = asyncio.gather(*self._notice_tasks(), return_exceptions=True)
         asyncio.get_running_loop().call_later(delivery_seconds, notices.cancel)
         if self._term is not None:

@@ -15,6 +15,7 @@ import grpc
 from anyio import CapacityLimiter
 from prometheus_client import CollectorRegistry
 from spanhouse_access.senders import Senders
+from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_storage import DataDirectory, Store, StoreError, native
 from spanhouse_storage.tenant import OWN_TENANT
 from starlette.applications import Starlette
@@ -180,7 +181,7 @@ class Collector:
             raise
         self._tasks = [
             *self._run_pipelines(),
-            *(asyncio.create_task(job.run(*rules), name=job.task) for job, rules in self._background_jobs.items()),
+            *(start_task(job.run(*rules), job.task) for job, rules in self._background_jobs.items()),
         ]
         self._state = "ready"
 
@@ -260,14 +261,13 @@ class Collector:
         for pipeline in self._pipelines:
             await pipeline.close_log()
         if self._claim_exchange:
-            self._tasks.append(asyncio.create_task(self._claim_exchange.save(), name=self._claim_exchange.task))
+            self._tasks.append(start_task(self._claim_exchange.save(), self._claim_exchange.task))
         await _wait(self._tasks, seconds / 2)
         for pipeline in self._pipelines:
             pipeline.stop_export()
         for task in await _wait(self._tasks, seconds / 4):
             logger.warning("%s: did not end in time, its current query continues", task.get_name())
-            task.cancel()
-            await asyncio.wait((task,))
+            await stop_tasks(task)
         for pipeline in self._pipelines:
             pipeline.close()
         await self._lease.release()
@@ -303,7 +303,7 @@ class Collector:
 
     def _run_pipelines(self) -> list[asyncio.Task[None]]:
         retries = run_retries([pipeline.retries for pipeline in self._pipelines], self._stopping)
-        return [*map(Pipeline.run, self._pipelines), asyncio.create_task(retries, name="quarantine retries")]
+        return [*map(Pipeline.run, self._pipelines), start_task(retries, "quarantine retries")]
 
     async def _catch_up(self, signals: Collection[str]) -> None:
         pipelines = [pipeline for pipeline in self._pipelines if pipeline.signal.name in signals]

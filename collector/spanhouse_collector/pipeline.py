@@ -6,6 +6,7 @@ import asyncio
 from collections import deque
 
 from anyio import CapacityLimiter
+from spanhouse_runtime.background import start_task
 from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.frame import encode_header, hash_body
 
@@ -113,7 +114,7 @@ class Pipeline:
 
     def run(self) -> asyncio.Task[None]:
         """Start the export task, which ends when the WAL is closed and empty, or after `stop_export`."""
-        return asyncio.create_task(self._exporter.run(), name=f"exporter of {self.signal.name}")
+        return start_task(self._exporter.run(), f"exporter of {self.signal.name}")
 
     def append(
         self, tenant: str, body: bytes, received_at: int, result: ValidationResult, *, is_retry: bool = False

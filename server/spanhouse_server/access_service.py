@@ -11,6 +11,7 @@ from pathlib import Path
 
 from spanhouse_access.control import AccessControl
 from spanhouse_access.senders import Senders
+from spanhouse_runtime.background import BackgroundTasks, start_task
 from spanhouse_storage import Store, StoreError
 
 from spanhouse_server.shutdown import Shutdown
@@ -20,11 +21,11 @@ logger = logging.getLogger("spanhouse")
 
 def run_audit_log(access: AccessControl, shutdown: Shutdown, stack: AsyncExitStack) -> None:
     """Write the audit log in the background. Its last records are written when `stack` closes."""
-    task = asyncio.create_task(access.directory.audit.run(), name="audit-log")
+    task = start_task(access.directory.audit.run(), "audit-log")
 
     async def close() -> None:
         task.cancel()
-        closing = asyncio.create_task(access.directory.audit.close())
+        closing = start_task(access.directory.audit.close(), "audit-log")
         await asyncio.wait([task, closing], timeout=shutdown.remaining(share=0.3))
         if closing.cancel():
             logger.error("cannot write the audit log: the store does not answer; its last records are lost")
@@ -32,20 +33,14 @@ def run_audit_log(access: AccessControl, shutdown: Shutdown, stack: AsyncExitSta
     stack.push_async_callback(close)
 
 
-def follow_senders(access: AccessControl, store: Store, shutdown: Shutdown, stack: AsyncExitStack) -> Senders:
-    """Return the API tokens for a collector, and keep them current until `stack` closes."""
+def follow_senders(access: AccessControl, store: Store, tasks: BackgroundTasks) -> Senders:
+    """Return the API tokens for a collector, and keep them current in the background."""
     senders = Senders(store, access.directory)
-    task = asyncio.create_task(senders.run(), name="senders")
-
-    async def stop() -> None:
-        task.cancel()
-        await asyncio.wait([task], timeout=shutdown.remaining(share=0.05))  # the store may hang
-
-    stack.push_async_callback(stop)
+    tasks.start(senders.run(), "senders")
     return senders
 
 
-def report_missing_users(access: AccessControl, stack: AsyncExitStack) -> None:
+def report_missing_users(access: AccessControl, tasks: BackgroundTasks) -> None:
     """Log how to create the first admin if nobody can sign in. A slow store does not delay the start."""
 
     async def report() -> None:
@@ -58,7 +53,7 @@ def report_missing_users(access: AccessControl, stack: AsyncExitStack) -> None:
 
     config = access.directory.config
     if config.is_required and not (config.provider or config.proxy_groups_header):
-        stack.callback(asyncio.create_task(report(), name="missing-users").cancel)
+        tasks.start(report(), "missing-users")
 
 
 def write_owner_token(access: AccessControl, path: Path) -> None:

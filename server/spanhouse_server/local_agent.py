@@ -12,6 +12,7 @@ from pathlib import Path
 
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.trial import AGENT_COMMAND, LOCAL_LOCATION
+from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 logger = logging.getLogger("spanhouse")
@@ -43,13 +44,12 @@ class LocalAgent:
         self._process: asyncio.subprocess.Process | None = None
 
     def start(self) -> None:
-        self._task = asyncio.create_task(self._run(), name="local-agent")
+        self._task = start_task(self._run(), "local-agent")
 
     async def stop(self, seconds: float) -> None:
         """Stop the agent, which then delivers its last data. Kill it if that takes more than some seconds."""
         if self._task is not None:
-            self._task.cancel()
-            await asyncio.gather(self._task, return_exceptions=True)
+            await stop_tasks(self._task)
         if self._process is None:
             return
         with suppress(ProcessLookupError, TimeoutError):

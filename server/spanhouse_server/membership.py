@@ -10,6 +10,7 @@ from pathlib import Path
 
 from prometheus_client import CollectorRegistry
 from spanhouse_monitors.primary.group import Group
+from spanhouse_runtime.background import start_task, stop_tasks
 
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ConfigurationError
@@ -52,12 +53,11 @@ class Membership:
         stack.push_async_callback(self._stop)
 
     def start(self) -> None:
-        self._task = asyncio.create_task(self.group.run(), name="election")
+        self._task = start_task(self.group.run(), "election")
 
     async def _stop(self) -> None:
         if self._task is not None:
-            self._task.cancel()
-            await asyncio.gather(self._task, return_exceptions=True)
+            await stop_tasks(self._task)
             with suppress(TimeoutError):  # then the votes expire
                 await asyncio.wait_for(self.group.leave(), self._shutdown.remaining(share=0.3))
 

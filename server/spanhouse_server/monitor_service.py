@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import Coroutine
 from contextlib import AsyncExitStack
 from functools import partial
 from typing import TYPE_CHECKING
@@ -20,6 +19,7 @@ from spanhouse_monitors.primary.connection import CONFIGURATION_PATH
 from spanhouse_monitors.primary.connection import PATH as VOTE_PATH
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint, bind
+from spanhouse_runtime.background import BackgroundTasks, start_task
 from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_storage import DataDirectory, Store
 from spanhouse_storage.tenant import DEFAULT_TENANT
@@ -54,6 +54,7 @@ class MonitorService:
         self._group = group
         self._shutdown = shutdown
         self._stack = stack
+        self._tasks = BackgroundTasks(stack, shutdown.task_seconds)
         self.group_configuration: SharedConfiguration | None = None
         if group:
             from spanhouse_monitors.primary import shared_configuration
@@ -68,7 +69,7 @@ class MonitorService:
 
     async def start(self) -> None:
         await self._monitors.catalogue.refresh()
-        self._run_in_background(self._monitors.follow_checks(), "checks")
+        self._tasks.start(self._monitors.follow_checks(), "checks")
 
     async def reread_checks(self) -> None:
         await self._monitors.catalogue.reread()
@@ -80,7 +81,7 @@ class MonitorService:
             from spanhouse_monitors.primary.stored_configuration import StoredConfiguration
 
             store = StoredConfiguration(self._monitors.store, self._monitors.catalogue, alerting)
-            self._run_in_background(self.group_configuration.run(store), "group-configuration")
+            self._tasks.start(self.group_configuration.run(store), "group-configuration")
 
     def endpoints(self) -> list[Endpoint]:
         primary = self._group.primary_with_epoch if self._group else lambda: None
@@ -97,7 +98,7 @@ class MonitorService:
     def announce_backlog(self, collector: Collector) -> None:
         """Tell the leader, which may be another process, when the reports of agents wait in this collector."""
         if not self._settings.embedded:
-            self._run_in_background(BacklogAnnouncer(self._monitors.store, collector.metrics_backlog).run(), "backlog")
+            self._tasks.start(BacklogAnnouncer(self._monitors.store, collector.metrics_backlog).run(), "backlog")
 
     def start_leader(self, collector: Collector | None, alerting: Alerting | None) -> None:
         self._monitors.agreement.maintenance = Maintenance(alerting)
@@ -106,13 +107,13 @@ class MonitorService:
         else:
             catch_up = partial(collector.store_recent_data, ["traces", "metrics"])
             leader = Leader(self._monitors, alerting, catch_up, collector.metrics_backlog)
-        self._stack.push_async_callback(lambda: self._wait_briefly(asyncio.create_task(leader.step_down())))
+        self._stack.push_async_callback(self._step_down, leader)
         upstream = None
         if self._settings.upstream:
             from spanhouse_server.upstream_setup import create_upstream
 
             upstream = create_upstream(self._settings, self._monitors, self._group)
-        self._run_in_background(leader.run(upstream), "monitors")
+        self._tasks.start(leader.run(upstream), "monitors")
 
     def start_local_agent(self, collector: Collector, servers: HttpServers, data: DataDirectory) -> None:
         async def open_port() -> tuple[str, str]:
@@ -129,11 +130,5 @@ class MonitorService:
         agent.start()
         self._monitors.trials.has_local_agent = True
 
-    def _run_in_background(self, work: Coroutine[None, None, None], name: str) -> None:
-        task = asyncio.create_task(work, name=name)
-        self._stack.push_async_callback(self._wait_briefly, task)
-        self._stack.callback(task.cancel)
-
-    async def _wait_briefly(self, task: asyncio.Task[None]) -> None:
-        """Wait for a task during the shutdown. The store may hang, and the collector needs most of the time."""
-        await asyncio.wait([task], timeout=self._shutdown.remaining(share=0.05))
+    async def _step_down(self, leader: Leader) -> None:
+        await asyncio.wait([start_task(leader.step_down(), "step-down")], timeout=self._shutdown.task_seconds())

@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from prometheus_client import CollectorRegistry
 from spanhouse_collector import Collector
+from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_storage import DataDirectory, ServerConfig, Store, migrate, open_store
 from spanhouse_storage.promotion.files import Progress, PromotionFiles
 from spanhouse_storage.promotion.move import Move
@@ -69,11 +70,10 @@ def run_move(move: Move | None, collector: Collector, stack: AsyncExitStack) -> 
     """Move the data in the background when the command asks for it, until `stack` closes."""
     if move is None:
         return
-    task = asyncio.create_task(move.run(collector.pause), name="promote")
+    task = start_task(move.run(collector.pause), "promote")
 
     async def stop() -> None:
-        task.cancel()
-        await asyncio.wait([task])
+        await stop_tasks(task)
         await asyncio.to_thread(move.close)
 
     stack.push_async_callback(stop)

@@ -33,6 +33,7 @@ from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.internal_telemetry.endpoints import Process
 from spanhouse_query.mcp import endpoints as mcp_api
 from spanhouse_query.web.path_prefix import PathPrefixMiddleware
+from spanhouse_runtime.background import BackgroundTasks, stop_tasks
 from spanhouse_runtime.config_file import InvalidFile
 from spanhouse_runtime.periodic import OperationalError
 from spanhouse_runtime.tenant import OWN_TENANT
@@ -143,6 +144,7 @@ class Server:
         self._settings = settings
         self._shutdown = shutdown
         self._stack = stack
+        self._tasks = BackgroundTasks(stack, shutdown.task_seconds)
         self._files = ReloadedFiles.load(settings, for_collector=role.collects)
         self._data_directory = DataDirectory(settings.data_dir)
         self._listeners: dict[str, socket.socket] = {}
@@ -235,10 +237,10 @@ class Server:
             await asyncio.to_thread(store_setup.prepare_for_inserts, store, self._settings, self._stack)
         else:
             await asyncio.to_thread(check_schema, store)
-        await store_setup.prepare_secrets(store, self._settings, self._stack, collects=self._role.collects)
-        await store_setup.follow_size_limit(store, self._settings, self._stack, collects=self._role.collects)
-        store_setup.follow_clock(store, self._settings, self._stack)
-        self._stack.callback(asyncio.create_task(damage_monitor.run(), name="damage-monitor").cancel)
+        await store_setup.prepare_secrets(store, self._settings, self._tasks, collects=self._role.collects)
+        await store_setup.follow_size_limit(store, self._settings, self._tasks, collects=self._role.collects)
+        store_setup.follow_clock(store, self._settings, self._tasks)
+        self._tasks.start(damage_monitor.run(), "damage-monitor")
         if store.is_embedded:
             with suppress(OSError):  # a full disk
                 self._data_directory.engine_marker.touch()
@@ -248,7 +250,7 @@ class Server:
         self._access = AccessControl(self._store, access_config(self._settings), self._registry)
         run_audit_log(self._access, self._shutdown, self._stack)
         if spare_space := self._store.spare_space:
-            self._stack.callback(asyncio.create_task(spare_space.maintain(), name="spare-space").cancel)
+            self._tasks.start(spare_space.maintain(), "spare-space")
         if self._role.collects:
             write_owner_token(self._access, self._data_directory.owner_token)
 
@@ -268,7 +270,7 @@ class Server:
         else:  # for received alerts. This process starts in any case, so that admins can correct the rules.
             self._saved_rules = SavedRules(self._store, self._files.privacy, None)
             await self._saved_rules.refresh()
-        self._stack.callback(asyncio.create_task(self._saved_rules.follow(), name="privacy-rules").cancel)
+        self._tasks.start(self._saved_rules.follow(), "privacy-rules")
 
     async def _start_collector(self) -> None:
         if not self._role.collects:
@@ -276,7 +278,7 @@ class Server:
         settings, tls = self._settings, self._files.tls
         senders = None
         if settings.senders_need_credentials:
-            senders = follow_senders(self._access, self._store, self._shutdown, self._stack)
+            senders = follow_senders(self._access, self._store, self._tasks)
         collector = Collector(
             collector_config(settings),
             self._store,
@@ -398,11 +400,10 @@ class Server:
     def _start_background_tasks(self) -> None:
         """Start to reload changed files, and to export traces and metrics about the server itself."""
         settings, service = self._settings, self._role.service
-        watching = asyncio.create_task(self._files.watch(), name="file-watcher")
-        self._stack.callback(watching.cancel)
-        self._stack.callback(asyncio.create_task(self._process_metrics.measure_loop_delay(), name="loop-delay").cancel)
+        self._tasks.start(self._files.watch(), "file-watcher")
+        self._tasks.start(self._process_metrics.measure_loop_delay(), "loop-delay")
         if self._role.answers:
-            self._stack.callback(asyncio.create_task(follow_deletions(self._store), name="deletions").cancel)
+            self._tasks.start(follow_deletions(self._store), "deletions")
         accept = self._collector.accept_own_telemetry if self._collector else None
         if settings.self_tracing:
             tracing = SelfTracing.start(service, VERSION, partial(accept, TRACES) if accept else None)
@@ -435,7 +436,7 @@ class Server:
             texts = {name: str(value) for name, value in options.items() if value}
             runtime_file.write(self._data_directory.runtime, {**self._addresses, **texts}, VERSION)
         if self._role.answers:
-            report_missing_users(self._access, self._stack)
+            report_missing_users(self._access, self._tasks)
 
     async def _wait(self) -> None:
         """Wait until a shutdown is requested. If an HTTP server fails before that, raise its error."""
@@ -445,8 +446,7 @@ class Server:
             for task in done:
                 task.result()
         finally:
-            for task in tasks:
-                task.cancel()
+            await stop_tasks(*tasks)
 
     def _query_config(self) -> QueryConfig:
         return QueryConfig(

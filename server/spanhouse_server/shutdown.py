@@ -55,6 +55,10 @@ class Shutdown:
             await asyncio.wait_for(self._event.wait(), seconds)
         return self._event.is_set()
 
+    def task_seconds(self) -> float:
+        """Return how long to wait for a background task. The store may hang, and the collector needs most time."""
+        return self.remaining(share=0.05)
+
     def remaining(self, share: float = 1.0) -> float:
         """Return how many seconds a step of the shutdown may take, as a share of the remaining time.
 

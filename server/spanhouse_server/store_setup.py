@@ -9,6 +9,7 @@ import time
 from concurrent.futures import Future, wait
 from contextlib import AsyncExitStack
 
+from spanhouse_runtime.background import BackgroundTasks
 from spanhouse_runtime.clock_steps import ClockWatch, warn_of_setback
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import (
@@ -90,7 +91,7 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
         _log_changes(apply_retention(store, retention(settings)))
 
 
-async def prepare_secrets(store: Store, settings: Settings, stack: AsyncExitStack, *, collects: bool) -> None:
+async def prepare_secrets(store: Store, settings: Settings, tasks: BackgroundTasks, *, collects: bool) -> None:
     """Raise ConfigurationError if a secret cannot be decrypted. A collector also encrypts all with the current key."""
     secrets = StoredSecrets(store)
     try:
@@ -104,16 +105,15 @@ async def prepare_secrets(store: Store, settings: Settings, stack: AsyncExitStac
     for path in DataDirectory(settings.data_dir).agent.glob("checks.json*"):  # of the local agent
         path.unlink()
     job = Job("encrypt the stored secrets", secrets.encrypt)
-    first_attempt = asyncio.create_task(job.attempt(), name="encryption")
-    stack.callback(first_attempt.cancel)
+    first_attempt = tasks.start(job.attempt(), "encryption")
     await asyncio.wait([first_attempt], timeout=_ENCRYPTION_WAIT_SECONDS)
     # During a rolling update, other processes still store secrets without the new key.
     if not store.is_embedded or job.is_failing or not first_attempt.done():
         repetition = job.repeat(_ENCRYPTION_SECONDS, delay=_ENCRYPTION_SECONDS)
-        stack.callback(asyncio.create_task(repetition, name="encryption").cancel)
+        tasks.start(repetition, "encryption")
 
 
-def follow_clock(store: Store, settings: Settings, stack: AsyncExitStack) -> None:
+def follow_clock(store: Store, settings: Settings, tasks: BackgroundTasks) -> None:
     """Warn when the clock is set back, and let the embedded engine delete expired rows while it can be trusted."""
     watch, hold = ClockWatch(), store.expiry_hold
 
@@ -129,10 +129,10 @@ def follow_clock(store: Store, settings: Settings, stack: AsyncExitStack) -> Non
             await expiry.step()
 
     job = Job("delete expired data", check)
-    stack.callback(asyncio.create_task(job.repeat(_CLOCK_SECONDS), name="clock").cancel)
+    tasks.start(job.repeat(_CLOCK_SECONDS), "clock")
 
 
-async def follow_size_limit(store: Store, settings: Settings, stack: AsyncExitStack, *, collects: bool) -> None:
+async def follow_size_limit(store: Store, settings: Settings, tasks: BackgroundTasks, *, collects: bool) -> None:
     """Learn what `max_data_size` has deleted, and follow the deletions of other processes while it is set."""
 
     async def follow() -> None:
@@ -144,7 +144,7 @@ async def follow_size_limit(store: Store, settings: Settings, stack: AsyncExitSt
     if collects:
         await Job("correct the time of the deletion by max_data_size", lambda: correct_cutoff(store)).attempt()
     if settings.max_data_size:
-        stack.callback(asyncio.create_task(Job(task, follow).repeat(seconds=_CUTOFF_SECONDS), name=task).cancel)
+        tasks.start(Job(task, follow).repeat(seconds=_CUTOFF_SECONDS), task)
     elif collects:
         await Job("undo the table settings of max_data_size", lambda: reset_parts(store)).attempt()
 

@@ -9,6 +9,7 @@ from importlib.metadata import version
 
 from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_latest
 from spanhouse_monitors.primary.connection import PATH
+from spanhouse_runtime.background import BackgroundTasks
 from spanhouse_storage import DataDirectory, StoreError
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
@@ -65,8 +66,9 @@ async def _start(settings: Settings, shutdown: Shutdown, stack: AsyncExitStack) 
     tls = files.tls.http_context(require_certificate=True) if files.tls and isinstance(address, Address) else None
     stack.push_async_callback(servers.stop)
     await servers.start(Router(routes), listener, tls)
-    stack.callback(asyncio.create_task(files.watch(), name="file-watcher").cancel)
+    tasks = BackgroundTasks(stack, shutdown.task_seconds)
+    tasks.start(files.watch(), "file-watcher")
     metrics = ProcessMetrics(registry, service="spanhouse-witness", version=version("spanhouse"))
-    stack.callback(asyncio.create_task(metrics.measure_loop_delay(), name="loop-delay").cancel)
+    tasks.start(metrics.measure_loop_delay(), "loop-delay")
     membership.start()
     logger.info("ready, voting as %s", settings.member, extra={"otlp_http": str(bound_address(address, listener))})

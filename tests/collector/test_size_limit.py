@@ -15,6 +15,7 @@ from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_collector.metric_rollup.rollup import MetricRollup
 from spanhouse_collector.size_limit import SizeLimit
 from spanhouse_query import QueryConfig, create_app
+from spanhouse_runtime.background import BackgroundTasks
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.important_traces import ArchiverJob
 from spanhouse_server.store_setup import follow_size_limit
@@ -176,7 +177,8 @@ async def test_next_process_finishes_a_deletion_and_keeps_its_edges(service, tmp
     assert store.rows(TABLE_SETTINGS) != settings
 
     store.size_cutoff = 0  # as after a start without the limit
-    await follow_size_limit(store, Settings(data_dir=tmp_path), AsyncExitStack(), collects=True)
+    tasks = BackgroundTasks(AsyncExitStack(), lambda: 1)
+    await follow_size_limit(store, Settings(data_dir=tmp_path), tasks, collects=True)
     service.send(cutoff - SECOND, size=0)
     await create_rollup(store).step()
 

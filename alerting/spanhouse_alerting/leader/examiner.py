@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
+from spanhouse_runtime.background import stop_tasks
+
 from spanhouse_alerting.incidents.examination import Agenda, Examination, examine, next_examination, plan_examination
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.runtime import Runtime
@@ -44,9 +46,9 @@ class Examiner:
         done, _ = await asyncio.wait(self._tasks.values(), timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
         return bool(done)
 
-    def cancel(self) -> None:
-        while self._tasks:
-            self._tasks.popitem()[1].cancel()
+    async def stop(self) -> None:
+        tasks, self._tasks = self._tasks, {}
+        await stop_tasks(*tasks.values())
 
     async def _examine(self, agenda: Agenda, is_retry: bool) -> Examination:
         runtime = self._runtime

@@ -9,6 +9,7 @@ from contextlib import suppress
 from itertools import chain
 
 from anyio import to_thread
+from spanhouse_runtime.background import start_task
 from spanhouse_storage import StoreError
 
 from spanhouse_alerting.commits.journal import LeaseLost
@@ -85,7 +86,7 @@ class Outbox:
             if not self._runtime.may_send:  # the lease may have ended meanwhile
                 return _RETRY_SECONDS
             for delivery in schedule.deliveries:
-                self.tasks[delivery] = asyncio.create_task(self._send(delivery, destinations), name="notification")
+                self.tasks[delivery] = start_task(self._send(delivery, destinations), "notification")
             await self._commit([record_attempts(item, (), destinations, now)[0] for item in schedule.finished])
         return (schedule.next_at - now) / 1000 if schedule.next_at else _MAX_PAUSE_SECONDS
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from spanhouse_runtime.background import start_task
 from spanhouse_runtime.clock_steps import ClockWatch
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage.write_counts import TableWatch
@@ -38,6 +39,7 @@ class Term:
         self._last_arrivals: dict[str, int] = {}
         self._senders = TableWatch(runtime.store, "resources", "log_resources")
         self._watch = ClockWatch(runtime.options.clock)
+        self._cancelled: set[asyncio.Task[None]] = set()  # removed workers that have not ended yet
         self._chores: list[asyncio.Task[None]] = []
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self.workers: dict[str, TenantWorker] = {}
@@ -56,18 +58,20 @@ class Term:
             del self.workers[tenant]
             if task := self._tasks.pop(tenant, None):
                 task.cancel()
+                self._cancelled.add(task)
+                task.add_done_callback(self._cancelled.discard)
 
     def start_tasks(self) -> None:
         if not self._chores:
             discovery = Job("find tenants for rules", self._discover_tenants)
             clean_up = Job("clean up alerts", self._runtime.journal.clean_up)
             self._chores = [
-                asyncio.create_task(discovery.repeat(_DISCOVERY_SECONDS, delay=_DISCOVERY_SECONDS)),
-                asyncio.create_task(clean_up.repeat(_CLEAN_UP_SECONDS, delay=_FIRST_CLEAN_UP_SECONDS)),
+                start_task(discovery.repeat(_DISCOVERY_SECONDS, delay=_DISCOVERY_SECONDS), discovery.task),
+                start_task(clean_up.repeat(_CLEAN_UP_SECONDS, delay=_FIRST_CLEAN_UP_SECONDS), clean_up.task),
             ]
         for tenant, worker in self.workers.items():
             if tenant not in self._tasks or self._tasks[tenant].done():
-                self._tasks[tenant] = asyncio.create_task(worker.run(), name="alerting-worker")
+                self._tasks[tenant] = start_task(worker.run(), "alerting-worker")
 
     async def step(self) -> None:
         """Do everything that is due, once."""
@@ -86,7 +90,7 @@ class Term:
             await asyncio.wait(deliveries, timeout=seconds)
         for task in deliveries:
             task.cancel()
-        await asyncio.gather(*tasks, *deliveries, return_exceptions=True)
+        await asyncio.gather(*tasks, *deliveries, *self._cancelled, return_exceptions=True)
 
     async def _discover_tenants(self) -> None:
         since = self._runtime.options.clock() - _ACTIVE_TIME

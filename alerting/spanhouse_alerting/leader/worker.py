@@ -78,7 +78,7 @@ class TenantWorker:
         job = partial(Job, log_fields={"tenant": self._tenant}, silent_errors=(LeaseLost,))
         evaluation, seconds = job("evaluate rules", self._advance), _MAX_PAUSE / 1000
         async with AsyncExitStack() as stack, asyncio.TaskGroup() as tasks:
-            stack.callback(self._examiner.cancel)
+            stack.push_async_callback(self._examiner.stop)
             tasks.create_task(self.outbox.run())
             tasks.create_task(job("analyse", self._analyse).repeat(seconds, delay=seconds))
             tasks.create_task(job("send requests", self._send_requests).repeat(seconds, delay=seconds))

@@ -7,6 +7,7 @@ import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 
+from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_runtime.periodic import Job
 
 from spanhouse_storage.errors import StoreError
@@ -70,10 +71,9 @@ async def only_deletion(store: Store, pool: QueryPool, report: Callable[[str], N
         while not await lease.keep():  # noqa: ASYNC110 - another process
             await asyncio.sleep(POLL_SECONDS)
     job = Job("renew the lease of the deletion", lease.keep)
-    renewal = asyncio.create_task(job.repeat(_RENEWAL_SECONDS, delay=_RENEWAL_SECONDS))
+    renewal = start_task(job.repeat(_RENEWAL_SECONDS, delay=_RENEWAL_SECONDS), job.task)
     try:
         yield
     finally:
-        renewal.cancel()
-        await asyncio.wait([renewal])
+        await stop_tasks(renewal)
         await lease.step_down()

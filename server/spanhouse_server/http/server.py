@@ -11,6 +11,7 @@ from urllib.parse import unquote
 
 import uvicorn
 from spanhouse_collector.transports import unix_socket
+from spanhouse_runtime.background import stop_tasks
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from spanhouse_server.configuration.address import Address, UnixAddress
@@ -150,7 +151,7 @@ class HttpServers:
         startup = asyncio.create_task(server.is_started.wait())
         await asyncio.wait((serving, startup), return_when=asyncio.FIRST_COMPLETED)
         if not startup.done():
-            startup.cancel()
+            await stop_tasks(startup)
             await serving
             raise ServerError("an HTTP server ended during its start")
 

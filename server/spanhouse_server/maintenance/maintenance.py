@@ -16,6 +16,7 @@ from spanhouse_access.errors import Forbidden
 from spanhouse_collector import Collector
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import Problem, conflict, problem_from_error
+from spanhouse_runtime.background import stop_tasks
 from spanhouse_storage import DataDirectory, Store, StoreError, StoreUnavailable
 from spanhouse_storage.backup.archive import BackupError
 from starlette.responses import Response, StreamingResponse
@@ -114,8 +115,8 @@ class Maintenance:
 
     async def stop(self) -> None:
         """Cancel the running task."""
-        if self._task is not None and self._task.cancel():
-            await asyncio.wait([self._task])
+        if self._task is not None:
+            await stop_tasks(self._task)
 
 
 async def _attempt(name: str, work: Work, report: Report) -> BaseModel | Problem:
