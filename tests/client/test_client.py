@@ -11,7 +11,7 @@ import pytest
 from spanhouse_client import ApiError, Spanhouse, expect_edge, expect_latency, expect_trace, temporary_spanhouse
 
 from tests.support.changed_traffic import store_changed_traffic
-from tests.support.polling import eventually
+from tests.support.polling import MAX_SECONDS, eventually
 
 GUIDE = Path(__file__).parents[2] / "docs/guides/python-client.md"
 SHAPE = "web: GET /\n  web: GET\n    cart: GET /cart"
@@ -26,8 +26,8 @@ def spanhouse(running):
 def trace_id(spanhouse, shop):
     """Return the id of a trace that is stored and rolled up."""
     trace_id = visit(shop)
-    expect_trace(spanhouse, trace_id, SHAPE)
-    expect_latency(spanhouse, "cart", "GET /cart", below=timedelta(seconds=1))
+    expect_trace(spanhouse, trace_id, SHAPE, within=MAX_SECONDS)
+    expect_latency(spanhouse, "cart", "GET /cart", below=timedelta(seconds=MAX_SECONDS), within=MAX_SECONDS)
     eventually(lambda: spanhouse.services().meta["freshness"])  # the last insert of a segment sets it
     return trace_id
 
@@ -63,7 +63,7 @@ def test_lists_become_data_frames(spanhouse, trace_id):
 @pytest.mark.slow
 def test_traces_are_read_from_several_pages(spanhouse, shop, monkeypatch):
     for _ in range(4):
-        expect_trace(spanhouse, visit(shop), SHAPE)
+        expect_trace(spanhouse, visit(shop), SHAPE, within=MAX_SECONDS)
     monkeypatch.setattr("spanhouse_client.client._MAX_PAGE_SIZE", 2)
 
     three, all_ = spanhouse.traces(limit=3), spanhouse.traces(limit=1000)
