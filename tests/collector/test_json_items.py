@@ -38,3 +38,10 @@ def test_otlp_items_are_counted_before_parsing(signal, message):
     assert request_from_json(signal, body, Repairs(), max_items=3)
     with pytest.raises(PayloadTooLarge, match="max_items"):
         request_from_json(signal, body[:-1], Repairs(), max_items=2)
+
+
+def test_array_in_a_resource_does_not_make_a_full_request_too_large():
+    message = metrics_request({"web": [gauge("size", *[number(1)] * 8)]})
+    arguments = message.resource_metrics[0].resource.attributes.add(key="process.command_args")
+    arguments.value.array_value.values.add(string_value="web.py")
+    assert request_from_json(METRICS, MessageToJson(message).encode(), Repairs(), max_items=8)

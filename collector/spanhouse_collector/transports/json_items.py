@@ -16,7 +16,7 @@ _DEPTH_STEPS = bytes.maketrans(b"[{]},:", b"\x01\x01\xff\xff\x00\x00")
 _ELEMENT_STEPS = bytes.maketrans(b"[{,:]}", b"\x01\x01\x01\xff\x00\x00")
 
 
-def check_item_count(body: bytes, depth: int, max_items: int, item_name: str) -> None:
+def check_item_count(body: bytes, depth: int, max_items: int, item_name: str, *, margin: int = 0) -> None:
     """Raise PayloadTooLarge if the arrays at a depth have too many elements. The outermost value has the depth 1."""
     if len(body) <= max_items or not json.detect_encoding(body).startswith("utf-8"):
         return  # the items are counted again when they are parsed
@@ -28,7 +28,7 @@ def check_item_count(body: bytes, depth: int, max_items: int, item_name: str) ->
         elements = np.frombuffer(punctuation.translate(_ELEMENT_STEPS), np.int8)
         items += int(elements[steps.cumsum() == depth - current_depth].sum())
         current_depth += int(steps.sum())
-    if items > max_items:
+    if items > max_items + margin:
         raise too_many_items(max_items, item_name)
 
 

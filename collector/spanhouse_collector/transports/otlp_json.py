@@ -41,7 +41,9 @@ def request_from_json(signal: OtlpSignal, body: bytes, repairs: Repairs, max_ite
     time.
     """
     if max_items and _REQUEST_START.match(body):
-        check_item_count(body, _POINTS_DEPTH if signal is METRICS else _RECORDS_DEPTH, max_items, signal.item_name)
+        depth = _POINTS_DEPTH if signal is METRICS else _RECORDS_DEPTH
+        # Empty lists and arrays in the attributes of resources count too. The exact count follows after parsing.
+        check_item_count(body, depth, max_items, signal.item_name, margin=max_items // 4)
     encode_request = message_encoder(signal.request_type.DESCRIPTOR)
     encode_attribute, encode_value = message_encoder(KeyValue.DESCRIPTOR), message_encoder(AnyValue.DESCRIPTOR)
     (items_field,) = signal.request_type.DESCRIPTOR.fields_by_camelcase_name
