@@ -162,6 +162,12 @@ def test_check_finds_missing_definitions_and_functions():
         NotificationTemplates(['{{ define "a" }} {{ query "up" }}{{ end }}'])
 
 
+def test_default_chat_message_has_the_output_of_a_failed_job():
+    annotations = {"summary": "Heartbeat backup is down", "description": "exit code 1: copying\ndisk full"}
+    alert = replace(FIRING, labels={"alertname": "CheckDown"}, annotations=annotations)
+    assert "backup is down\nexit code 1: copying\ndisk full" in default("slack.default.text", alerts=(alert,))
+
+
 def test_default_chat_message_leads_with_the_cause():
     assert default("slack.default.text").splitlines() == [
         "Likely cause: ledger",
