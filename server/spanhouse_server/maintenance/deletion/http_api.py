@@ -26,6 +26,7 @@ from spanhouse_storage.deletion.mutations import LIMITS, OF_TENANT, Mutations
 from spanhouse_storage.deletion.rollups import count_operations, count_series
 from spanhouse_storage.deletion.selection import Selection
 from spanhouse_storage.deletion.steps import delete_selection
+from spanhouse_storage.errors import QueryTooLarge
 from spanhouse_storage.promotion.files import PromotionFiles
 from starlette.responses import Response
 
@@ -34,6 +35,8 @@ from spanhouse_server.maintenance.deletion.filters import SUBJECTS, find_texts, 
 from spanhouse_server.maintenance.deletion.quarantine import QuarantineSearch
 from spanhouse_server.maintenance.deletion.waiting_data import find_data_directory, store_waiting_data
 from spanhouse_server.maintenance.maintenance import PROGRESS_MEDIA_TYPES, Maintenance, Report
+
+_TOO_LARGE = "the filter is too large; delete in several steps, each with fewer conditions and values"
 
 
 class DeletionRequest(Parameters):
@@ -124,7 +127,12 @@ async def _run(
                 )
                 await store_waiting_data(maintenance, collector, report)
                 await search_quarantine(delete=False)
-                answer = await _count(mutations, quarantine)
+                try:
+                    answer = await _count(mutations, quarantine)
+                except QueryTooLarge as error:
+                    if request.where:
+                        raise invalid_body(f"{_TOO_LARGE} ({error})", "where") from None
+                    raise
                 answer.damaged_parts = len(removable)
                 answer.notes += damage_notes
                 if request.where and not quarantine.texts:
