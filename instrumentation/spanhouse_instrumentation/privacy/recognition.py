@@ -17,7 +17,8 @@ _NO_TOP_LEVEL_DOMAIN = re.compile(
     "|[cm]?[jt]sx?|vue|s?css|html?|json|ya?ml|xml|go|rb|php|java|jar|wasm|bundle|dll|exe|conf|log|txt|sock|t?gz"
     "|png|jpe?g|gif|svg|webp|avif|ico"
 )
-_PROGRAMS = ("git", "celery", "rabbit")
+# Git remotes, and the nodes of programs. A host has more labels than a usual mail domain.
+_PROGRAM = re.compile(r"git@(?:git|bitbucket|[\w.-]+:\w)|(?:celery|rabbit)@(?![\w-]+\.(?:com|org|net|\w\w)\b(?!\.\w))")
 
 # Visa, Mastercard, Mir, JCB, Discover and Maestro; American Express; Diners Club; UnionPay.
 _ISSUED_CARD = re.compile(r"(?:[456]\d|2[2-7]|35)\d{14}|3[47]\d{13}|3[068]\d{12}|62\d{17}")
@@ -47,9 +48,9 @@ _SOURCE_LINE = re.compile(r'", line \d+, in \S+\n    .*\Z')
 
 def is_mail(match: re.Match[str]) -> bool:
     """Return whether a text like `a@b.c` is an email address."""
-    user, *domains = re.split("@|%40", match[0].lower())
+    _, *domains = re.split("@|%40", match[0].lower())
     is_in_url = match.string.endswith("://", 0, match.start())
-    if len(domains) == 1 and (is_in_url or user in _PROGRAMS):
+    if len(domains) == 1 and (is_in_url or _PROGRAM.match(match.string, match.start())):
         return False
     return any(map(_is_mail_domain, domains))
 

@@ -23,6 +23,7 @@ PERSONAL = {
     "f(secret=zq7) secret=zq7,a=1": "f(secret=[token]) secret=[token],a=1",
     "SET password = 'a''zq7' WHERE id = 1": "SET password = '***' WHERE id = 1",
     "Form([('size', 'xl'), ('password', 'zq7')])": "Form([('size', 'xl'), ('password', '[token]')])",
+    "rabbit@zq7.com git@zq7.org celery@w1.example.com": "[mail] [mail] celery@w1.example.com",
     "Server=db;Pwd=zq7;Database=shop": "Server=db;Pwd=[token];Database=shop",
     f"-----BEGIN PRIVATE KEY-----\n{'zq7' * 20}\nzq7=\n-----END": "-----BEGIN PRIVATE KEY-----\n[token]-----END",
     "CREATE USER a IDENTIFIED BY 'zq7'": "CREATE USER a IDENTIFIED BY '[token]'",
