@@ -49,7 +49,7 @@ async def test_series_are_recorded_while_the_collector_inserts(store, tenant, tm
     assert sorted(row["metric"] for row in rows) == ["a", "b", "received"]
 
 
-async def test_series_are_recorded_on_a_server(server_store, tenant, spans_table):
+async def test_series_are_recorded_on_a_server(server_store, tenant):
     await store_series(server_store, tenant, [({"__name__": "shop:load"}, START, 2.5)])
 
     result = await evaluate_expression(TenantQueries(server_store, tenant), "shop:load", Steps.at(START), START)

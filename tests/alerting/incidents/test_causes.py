@@ -113,7 +113,7 @@ def test_installation_without_history_names_the_cause_and_nothing_as_new(system)
 
 
 @pytest.mark.slow
-def test_database_without_spans_is_a_cause(system, spans_table):
+def test_database_without_spans_is_a_cause(system):
     system.break_down(CHAIN, failures={DATABASE: 0.8}, versions={"api": "2.0"})
 
     system.correlate(firing("Errors", "web"), firing("Errors", "api"))

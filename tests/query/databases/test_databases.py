@@ -87,9 +87,9 @@ def other_calls():
         yield call({"db.system": "h2"}, milliseconds=5, start=START - MINUTE)
 
 
-@pytest.fixture(scope="module", params=["blocks", "views"])
-def tenant(service, request):
-    return store(service, use_views=request.param == "views")
+@pytest.fixture(scope="module")
+def tenant(service):
+    return store(service, use_views=False)
 
 
 def store(service, *, use_views):
@@ -150,6 +150,13 @@ def test_statements_add_up_to_the_calls_of_the_database(service, tenant):
     assert select["callers"] == [{"service": "cart", "calls": 120}, {"service": "billing", "calls": 4}]
     assert [count_traces(service, tenant, statement["q"]) for statement in statements] == [3, 1, 121, 1]
     assert (count_traces(service, tenant, answer["q"]), answer["sample_share"]) == (126, None)
+
+
+def test_rows_of_the_views_give_the_same_statements(service, tenant):
+    def count_calls(tenant):
+        return [(row["statement"], row["calls"]) for row in get_statements(service, tenant)["statements"]]
+
+    assert count_calls(store(service, use_views=True)) == count_calls(tenant)
 
 
 def test_limit_keeps_the_first_statements_of_each_ranking(service, tenant):

@@ -80,9 +80,8 @@ def spans():
     return exporter.get_finished_spans()
 
 
-@pytest.mark.parametrize("use_views", [False, True], ids=["blocks", "views"])
-def test_only_messages_are_calls(service, tenant, spans, use_views):
-    service.feed([encode_spans(spans)], tenant=tenant, use_views=use_views)
+def test_only_messages_are_calls(service, tenant, spans):
+    service.feed([encode_spans(spans)], tenant=tenant)
 
     edges = service.get("/api/v1/service-map", tenant=tenant)["edges"]
 

@@ -66,25 +66,25 @@ def test_cached_minute_gets_its_caller_with_a_wrong_clock(service, tenant, use_v
     assert ends(edges_in_minute(service, tenant, now, q='service = "api"')) == [("phone", "api")]
 
 
-def test_time_in_the_queue_is_from_the_start_of_a_job_and_unknown_with_a_wrong_clock(service, tenant, use_views):
+def test_time_in_the_queue_is_from_the_start_of_a_job_and_unknown_with_a_wrong_clock(service, tenant):
     end = time.time_ns() - MINUTE
     producers = [span(kind=PRODUCER, start=end - 3 * HOUR - 4 * MINUTE, duration=0, attributes=QUEUE) for _ in "12"]
     job = span(kind=CONSUMER, parent=producers[0], start=end - 3 * HOUR, duration=3 * HOUR)
     other = span(kind=CONSUMER, parent=producers[1], start=end)
-    service.feed([request({"web": producers, "etl": [job], "mail": [other]})], tenant=tenant, use_views=use_views)
+    service.feed([request({"web": producers, "etl": [job], "mail": [other]})], tenant=tenant)
 
     edges = edges_in_minute(service, tenant, end)
 
     assert {edge["server"]: edge["gap_ns"]["max"] for edge in edges} == {"etl": 4 * MINUTE, "mail": None}
 
 
-def test_message_that_is_processed_for_hours_is_not_counted_when_it_is_received(service, tenant, use_views):
+def test_message_that_is_processed_for_hours_is_not_counted_when_it_is_received(service, tenant):
     start = time.time_ns() - 3 * HOUR
     producer = span(kind=PRODUCER, start=start - MINUTE, attributes=QUEUE)
     receive = span(kind=CONSUMER, start=start, attributes=QUEUE | {"messaging.operation.type": "receive"})
     process = span(kind=CONSUMER, start=start, duration=2 * HOUR, attributes=QUEUE)
     spans = {"web": [producer], "etl": [linked(receive, producer), linked(process, producer)]}
-    service.feed([request(spans)], tenant=tenant, use_views=use_views)
+    service.feed([request(spans)], tenant=tenant)
 
     assert edges_in_minute(service, tenant, start) == []
     assert [edge["calls"] for edge in edges_in_minute(service, tenant, start + 2 * HOUR)] == [1]

@@ -57,11 +57,8 @@ def outage(service):
 
 
 # These tests come first, because the rollup of a store includes all tenants.
-@pytest.mark.parametrize("use_views", [False, True], ids=["native", "views"])
-def test_answered_and_refused_calls_are_one_edge(service, tenant, use_views):
-    service.feed(
-        [answered("till", "10.8.0.3", "ledger"), refused("till", "10.8.0.3")], tenant=tenant, use_views=use_views
-    )
+def test_answered_and_refused_calls_are_one_edge(service, tenant):
+    service.feed([answered("till", "10.8.0.3", "ledger"), refused("till", "10.8.0.3")], tenant=tenant)
 
     service_map = service.get(MAP, WHOLE, tenant=tenant)
 

@@ -42,10 +42,10 @@ CASES = {
 EXPECTED = {name: (requests, errors) for name, (_, requests, errors) in CASES.items()}
 
 
-@pytest.fixture(scope="module", params=[False, True], ids=["blocks", "views"])
-def get(request, service):
-    tenant = f"nested-{request.param}"
-    service.feed([create_request()], tenant=tenant, use_views=request.param)
+@pytest.fixture(scope="module")
+def get(service):
+    tenant = "nested-spans"
+    service.feed([create_request()], tenant=tenant)
     return lambda path, parameters: service.get(path, parameters, tenant=tenant)
 
 

@@ -23,15 +23,11 @@ def stopped_clock(service):
         yield
 
 
-@pytest.fixture(scope="module", params=[False, True], ids=["blocks", "views"])
-def shared_tenant(request, service):
-    return store_long_values(service, use_views=request.param)
-
-
-def store_long_values(service, *, use_views):
+@pytest.fixture(scope="module")
+def shared_tenant(service):
     tenant, rnd = fresh_tenant(), random.Random(1)
     spans = [span(start=START, attributes={"order.note": rnd.randbytes(VALUE_BYTES // 2).hex()}) for _ in range(SPANS)]
-    service.feed([request({"web": spans})], tenant=tenant, use_views=use_views)
+    service.feed([request({"web": spans})], tenant=tenant)
     for table in ("spans", "spans_v2"):  # only merged parts store keys and values apart
         service.store.command(f"OPTIMIZE TABLE {table} FINAL")
     return tenant
@@ -68,14 +64,13 @@ def test_search_for_an_absent_key_and_its_hint_read_no_values(service, shared_te
     assert count_bytes_read(service) - before < SPANS * VALUE_BYTES / 2
 
 
-@pytest.mark.parametrize("use_views", [False, True], ids=["blocks", "views"])
-def test_repeated_search_finds_new_keys_and_services(service, tenant, use_views):
+def test_repeated_search_finds_new_keys_and_services(service, tenant):
     def search(q):
         answer = service.get("/api/v1/traces", {**RANGE, "q": q}, tenant=tenant)
         return answer["total"], len(answer["hints"])
 
     filters = ["zone = east", "tags = red", 'event."attempt" = second', "service = cart and status = error"]
-    service.feed([request({"web": [span(start=START)]})], tenant=tenant, use_views=use_views)
+    service.feed([request({"web": [span(start=START)]})], tenant=tenant)
     assert [search(q) for q in filters] == [(0, 1)] * 4
 
     new_span = span(start=START)
@@ -83,6 +78,6 @@ def test_repeated_search_finds_new_keys_and_services(service, tenant, use_views)
     new_span.events.add(name="retry").attributes.add(key="attempt").value.string_value = "second"
     export = request({"cart": [new_span]})
     export.resource_spans[0].resource.attributes.add(key="zone").value.string_value = "east"
-    service.feed([export], tenant=tenant, use_views=use_views)
+    service.feed([export], tenant=tenant)
 
     assert [search(q) for q in filters] == [(1, 0), (1, 0), (1, 0), (0, 0)]

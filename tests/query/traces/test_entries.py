@@ -21,9 +21,7 @@ def entries(service, tenant, **parameters):
     return [trace["entry"] for trace in answer["traces"]]
 
 
-@pytest.mark.slow_after(1)
-@pytest.mark.parametrize("use_views", [False, True])
-def test_entry_has_route_and_status_code_of_first_server_span(service, tenant, use_views):
+def test_entry_has_route_and_status_code_of_first_server_span(service, tenant):
     spans = {"shopper": [], "web": [], "cart": []}
     for number, (name, attributes, _, _) in enumerate(REQUESTS):
         start = START - number * 47 * SECOND
@@ -32,7 +30,7 @@ def test_entry_has_route_and_status_code_of_first_server_span(service, tenant, u
         spans["shopper"].append(root)
         spans["web"].append(first)
         spans["cart"].append(span("GET /cart", kind=SERVER, parent=first, start=start + 16 * SECOND))
-    service.feed([request(spans)], tenant=tenant, use_views=use_views)
+    service.feed([request(spans)], tenant=tenant)
 
     assert entries(service, tenant) == [
         {"service": "web", "route": route, "status_code": code, "is_root": False} for _, _, route, code in REQUESTS

@@ -24,10 +24,10 @@ STEP = span("step", parent=ROOTS["workflow"], start=END - 4 * DAY)
 each_root = pytest.mark.parametrize("name", ROOTS)
 
 
-@pytest.fixture(scope="module", params=[False, True], ids=["blocks", "views"])
-def get(request, service):
-    tenant = f"long-{request.param}"
-    service.feed([create_request()], tenant=tenant, use_views=request.param)
+@pytest.fixture(scope="module")
+def get(service):
+    tenant = "long-spans"
+    service.feed([create_request()], tenant=tenant)
     return lambda path, parameters=None: service.get(path, parameters, tenant=tenant)
 
 

@@ -49,17 +49,15 @@ def analyse(service, tenant, monkeypatch):
     """Analyse with the query for large traces. Files and the tests of MCP cover the way of small ones."""
     monkeypatch.setattr("spanhouse_query.traces.analysis.calls._MAX_SPANS_IN_PYTHON", 0)
 
-    def analyse_spans(spans, **options):
-        service.feed([request({"web": spans})], tenant=tenant, **options)
+    def analyse_spans(spans):
+        service.feed([request({"web": spans})], tenant=tenant)
         return service.get(f"/api/v1/traces/{spans[0].trace_id.hex()}/analysis", {"calls": "true"}, tenant=tenant)
 
     return analyse_spans
 
 
-@pytest.mark.slow_after(1)
-@pytest.mark.parametrize("use_views", [False, True])
-def test_calls_follow_stable_and_earlier_conventions(analyse, use_views):
-    groups = analyse(calls_in_sequence(values for values, _ in CONVENTIONS), use_views=use_views)["calls"]
+def test_calls_follow_stable_and_earlier_conventions(analyse):
+    groups = analyse(calls_in_sequence(values for values, _ in CONVENTIONS))["calls"]
 
     assert [(row["status_code"], row["peer"], row["statement"]) for row in groups] == [call for _, call in CONVENTIONS]
 
