@@ -6,6 +6,7 @@ from spanhouse_query.databases import sample
 from tests.query.edge_rollup import roll_up
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
+from tests.support.native import require_native
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, group_by_service, request, span
 
 pytestmark = pytest.mark.slow
@@ -165,7 +166,6 @@ def test_limit_keeps_the_first_statements_of_each_ranking(service, tenant):
     assert (answer["total"], answer["meta"]["truncated"]) == (4, True)
 
 
-@pytest.mark.parametrize("tenant", ["blocks"], indirect=True)
 @pytest.mark.parametrize("system", TEXTS)
 def test_texts_are_grouped_without_values_and_found_again(service, tenant, system):
     statements = get_statements(service, tenant, system)["statements"]
@@ -226,6 +226,8 @@ def test_statements_are_compared_with_the_previous_period(service):
 
 
 def test_waits_for_a_connection_are_no_calls_unless_the_database_refuses(service):
+    require_native()
+
     def wait(name, message=None):
         item = call({"db.system.name": "postgresql"}, name=name, start=START, milliseconds=900)
         if message:
