@@ -293,7 +293,7 @@ class Collector:
                 or next((pipeline.error for pipeline in self._pipelines if pipeline.error), None),
             },
             "quarantined": _total(self._metrics.quarantined_requests),
-            "native": {"available": native.is_available(), "problem": native.find_problem()},
+            "native": native.status(),
         }
 
     # Deprecated names.

@@ -1,4 +1,4 @@
-"""Access to the optional module spanhouse-native, which converts WAL segments to blocks of rows (docs/adr/0021)."""
+"""Access to the module spanhouse-native, which converts WAL segments to blocks of rows (docs/adr/0021)."""
 
 from __future__ import annotations
 
@@ -10,15 +10,13 @@ from clickhouse_connect.driver.client import Client
 
 from spanhouse_storage.engine import Signal
 from spanhouse_storage.errors import DataRefused
+from spanhouse_storage.native_install import describe_command
 
 if TYPE_CHECKING:
     from spanhouse_native import LogCounts, MetricCounts, TraceCounts
 
 _SCHEMA = 31  # the latest migration that changed the blocks
-_ADVICE = (
-    "storing data takes about three times the CPU time without it; install Rust, then run `make install` or "
-    "`pip install ./native` in the source of Spanhouse, and restart"
-)
+_CONSEQUENCE = "so only the slower reduced mode is available"
 
 # The same conditions as in the view `metrics_mv` (0003_metrics.sql).
 _FULL_METRICS = "SELECT tenant, metric FROM metric_limits FINAL WHERE is_full"
@@ -47,21 +45,34 @@ Blocks = list[tuple[str, bytes]]
 @cache
 def find_problem() -> str | None:
     """Return why the module cannot be used and how to install it, or None if it can be used."""
+    if cause := _find_cause():
+        return f"spanhouse-native {cause}, {_CONSEQUENCE}; to end it, run {describe_command()} and restart Spanhouse"
+    return None
+
+
+def _find_cause() -> str | None:
     try:
         import spanhouse_native
     except ImportError as error:
-        cause = "is not installed" if isinstance(error, ModuleNotFoundError) else f"cannot be loaded ({error})"
-        return f"spanhouse-native {cause}: {_ADVICE}"
+        return "is not installed" if isinstance(error, ModuleNotFoundError) else f"cannot be loaded ({error})"
     # Blocks of another version may not fit the tables.
     if (expected := version("spanhouse")) != spanhouse_native.VERSION:
-        return f"spanhouse-native has version {spanhouse_native.VERSION} instead of {expected}: {_ADVICE}"
+        return f"has version {spanhouse_native.VERSION} instead of {expected}"
     if getattr(spanhouse_native, "SCHEMA", None) != _SCHEMA:
-        return f"spanhouse-native was built for another schema: {_ADVICE}"
+        return "was built for another schema"
     return None
 
 
 def is_available() -> bool:
     return find_problem() is None
+
+
+def status(*, with_paths: bool = False) -> dict[str, Any]:
+    """Return `ingest.native` of the status API. Both the cause of a problem and its remedy can contain paths."""
+    problem = find_problem()
+    if problem and not with_paths:
+        problem = f"spanhouse-native is not in use, {_CONSEQUENCE}; the log of Spanhouse has the command that ends it"
+    return {"available": is_available(), "problem": problem}
 
 
 def check_traces(body: bytes, too_old: range) -> TraceCounts | None:

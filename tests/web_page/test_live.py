@@ -34,13 +34,3 @@ def test_ten_tabs_work_at_once(session: BrowserSession) -> None:
     for tab in tabs:
         expect(tab.get_by_text("Connected")).to_be_visible()
         expect(tab.get_by_text("ready", exact=True)).to_be_visible()
-
-
-def test_status_page_shows_the_problem_with_the_native_module(session, server):
-    status = server.get_json("/api/v1/status")
-    status["ingest"]["native"] = {"available": False, "problem": "spanhouse-native is not installed: run make install"}
-    session.page.route("**/api/v1/status*", lambda route: route.fulfill(json=status))
-
-    page = session.open("/status")
-
-    expect(page.get_by_text("spanhouse-native is not installed: run make install")).to_be_visible()

@@ -13,7 +13,7 @@ from prometheus_client.exposition import choose_encoder
 from pydantic import BaseModel, Field
 from spanhouse_access.roles import Action
 from spanhouse_runtime.units import SECOND_NS
-from spanhouse_storage import SchemaError, StoreError, check_schema
+from spanhouse_storage import SchemaError, StoreError, check_schema, native
 from spanhouse_storage.cluster.health import find_shard_error
 from spanhouse_storage.errors import PartUnreadable
 from spanhouse_storage.tenant import OWN_TENANT
@@ -172,6 +172,8 @@ async def status(process: Process, context: RequestContext, parameters: NoParame
     if context.may(Action.READ, OWN_TENANT):
         store |= await _read_contents(context.reader) | {"max_data_size": context.settings.max_data_size}
         store["damaged_parts"] = list(map(describe_part, context.reader.store.damage.entries)) or None
+        if collector and "native" in collector:
+            collector["native"] = native.status(with_paths=context.origin.may_see_paths)
     else:
         collector = collector and _restrict_to_tenant(collector, context.reader.tenant)
     if context.reader.size_cutoff > max(0, context.reader.now - context.settings.retention.spans_and_logs * SECOND_NS):

@@ -65,10 +65,11 @@ class OperatorsMiddleware:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         app = self._app
+        call = Call.from_request(self._access, Request(scope))
+        scope["may_see_paths"] = call.origin.may_see_paths
         if self._access.config.is_required and scope["path"] not in self._open_paths:
             try:
                 with report_refusals(self._access):
-                    call = Call.from_request(self._access, Request(scope))
                     await (await admit(self._access, call, Audience.OPERATORS)).record()
             except (Problem, StoreError) as error:
                 app = problem_from_error(error, "try again later").response(scope["path"])
