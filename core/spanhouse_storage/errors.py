@@ -52,6 +52,10 @@ class QueryTooLarge(StoreError):
     """A database query exceeded its limit of memory or rows."""
 
 
+class ParametersTooLarge(QueryTooLarge):
+    """The bound values of a query exceed what a ClickHouse server accepts in one HTTP request."""
+
+
 class QueryCancelled(StoreError):
     """A database query was cancelled, because its client disconnected."""
 
@@ -79,6 +83,7 @@ class DataDirectoryBusy(StoreError):
 
 _TIMEOUT = {159, 160}
 _TOO_LARGE = {158, 167, 168, 241, 307, 396}
+_FORM_TOO_LARGE = re.compile("HTML Form Exception: (Too many form fields|Field value too long)")
 _CANCELLED = {394}
 _DENIED = {164, 497}  # read-only user, missing grant
 _FEATURE_TIER = "allow_feature_tier"  # the server forbids a preview feature, which no grant changes
@@ -146,6 +151,10 @@ def query_error(error: ClickHouseError) -> StoreError:
         return QueryTimeout(message)
     if code in _TOO_LARGE:
         return QueryTooLarge(message)
+    if _FORM_TOO_LARGE.search(message):
+        return ParametersTooLarge(
+            "the values of the query exceed a limit of ClickHouse (http_max_fields or http_max_field_value_size)"
+        )
     if code in _DENIED and _FEATURE_TIER not in message:
         return StoreError(f"the ClickHouse user (`store_user`) lacks a privilege that Spanhouse needs: {message}")
     return QueryCancelled(message) if code in _CANCELLED else StoreError(message)
@@ -204,7 +213,7 @@ def is_out_of_memory(error: StoreError) -> bool:
     return code_of(error.__cause__ or error) == _MEMORY
 
 
-def is_unsupported(error: StoreError) -> bool:
+def is_unsupported(error: StoreError | ClickHouseError) -> bool:
     """Return whether a query failed because ClickHouse lacks or forbids one of its functions or settings."""
     return code_of(error.__cause__ or error) in _UNSUPPORTED
 
@@ -215,6 +224,11 @@ def is_denied(error: StoreError) -> bool:
 
 def is_unknown_part(error: StoreError) -> bool:
     return code_of(error.__cause__ or error) == _UNKNOWN_PART
+
+
+def is_incompatible_policy(error: StoreError) -> bool:
+    """Return whether a table refused a storage policy that lacks a volume or disk of its current one."""
+    return code_of(error.__cause__ or error) == _BAD_ARGUMENTS and "New storage policy" in str(error)
 
 
 def is_shard_down(error: BaseException) -> bool:

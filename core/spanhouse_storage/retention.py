@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from spanhouse_storage.cold_storage import COLD_TABLES, with_move_rule
 from spanhouse_storage.config import ColdStorage, Retention
+from spanhouse_storage.errors import StoreError, is_incompatible_policy
 from spanhouse_storage.lease_keepers import BlockingLeaseKeeper
 from spanhouse_storage.schema_changes import change_schema
 from spanhouse_storage.sql import literal
@@ -87,7 +88,15 @@ def _set_ttls(
 ) -> list[str]:
     changes = _plan_changes(store, ttls, cold)
     for table, change in changes:
-        change_schema(store, f"ALTER TABLE {store.layout.local_table(table)} {change}", before_change)
+        try:
+            change_schema(store, f"ALTER TABLE {store.layout.local_table(table)} {change}", before_change)
+        except StoreError as error:
+            if not is_incompatible_policy(error):
+                raise
+            raise StoreError(
+                f"cold_storage_policy must have all volumes and disks of the current policy of the table {table}; if "
+                "that is ClickHouse's default policy, name the first volume `default`, and give it the disk `default`"
+            ) from error
     return list(dict(changes))
 
 

@@ -22,7 +22,7 @@ from spanhouse_storage.cluster.layout import RESPONDING_SERVERS, Layout, read_la
 from spanhouse_storage.cluster.watchdog import Watchdog
 from spanhouse_storage.config import QueryLimits, ServerConfig
 from spanhouse_storage.engine import CLIENT_SETTINGS, COMBINED_INDEXES, OTLP_PROTO, Settings, Signal
-from spanhouse_storage.errors import SchemaError, StoreError, is_unknown_database, open_error
+from spanhouse_storage.errors import SchemaError, StoreError, is_unknown_database, is_unsupported, open_error
 from spanhouse_storage.prewhere import fall_back_to_where
 from spanhouse_storage.sql import identifier, settings_clause
 from spanhouse_storage.transport import Transport
@@ -84,6 +84,7 @@ class ServerEngine:
             socket_options=_socket_options(),
         )
         self._pool = Transport(**self._pool_options)
+        self._may_set_zone: bool | None = None
 
     def require_database(self, *, create: bool) -> None:
         """Check that the ClickHouse server is recent enough, and that it has the database, or create it.
@@ -110,6 +111,7 @@ class ServerEngine:
     def client(self, settings: Settings | None = None) -> Client:
         try:
             client = self._open(settings)
+            self._use_utc(client)
         except ClickHouseError as error:
             raise open_error(error, self._config.url) from error
         fall_back_to_where(client)
@@ -151,6 +153,17 @@ class ServerEngine:
         if self._pool.watchdog:
             self._pool.watchdog.close()
         self._pool.clear()
+
+    def _use_utc(self, client: Client) -> None:
+        """Make UTC the default zone of a client's statements, on all shards, as it is in the embedded engine.
+
+        A server can forbid this beta setting, and its merges never see it. So SQL still names the zone wherever it
+        derives hours or days.
+        """
+        if self._may_set_zone is None:
+            self._may_set_zone = _may_set_zone(client)
+        if self._may_set_zone:
+            client.set_client_setting("session_timezone", "UTC")
 
     def _watch_servers(self) -> None:
         self._pool.watchdog = self._pool.watchdog or Watchdog(PoolManager(**self._pool_options), self._config.database)
@@ -198,6 +211,16 @@ class ServerEngine:
             send_receive_timeout=self._receive_timeout,
             autogenerate_session_id=False,
         )
+
+
+def _may_set_zone(client: Client) -> bool:
+    try:
+        client.command("SELECT 1 SETTINGS session_timezone = 'UTC'")
+    except ClickHouseError as error:
+        if not is_unsupported(error):
+            raise
+        return False
+    return True
 
 
 def _body(statement: bytes, file: BinaryIO) -> Generator[bytes, None, None]:

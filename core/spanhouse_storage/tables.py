@@ -127,8 +127,8 @@ TABLES = {
     "metric_limits": Entry(_EVERYWHERE, None, History()),  # after the series, or their points would be refused
     "metric_refused": Entry(_DERIVED, Ttl("hour", "hours"), History(measure="sum(points)")),
     "attribute_keys": Entry(_DERIVED, Ttl("last_seen", "spans_and_logs"), History()),
-    "database_names": Entry(_EVERYWHERE, Ttl("toDateTime(day)", "days"), History()),
-    "service_addresses": Entry(_EVERYWHERE, Ttl("toDateTime(day)", "days"), History()),
+    "database_names": Entry(_EVERYWHERE, Ttl("toDateTime(day, 'UTC')", "days"), History()),
+    "service_addresses": Entry(_EVERYWHERE, Ttl("toDateTime(day, 'UTC')", "days"), History()),
     "service_claims": Entry(_EVERYWHERE, Ttl("renewed", "days"), History()),
     "red_1m": Entry(_DERIVED, Ttl("minute", "minutes"), History("minute", measure="sum(spans)")),
     "red_1h": Entry(_DERIVED, Ttl("hour", "hours"), History("hour", measure="sum(spans)")),

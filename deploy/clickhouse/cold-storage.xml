@@ -30,6 +30,8 @@
                         <perform_ttl_move_on_insert>false</perform_ttl_move_on_insert>
                     </cold>
                 </volumes>
+                <!-- By default, parts of any age move when less than 10 % of the local disk is free. -->
+                <move_factor>0</move_factor>
             </tiered>
         </policies>
     </storage_configuration>

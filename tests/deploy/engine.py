@@ -1,5 +1,6 @@
 """The embedded engine as a ClickHouse server with configuration files of a test."""
 
+import os
 import subprocess
 import sys
 from contextlib import contextmanager, suppress
@@ -7,6 +8,7 @@ from contextlib import contextmanager, suppress
 import httpx2
 
 from tests.deploy.conftest import ROOT
+from tests.support.engine_settings import SERVER_ZONE
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
 
@@ -22,7 +24,9 @@ def running_engine(directory, config=""):
     (directory / "config.xml").write_text(CONFIG.format(tcp_port, http_port, config))
     command = [sys.executable, ROOT / "tests/support/listening_engine.py"]
     with (
-        subprocess.Popen(command, cwd=directory, stdin=subprocess.PIPE) as process,
+        subprocess.Popen(
+            command, cwd=directory, env={**os.environ, "TZ": SERVER_ZONE}, stdin=subprocess.PIPE
+        ) as process,
         httpx2.Client(base_url=f"http://127.0.0.1:{http_port}", timeout=None, trust_env=False) as client,
     ):
 

@@ -11,6 +11,7 @@ from pathlib import Path
 import httpx2
 from spanhouse_storage import ServerConfig, Store, StoreConfig, open_store
 
+from tests.support.engine_settings import SERVER_ZONE
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
 
@@ -72,7 +73,7 @@ class EngineServer:
             options = [f"--path={directory}", f"--port={http}", f"--config={config}", "--memory=4000000000"]
             self._command = [sys.executable, "-m", "tests.clickhouse_front", *options]
         paths = (ENGINES / release, ENGINES / "pyarrow", _ROOT)
-        self._environment = {**os.environ, "PYTHONPATH": os.pathsep.join(map(str, paths))}
+        self._environment = {**os.environ, "PYTHONPATH": os.pathsep.join(map(str, paths)), "TZ": SERVER_ZONE}
 
     def __enter__(self) -> EngineServer:
         self._process = subprocess.Popen(

@@ -40,6 +40,7 @@ from tests.engines.traffic import (
 from tests.query.metrics.rollup import age_arrivals
 from tests.support.command import RunningServer, running_server
 from tests.support.effort import IS_RELEASE
+from tests.support.engine_settings import SERVER_ZONE
 from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import SECOND, segment
@@ -107,6 +108,10 @@ def test_engine_is_the_selected_release_and_restricts_the_user(shop):
     assert version.startswith(f"{shop.release}.") or shop.release == "newest"
     with pytest.raises(StoreError, match="lacks a privilege"):
         shop.store.command(forbidden)
+
+
+def test_engine_is_in_another_time_zone(shop):
+    assert shop.store.rows("SELECT serverTimezone() AS zone") == [{"zone": SERVER_ZONE}]
 
 
 def test_requests_are_rolled_up_by_hour_and_day(shop):

@@ -7,6 +7,7 @@ from spanhouse_storage import METRICS, TRACES
 
 from tests.query.service import running_service
 from tests.support.clock import NOW
+from tests.support.engine_settings import SERVER_ZONE
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number
 from tests.support.native import require_native
 from tests.support.shard_servers import DATABASE, SHARD_DATABASE
@@ -47,6 +48,12 @@ def calls(traces):
         server.events.add(name="exception")
         server.status.message = "x" * server.trace_id[0]
     return segment([request({"web": clients, "cart": servers}).SerializeToString()])
+
+
+def test_shards_in_another_time_zone_compute_in_utc(store):
+    sql = "SELECT serverTimezone() AS zone, toString(toDateTime(dummy)) AS epoch FROM system.one"
+
+    assert store.rows(store.layout.on_each_server(sql)) == [{"zone": SERVER_ZONE, "epoch": "1970-01-01 00:00:00"}] * 2
 
 
 def test_cached_results_get_the_rows_of_a_shard_that_stores_a_segment_later(service):

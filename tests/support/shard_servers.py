@@ -7,6 +7,7 @@ DELETE, only reaches the first shard.
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -18,7 +19,7 @@ import httpx2
 from spanhouse_storage import ServerConfig, Store, StoreConfig, migrate, open_store
 from spanhouse_storage.tables import PLACEMENTS, Placement
 
-from tests.support.engine_settings import NO_COMPILATION
+from tests.support.engine_settings import NO_COMPILATION, SERVER_ZONE
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
 from tests.support.schema import cached_schema
@@ -101,7 +102,9 @@ class ShardServers:
         (directory / "config.xml").write_text(config)
         (directory / "users.xml").write_text(_USERS)
         command = [sys.executable, str(_REPOSITORY / "tests/support/listening_engine.py")]
-        process = self._processes[number] = subprocess.Popen(command, cwd=directory, stdin=subprocess.PIPE)
+        environment = {**os.environ, "TZ": SERVER_ZONE}
+        process = subprocess.Popen(command, cwd=directory, env=environment, stdin=subprocess.PIPE)
+        self._processes[number] = process
 
         def responds() -> bool:
             assert process.poll() is None, "the server has ended"
@@ -142,7 +145,7 @@ class ShardServers:
         names = [f"{number + 1:02}" for number in range(self._used)]
         self.query(0, f"CREATE DATABASE {DATABASE}")
         self.query(0, f"CREATE DATABASE {SHARD_DATABASE}")
-        self.query(0, f"CREATE TABLE {DATABASE}.shards (since DateTime, names Array(String)) ORDER BY since")
+        self.query(0, f"CREATE TABLE {DATABASE}.shards (since DateTime('UTC'), names Array(String)) ORDER BY since")
         self.query(0, f"INSERT INTO {DATABASE}.shards SELECT 0, {names}")
         with self.open() as store:
             command = store.command

@@ -175,6 +175,12 @@ def test_deletion_removes_rows_and_objects(start, old_trace, clickhouse, s3):
     eventually(lambda: before - s3.list_objects())
 
 
+def test_example_policy_moves_no_parts_for_lack_of_space(clickhouse):
+    sql = "SELECT DISTINCT move_factor FROM system.storage_policies WHERE policy_name = 'tiered'"
+
+    assert clickhouse.query(sql) == [["0"]]
+
+
 def test_size_limit_moves_data_and_deletes_none(start, old_trace):
     with start(*COLD, "--max-data-size=16MiB") as server:
         for _ in range(12):

@@ -18,7 +18,7 @@ SELECT toUnixTimestamp64Milli(min(first_seen)) AS first, toUnixTimestamp64Milli(
 FROM red_1m
 WHERE tenant = {tenant:String} AND (empty({services:Array(String)}) OR service IN {services:Array(String)})
     AND minute BETWEEN toDateTime({first_minute:Int64}) AND toDateTime({end:Int64})
-    AND toStartOfHour(minute) BETWEEN toStartOfHour(toDateTime({first_minute:Int64})) AND toDateTime({end:Int64})
+    AND toStartOfHour(minute) BETWEEN toStartOfHour(toDateTime({first_minute:Int64}, 'UTC')) AND toDateTime({end:Int64})
 """
 
 

@@ -10,7 +10,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from pydantic_core import ErrorDetails
 from spanhouse_access.errors import AccessError, Conflict, Forbidden, NotFound, TooManyAttempts, Unauthenticated
 from spanhouse_storage import QueryCancelled, QueryTimeout, QueryTooLarge, StoreError, StoreUnavailable
-from spanhouse_storage.errors import AccessDamaged, ColdQueryTimeout, PartUnreadable
+from spanhouse_storage.errors import AccessDamaged, ColdQueryTimeout, ParametersTooLarge, PartUnreadable
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -169,6 +169,8 @@ def store_problem(error: StoreError, hint: str) -> Problem:
             if isinstance(error, ColdQueryTimeout):
                 detail += ". Data older than cold_after is in cold storage, which may be slow or down"
             return Problem(504, "query-timeout", "The query timed out", detail)
+        case ParametersTooLarge():
+            return query_too_large(f"{error}; {hint}")
         case QueryTooLarge():
             return query_too_large(
                 f"the query exceeded its limit of memory (query_memory) or rows (query_rows); {hint}"
