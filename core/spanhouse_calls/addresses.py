@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -11,7 +11,6 @@ import numpy as np
 from numpy.typing import NDArray
 from spanhouse_runtime.units import DAY_S
 from spanhouse_storage.columns import Flags, Table
-from spanhouse_storage.rows import encode_rows
 
 from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_calls.nested_clients import MAX_LEVELS, nested_clients
@@ -39,9 +38,6 @@ class ServiceAddress(NamedTuple):
     service: str
     day: int
     is_messaging: bool
-
-
-ADDRESS_COLUMNS = ("tenant", *ServiceAddress._fields)
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,12 +93,6 @@ def find_addresses(calls: AddressedCalls, names: Sequence[str]) -> frozenset[Ser
         for host, client, service, day, is_message in zip(*(part[distinct].tolist() for part in columns), strict=True)
         if not _LOCAL_HOST.fullmatch(names[host]) and not names[host].startswith(_MODEL_PREFIX)
     )
-
-
-def encode_addresses(addresses: Collection[ServiceAddress], tenant: str) -> bytes:
-    """Encode rows of the table `service_addresses` as one block with ADDRESS_COLUMNS."""
-    rows = [{"tenant": tenant, **address._asdict()} for address in addresses]
-    return encode_rows(rows, {"day": "Date", "is_messaging": "Bool"})
 
 
 def _with_addresses(pairs: Pairs, rows: Integers) -> tuple[Integers, Integers]:

@@ -36,6 +36,7 @@ from spanhouse_calls.distant_spans import Unmatched
 from spanhouse_calls.edges import EDGE, EdgeTable
 from spanhouse_calls.groups import select_known
 from spanhouse_calls.nested_clients import NestedClients, add_sending, nested_clients, only_nests
+from spanhouse_calls.qualified_names import number_destinations
 from spanhouse_calls.reading import Part, Read, SpanReader, split
 from spanhouse_calls.received_messages import find_repeated_messages, is_consumer, received_messages
 from spanhouse_calls.spans import EXTERNAL, NO_SPANS, SERVICE, CallSpans, KeyIndex, Operation, Pairs, Side, pair
@@ -201,7 +202,7 @@ class Matching:
         later_callees = await reader.callees(unanswered, keys=keys)
         later = await to_thread.run_sync(part.pairs_with_later, later_callees, self.lookback)
         to_peers = await self._callers_of_peers(reader, part, pairs, later)
-        calls, waiting = await to_thread.run_sync(self._recognize, reader.part, pairs, parents, later_callees, to_peers)
+        calls, waiting = await to_thread.run_sync(self._recognize, reader, pairs, parents, later_callees, to_peers)
         recent_keys = to_peers.key[_calls_hosts_after(to_peers, self.ended[0])]
         # Through a nested client span in another minute, the span below it can answer a call of this part.
         open_keys = np.concatenate([recent_keys, later_callees.key[later_callees.related != 0]])
@@ -216,7 +217,8 @@ class Matching:
         if not len(within.callee) and not len(after.callee):
             return callers.spans[call_peers(callers, has_callee)]
         clients = NestedClients(callers, has_callee, within, after, reader.callees, self.lookback)
-        counts = call_peers(callers, await clients.find_answered()) & ~await clients.find_covered()
+        is_covered = await clients.find_covered(number_destinations(reader.names))
+        counts = call_peers(callers, await clients.find_answered()) & ~is_covered
         sending = [
             pairs.select((pairs.callee.side == Side.LINK) & (pairs.position < len(has_callee)))
             for pairs in (within, after)
@@ -225,13 +227,13 @@ class Matching:
         return add_sending(callers.spans, position, CallSpans.joined([pairs.callee for pairs in sending]))[counts]
 
     def _recognize(
-        self, part: Part, pairs: Pairs, parents: CallSpans, later_callees: CallSpans, to_peers: CallSpans
+        self, reader: SpanReader, pairs: Pairs, parents: CallSpans, later_callees: CallSpans, to_peers: CallSpans
     ) -> tuple[Calls, int]:
         """Return the calls in a part of the time range, and how many are left out because they may be answered."""
-        is_duplicate, only_waits = find_repeated_messages(pairs, later_callees, self.lookback)
+        is_duplicate, only_waits = find_repeated_messages(pairs, later_callees, self.lookback, list(reader.names))
         if pairs.callee.related.any():
             key = np.where(is_consumer(pairs.callee), pairs.callee.related, pairs.callee.key)
-            rows = part.contains(key) & ~only_nests(pairs) & ~(is_duplicate & (pairs.callee.side == Side.LINK))
+            rows = reader.part.contains(key) & ~only_nests(pairs) & ~(is_duplicate & (pairs.callee.side == Side.LINK))
             pairs, is_duplicate, only_waits = pairs.select(rows), is_duplicate[rows], only_waits[rows]
         with_parents = pair(pairs.callee, parents, KeyIndex(parents).find(pairs.callee.key), self.lookback)
         # Such a parent makes no call of its own, so no other minute has to agree that it is near.

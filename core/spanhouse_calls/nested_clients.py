@@ -100,20 +100,22 @@ class NestedClients:
             is_answered[outer_spans] = True
         return is_answered
 
-    async def find_covered(self) -> Flags:
+    async def find_covered(self, destinations: NDArray[np.uint32]) -> Flags:
         """Return for each client span whether its parent span already counts as the same call.
 
         Calls to databases and queues are counted separately if the parent span is a call of another type.
+        destinations: the result of `number_destinations`.
         """
         position = self.callers.find(self.within.callee.related)
         pairs, position = self.within.select(position >= 0), position[position >= 0]
         inner, outer = self.callers.spans[position], pairs.caller
         outer_counts = (outer.peer_type != NONE) | (outer.kind == Kind.CONSUMER)
         outer_counts[~outer_counts] = await self._outer_answered(pairs.select(~outer_counts))
+        is_same_queue = destinations[inner.peer] == destinations[outer.peer]
         is_same_call = (
             (inner.peer_type == SERVICE)
             | (inner.peer_type == EXTERNAL)
-            | ((inner.peer_type == outer.peer_type) & ((inner.peer_type == DATABASE) | (inner.peer == outer.peer)))
+            | ((inner.peer_type == outer.peer_type) & ((inner.peer_type == DATABASE) | is_same_queue))
             | (pairs.callee.side == Side.LINK)
         )
         is_covered = np.zeros(len(self.has_callee), bool)

@@ -6,6 +6,7 @@ A span has a row for its parent and one for each link. Their `key` refers to tha
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -15,6 +16,7 @@ from spanhouse_storage.columns import Flags
 
 from spanhouse_calls.distant_spans import Unmatched
 from spanhouse_calls.groups import is_among
+from spanhouse_calls.qualified_names import number_destinations
 from spanhouse_calls.spans import MESSAGING, CallSpans, KeyIndex, Kind, Operation, Pairs, Side, clock_skew
 
 Keys = NDArray[np.uint64]
@@ -39,7 +41,7 @@ def received_messages(pairs: Pairs) -> Unmatched:
     return Unmatched.joined([by_span[outer.side == Side.CALLEE], by_message[_is_message(pairs)[rows]]])
 
 
-def find_repeated_messages(pairs: Pairs, nearby: CallSpans, lookback: int) -> tuple[Flags, Flags]:
+def find_repeated_messages(pairs: Pairs, nearby: CallSpans, lookback: int, names: Sequence[str]) -> tuple[Flags, Flags]:
     """Return for each row whether an inner span replaces it, and whether it only adds the time in a queue.
 
     nearby: called spans and span links from other minutes.
@@ -50,6 +52,9 @@ def find_repeated_messages(pairs: Pairs, nearby: CallSpans, lookback: int) -> tu
     consumes = is_consumer(spans)
     if not consumes.any():
         return is_duplicate, only_waits
+    destinations = number_destinations(names)
+    spans, nearby = (replace(table, peer=destinations[table.peer]) for table in (spans, nearby))
+    pairs = pairs._replace(callee=spans)
     inner = CallSpans.joined([_processing(spans), _processing(nearby)])
     if (rows := consumes & (spans.operation == Operation.RECEIVE)).any():
         is_duplicate[rows] = _is_processed(pairs.select(rows), inner, lookback)

@@ -12,7 +12,7 @@ from dataclasses import dataclass, fields, replace
 
 import numpy as np
 from spanhouse_storage.columns import Columns
-from spanhouse_storage.span_columns import has_failed, is_connection_wait, start_ns
+from spanhouse_storage.span_columns import has_failed, is_bookkeeping, start_ns
 
 from spanhouse_calls.spans import NONE, CallSpans, Kind, Operation, Side
 
@@ -43,7 +43,7 @@ _TIMES = {"ts": start_ns("s."), "minute": "toUnixTimestamp(toStartOfMinute(s.ts)
 _CALLER = _COMMON | {
     **_TIMES,
     "error": has_failed("s."),
-    "peer_type": f"if({is_connection_wait('s.')}, {NONE}, toUInt8(s.peer_type))",
+    "peer_type": f"if({is_bookkeeping('s.')}, {NONE}, toUInt8(s.peer_type))",
     "key": _OWN_KEY,
     "own_key": _OWN_KEY,
     "arrived_ns": "toUnixTimestamp64Nano(s.arrived)",

@@ -15,6 +15,11 @@ IMPLAUSIBLE_TIME = 1
 
 CONNECT_NAME = "(.*[.:])?(connect|getConnection|pool[.]acquire)"
 """Regular expression for the names of spans that open a connection to a database, or take one from a pool."""
+# The prefixes are fixed, because the span of a statement can end with a table, as in `SELECT shop.rows`.
+_DRIVER_STEP = (
+    "(?i:(sql|db|redis|pdo|pdostatement)[.:]+((conn|stmt|result)[.])?"
+    "(connect|dial|reset_session|prepare|close|rows([._][a-z]+)?|fetchall|last_insert_id))"
+)
 
 
 def counted_time(start: int, end: int, arrival: int) -> int:
@@ -32,14 +37,19 @@ def has_failed(prefix: str = "") -> str:
     return f"({prefix}status = 'error' OR bitTest({prefix}marks, 5))"
 
 
-def is_connection_wait(prefix: str = "") -> str:
-    """Return whether a span only waits for a connection to a database, and so is no call to it.
+def is_bookkeeping(prefix: str = "") -> str:
+    """Return whether a span of a database driver only accompanies a statement, and so is no call.
 
-    A failure to connect is a failed call, unless it is known that the pool was full.
+    A step that fails is a failed call, unless the pool was full, or the driver continues in another way.
     """
+    is_step = f"match({prefix}name, '^({CONNECT_NAME}|{_DRIVER_STEP})$')"
+    is_reset = f"endsWith({prefix}name, 'reset_session')"
+    is_pool_full = f"position({prefix}status_message, 'QueuePool limit') > 0"
+    # Go's `driver.ErrSkip`: the statement is sent again as a prepared one.
+    is_skipped = f"startsWith({prefix}status_message, 'driver: skip fast-path')"
     return (
-        f"({prefix}peer_type = 'database' AND match({prefix}name, '^{CONNECT_NAME}$')"
-        f" AND ({prefix}status != 'error' OR position({prefix}status_message, 'QueuePool limit') > 0))"
+        f"({prefix}peer_type = 'database'"
+        f" AND ({is_step} AND ({prefix}status != 'error' OR {is_reset} OR {is_pool_full}) OR {is_skipped}))"
     )
 
 

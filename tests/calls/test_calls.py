@@ -10,6 +10,7 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 from spanhouse_calls import Matching
 from spanhouse_calls.calls import CONNECTIONS
+from spanhouse_calls.qualified_names import BROKER_MARK
 from spanhouse_calls.spans import NODE_TYPES
 
 from tests.support.call_graphs import call_graph, segments
@@ -70,7 +71,7 @@ async def match_calls(store, tenant, lookback, minutes):
     async for part in Matching(read=read, lookback=lookback, memory=1 << 20).calls(minutes):
         columns = {field.name: getattr(part.calls, field.name).tolist() for field in fields(part.calls)}
         for end in ("client", "server"):
-            columns[end] = [part.names[number] for number in columns[end]]
+            columns[end] = [part.names[number].partition(BROKER_MARK)[0] for number in columns[end]]
             columns[f"{end}_type"] = [NODE_TYPES[number] for number in columns[f"{end}_type"]]
         columns["connection"] = [CONNECTIONS[number] for number in columns["connection"]]
         rows += [dict(zip(columns, row, strict=True)) for row in zip(*columns.values(), strict=True)]

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import anyio
 import pytest
+from spanhouse_calls.qualified_names import BROKER_MARK
 from spanhouse_calls.reading import Part, SpanReader
 from spanhouse_calls.span_sources import HALF_COLUMNS
 from spanhouse_storage.columns import Names
@@ -88,4 +89,6 @@ def read_call_spans(store, tenant):
     # The views take the arrival from the clock of the database.
     columns, texts = {name: getattr(spans, name).tolist() for name in HALF_COLUMNS if name != "arrival"}, list(names)
     columns |= {name: [texts[index] for index in columns[name]] for name in ("service", "peer")}
+    # The views store neither the broker of a queue, nor that a database is local.
+    columns["peer"] = [peer.partition(BROKER_MARK)[0].removesuffix("@") for peer in columns["peer"]]
     return Counter(zip(*columns.values(), strict=True))

@@ -16,7 +16,6 @@ from typing import Any
 
 from anyio import CapacityLimiter
 from spanhouse_calls import Matching
-from spanhouse_calls.addresses import ADDRESS_COLUMNS, ServiceAddress, encode_addresses
 from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTE_COLUMNS, MINUTES, encode_minutes
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
 from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_MS, MINUTE_S, unix_milliseconds
@@ -29,6 +28,7 @@ from spanhouse_collector.edges.announced_spans import AnnouncedSpans
 from spanhouse_collector.edges.changed_minutes import ChangedMinutes
 from spanhouse_collector.edges.distant_minutes import DistantMinutes
 from spanhouse_collector.edges.late_arrivals import LateArrivals
+from spanhouse_collector.edges.peer_names import PeerNames
 from spanhouse_collector.edges.resources import ResourceRollup
 from spanhouse_collector.edges.sweep import EdgeSweep
 from spanhouse_collector.edges.tiers import EdgeTiers
@@ -47,7 +47,6 @@ _MINUTE_VERSION_OFFSET = 1 << 48
 # A search for changed minutes reads all spans of `lookback`, however few are new, and costs as much as several inserts.
 # While more spans than this arrive between two steps, it waits until a minute is due.
 _MANY_SPANS = 50
-_MAX_KNOWN_ADDRESSES = 50_000
 _ARRIVAL_TABLES = ("arrivals", "call_halves", "long_spans", "displaced_spans")
 # Without new spans, a step only declares empty minutes as settled, which shortens the part that queries have to match.
 _QUIET_SECONDS = 10 * MINUTE_S
@@ -123,7 +122,7 @@ class EdgeRollup(BackgroundJob):
         self._distant = DistantMinutes(self._store, self._limits, self._config.lookback * MINUTE_S)
         self._announced = AnnouncedSpans(self._store, self._limits, self._metrics.edge_minutes_incomplete)
         self._late = LateArrivals(self._store, self._limits)
-        self._known_addresses: set[tuple[str, ServiceAddress]] = set()
+        self._peer_names = PeerNames(self._store, self._limits)
         self._settled_until = 0
         self._postponed_spans = 0
         self._last_tier_step = 0
@@ -306,7 +305,7 @@ class EdgeRollup(BackgroundJob):
         starts = self._announced.select_ready(window, announced, result.native_spans, now)
         if not starts:
             return []
-        await self._save_addresses(tenant, result.addresses)
+        await self._peer_names.save(tenant, result)
         await resources.finish(starts)
         rows = encode_minutes(result.edges, starts, tenant, version)
         await self._store.queries.insert("service_edges_1m", MINUTE_COLUMNS, rows, limits=self._limits)
@@ -318,17 +317,6 @@ class EdgeRollup(BackgroundJob):
                 (tenant, start), now, is_incomplete=start in incomplete, has_new_spans=has_new_spans
             )
         return [(tenant, start) for start in starts]
-
-    async def _save_addresses(self, tenant: str, addresses: frozenset[ServiceAddress]) -> None:
-        """Store which services answered at which addresses. Most minutes add nothing to those of their day."""
-        new = [address for address in addresses if (tenant, address) not in self._known_addresses]
-        if not new:
-            return
-        rows = encode_addresses(new, tenant)
-        await self._store.queries.insert("service_addresses", ADDRESS_COLUMNS, rows, limits=self._limits)
-        if len(self._known_addresses) > _MAX_KNOWN_ADDRESSES:
-            self._known_addresses.clear()
-        self._known_addresses.update((tenant, address) for address in new)
 
     async def _save_progress(self, now: int, settled_until: int) -> None:
         """Save the time from which the next process has to look for new spans."""

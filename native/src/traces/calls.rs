@@ -1,6 +1,6 @@
 //! The roles of spans in calls between services (docs/reference/service-map.md).
 //!
-//! These are the rules of the views in storage's 0019_long_and_nested_spans.sql and 0027_model_calls.sql.
+//! These extend the rules of the views in storage's 0019_long_and_nested_spans.sql and 0027_model_calls.sql.
 //! `spanhouse_calls` turns the columns that they yield into the rows that those views write.
 
 use std::borrow::Cow;

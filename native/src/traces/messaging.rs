@@ -3,10 +3,14 @@
 use std::borrow::Cow;
 
 use super::span::{Kind, Span};
+use crate::attributes::Attributes;
 
 pub const OPERATION_TYPE: &str =
     "Enum8('none' = 0, 'create' = 1, 'send' = 2, 'receive' = 3, 'process' = 4, 'settle' = 5)";
 
+/// Separates a queue from its broker (`spanhouse_calls.qualified_names`).
+const BROKER_MARK: &[u8] = b"\x1fbroker=";
+const TEMPORARY_QUEUE: &[u8] = b"(temporary)";
 const OPERATION_KEYS: [&str; 4] =
     ["messaging.operation.type", "messaging.operation", "messaging.operation.name", "rpc.method"];
 const TEMPORARY_KEYS: [&str; 3] =
@@ -43,7 +47,7 @@ impl<'a> Message<'a> {
         let queue = attributes.first_text(&["messaging.destination.template"]).or_else(|| {
             let is_temporary = TEMPORARY_KEYS.iter().any(|key| has_value(key, b"true"))
                 || destination.as_deref().is_some_and(is_generated);
-            if is_temporary { Some(b"(temporary)".into()) } else { destination }
+            if is_temporary { Some(TEMPORARY_QUEUE.into()) } else { destination }
         });
         let operation_keys = if kind == Kind::Consumer { &OPERATION_KEYS[..3] } else { &OPERATION_KEYS };
         let name = attributes.first_text(operation_keys).unwrap_or_default().to_ascii_lowercase();
@@ -51,6 +55,7 @@ impl<'a> Message<'a> {
             _ if !is_messaging => Operation::None,
             Operation::Receive | Operation::Process | Operation::Settle if kind == Kind::Producer => Operation::Send,
             Operation::Send if kind == Kind::Client && !name.is_empty() => parse_method(&name, queue.is_some()),
+            Operation::Send if kind == Kind::Client && names_settlement(span, queue.as_deref()) => Operation::Settle,
             operation => operation,
         };
         // The instrumentation of botocore shows an empty poll only by the missing id of a message.
@@ -59,7 +64,38 @@ impl<'a> Message<'a> {
             && span.header.scope.name.windows(8).any(|text| text == b"botocore")
             && !span.is_error()
             && attributes.first_text(&["messaging.message.id"]).is_none();
+        let queue = queue.map(|queue| with_broker(queue, attributes));
         Self { operation, queue, is_empty_batch: is_empty_poll || has_value("messaging.batch.message_count", b"0") }
+    }
+}
+
+/// Adds `system/cluster` to the name of a queue. Addresses would not do, because each member of a cluster has its own.
+fn with_broker<'a>(queue: Cow<'a, [u8]>, attributes: &Attributes) -> Cow<'a, [u8]> {
+    match attributes.first_text(&["messaging.system"]) {
+        Some(system) if *queue != *TEMPORARY_QUEUE => {
+            let cluster = attributes.first_text(&["messaging.kafka.cluster.id"]).unwrap_or_default();
+            [&*queue, BROKER_MARK, &system, b"/", &cluster].concat().into()
+        }
+        _ => queue,
+    }
+}
+
+/// Returns whether the name of a span is that of a settlement, with or without its queue: `basic.ack`, `ack orders`.
+fn names_settlement(span: &Span, queue: Option<&[u8]>) -> bool {
+    let mut words = span.content.name.split(|&byte| byte == b' ').filter(|&word| Some(word) != queue);
+    words.next().is_some_and(|word| is_settlement(&word.to_ascii_lowercase())) && words.next().is_none()
+}
+
+/// Returns whether a method settles messages, or is another command of AMQP that moves none, such as `queue.declare`.
+fn is_settlement(name: &[u8]) -> bool {
+    let mut parts = name.rsplit(|byte| b"./".contains(byte));
+    let (method, class) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+    match (class, method) {
+        (_, b"acknowledge" | b"commit" | b"basicack" | b"basicnack" | b"basicreject")
+        | (b"basic", b"qos" | b"consume" | b"cancel" | b"recover")
+        | (b"queue" | b"exchange", b"declare" | b"bind" | b"unbind" | b"purge" | b"delete")
+        | (b"channel" | b"confirm" | b"tx", b"open" | b"close" | b"select" | b"rollback") => true,
+        _ => parse_operation(method) == Operation::Settle,
     }
 }
 
@@ -76,7 +112,7 @@ fn parse_method(name: &[u8], has_queue: bool) -> Operation {
         Operation::Send
     } else if begins_with(&RECEIVING) {
         Operation::Receive
-    } else if has_queue {
+    } else if has_queue || is_settlement(name) {
         Operation::Settle
     } else {
         Operation::None

@@ -9,6 +9,11 @@ type Text<'a> = Cow<'a, [u8]>;
 
 pub const PEER_TYPE: &str = "Enum8('none' = 0, 'service' = 1, 'database' = 2, 'messaging' = 3, 'external' = 4)";
 
+const NAME_KEYS: [&str; 2] = ["service.peer.name", "peer.service"];
+const NAMESPACE_KEY: &str = "service.peer.namespace";
+/// Separates a service from its namespace (`spanhouse_calls.qualified_names`).
+const NAMESPACE_MARK: &[u8] = b"\x1fnamespace=";
+
 #[derive(Clone, Copy, Default)]
 pub enum PeerType {
     #[default]
@@ -20,7 +25,11 @@ pub enum PeerType {
 }
 
 pub fn named_peer<'a>(attributes: &Attributes<'a>) -> Option<Text<'a>> {
-    attributes.first_text(&["service.peer.name", "peer.service"])
+    let name = attributes.first_text(&NAME_KEYS)?;
+    match attributes.first_text(&[NAMESPACE_KEY]) {
+        Some(namespace) => Some([&*name, NAMESPACE_MARK, &namespace].concat().into()),
+        None => Some(name),
+    }
 }
 
 pub fn called_peer<'a>(attributes: &Attributes<'a>, queue: Option<Text<'a>>) -> (PeerType, Text<'a>) {
@@ -48,21 +57,21 @@ fn model_name(attributes: &Attributes) -> Option<Vec<u8>> {
     }
 }
 
-/// Returns `system:namespace@address`. The address follows the last @, and is left out if it is local.
+/// Returns `system:namespace@address`. The address follows the last @, and is empty if it is local.
 fn database_name(attributes: &Attributes, system: &[u8]) -> Vec<u8> {
-    let (mut name, address) = match named_peer(attributes) {
-        Some(name) => (name.into_owned(), None),
+    let (mut name, address) = match attributes.first_text(&NAME_KEYS) {
+        Some(name) => (name.into_owned(), attributes.first_text(&[NAMESPACE_KEY])),
         None => {
             let name = match attributes.first_text(&["db.namespace", "db.name"]) {
                 Some(namespace) => [system, b":", &namespace].concat(),
                 None => system.to_vec(),
             };
-            (name, server_host(attributes).map(normalize_host).filter(|address| !is_local(address)))
+            (name, server_host(attributes).map(normalize_host))
         }
     };
     if address.is_some() || name.contains(&b'@') {
         name.push(b'@');
-        name.extend_from_slice(&address.unwrap_or_default());
+        name.extend_from_slice(&address.filter(|address| !is_local(address)).unwrap_or_default());
     }
     name
 }

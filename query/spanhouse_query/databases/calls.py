@@ -10,7 +10,7 @@ from spanhouse_calls.spans import DATABASE
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import Problem, not_found
 from spanhouse_query.service_map.edges import MapEdges, read_edges
-from spanhouse_query.service_map.node_names import current_name, find_stored_names, show_databases
+from spanhouse_query.service_map.node_names import current_name, find_stored_names, show_peers
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.store_access.reader import NodeNames
 from spanhouse_query.store_access.time_range import TimeRange
@@ -42,7 +42,7 @@ async def read_calls(
         query = replace(query, start="unit_start", step=step)
     edges = await read_edges(context, window, query)
     stored = edges.table[edges.table.server_type == DATABASE]
-    shown = show_databases(stored, node_names)
+    shown = show_peers(stored, node_names)
     if name is not None:
         rows = shown.has_name("server", {name})
         stored, shown = stored[rows], shown[rows]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from spanhouse_storage.span_columns import is_connection_wait
+from spanhouse_storage.span_columns import is_bookkeeping
 
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.filters.values import Bindings
@@ -25,6 +25,7 @@ DATABASE_KEYS = (*SYSTEM_KEYS, "db.namespace", "db.name", "service.peer.name", "
 
 _COLUMNS = "service, name, attributes, duration, status, adjusted_count"
 _IS_SELECTED = "peer_type = 'database' AND peer IN {peers:Array(String)}"
+_IS_CALL = f"peer_type = 'database' AND NOT {is_bookkeeping()}"
 _RANKINGS = ("total_ns", "calls", "percentiles[3]", "errors")
 
 
@@ -47,8 +48,8 @@ def _calls_sql(periods: Sequence[TimeRange], bind: Bindings) -> str:
     own_key, parent_key = "cityHash64(trace_id, span_id)", "cityHash64(trace_id, parent_span_id)"
     return f"""
         SELECT {_COLUMNS} FROM spans_v2
-        PREWHERE {spans} AND {_IS_SELECTED} AND NOT {is_connection_wait()}
-        WHERE {parent_key} NOT IN (SELECT {own_key} FROM spans_v2 WHERE {spans} AND peer_type = 'database')
+        PREWHERE {spans} AND {_IS_SELECTED} AND NOT {is_bookkeeping()}
+        WHERE {parent_key} NOT IN (SELECT {own_key} FROM spans_v2 WHERE {spans} AND {_IS_CALL})
         UNION ALL
         SELECT {_COLUMNS} FROM spans
         PREWHERE {spans} AND {own_key} IN ({halves} AND {_IS_SELECTED})

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 from spanhouse_calls.groups import group_rows
-from spanhouse_calls.spans import EXTERNAL, SERVICE, Kind
+from spanhouse_calls.spans import DATABASE, EXTERNAL, SERVICE, Kind
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 from spanhouse_storage.columns import Flags, Names, Table, columns_of
 from spanhouse_storage.span_columns import HTTP_STATUS_KEYS, RPC_STATUS_KEYS, START_NS
@@ -17,7 +17,7 @@ from spanhouse_storage.span_columns import HTTP_STATUS_KEYS, RPC_STATUS_KEYS, ST
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.status_codes import parse_code
 from spanhouse_query.filters.span_filter import MAX_DURATION
-from spanhouse_query.service_map.node_names import display_names
+from spanhouse_query.service_map.node_names import display_names, qualified_display_names
 from spanhouse_query.service_map.peer_services import Peer, find_callees
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
@@ -161,8 +161,9 @@ async def _name_peers(reader: Reader, spans: Spans, time_range: TimeRange, names
     peers = [Peer(texts[service], texts[peer]) for service, peer in zip(examples.service, examples.peer, strict=True)]
     hosts = {peer for peer, type_ in zip(peers, examples.peer_type, strict=True) if type_ in (SERVICE, EXTERNAL)}
     callees = await find_callees(reader, hosts, time_range, node_names.services)
-    databases = display_names(node_names.databases)
-    nodes = (callees[peer].service if peer in callees else databases.get(peer.address, peer.address) for peer in peers)
+    databases = {texts[peer] for peer in examples.peer[examples.peer_type == DATABASE]}
+    display = display_names(node_names.databases | databases) | qualified_display_names(texts, node_names)
+    nodes = (callees[peer].service if peer in callees else display.get(peer.address, peer.address) for peer in peers)
     peer = spans.peer.copy()
     peer[calls] = names.numbers(nodes)[group]
     return replace(spans, peer=peer)

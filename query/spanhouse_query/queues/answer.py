@@ -54,6 +54,7 @@ class Queue(BaseModel):
     """A queue or topic on the service map, or in the metrics of a broker."""
 
     name: str
+    destination: str = Field(description="The name without the broker that tells equal names apart.")
     state: State = Field(
         description="At the end of the range. stalled: messages are sent, but the consumers have received none for "
         "five minutes. behind: a consumer is behind. growing: the broker's backlog rose in each of the last five "

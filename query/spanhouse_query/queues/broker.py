@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 import numpy as np
 
@@ -16,6 +17,7 @@ from spanhouse_query.metrics.queries.plan import make_plan
 from spanhouse_query.metrics.queries.series_selection import select_series
 from spanhouse_query.metrics.series import Matrix
 from spanhouse_query.queues.flows import Floats
+from spanhouse_query.service_map.equal_names import split_queue
 from spanhouse_query.service_map.peer_calls import Timeline
 from spanhouse_query.store_access.reader import Reader
 
@@ -27,17 +29,19 @@ _INTERNAL_QUEUES = ("__", "amq.gen-")
 class _Source:
     """The attributes of a metric that name the queue and the group, and a filter for the series with the backlog."""
 
+    system: str
     queue: str
     group: str
     condition: str
 
 
-_RABBITMQ = "rabbitmq.message.current"
 # If several metrics describe a queue, the first one counts.
 _SOURCES = {
-    "kafka.consumer_group.lag_sum": _Source("topic", "group", "topic exists"),
-    "probe.kafka.lag": _Source("topic", "group", "topic exists"),
-    _RABBITMQ: _Source("rabbitmq.queue.name", "rabbitmq.vhost.name", 'rabbitmq.queue.name exists and state = "ready"'),
+    "kafka.consumer_group.lag_sum": _Source("kafka", "topic", "group", "topic exists"),
+    "probe.kafka.lag": _Source("kafka", "topic", "group", "topic exists"),
+    "rabbitmq.message.current": _Source(
+        "rabbitmq", "rabbitmq.queue.name", "rabbitmq.vhost.name", 'rabbitmq.queue.name exists and state = "ready"'
+    ),
 }
 _METRICS_SQL = """
 SELECT DISTINCT metric, type::String AS metric_type, unit
@@ -46,6 +50,11 @@ WHERE tenant = {tenant:String} AND metric IN {metrics:Array(String)}
     AND type IN ('gauge', 'sum') AND NOT monotonic AND temporality != 'delta'
 ORDER BY indexOf({metrics:Array(String)}, metric), metric_type, unit
 """
+
+
+class BrokerQueue(NamedTuple):
+    system: str
+    name: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,9 +70,9 @@ class BrokerBacklog:
         return np.asarray(np.fmax.reduce(list(self.groups.values())))
 
 
-async def read_backlogs(reader: Reader, timeline: Timeline, queue: str | None) -> dict[str, BrokerBacklog]:
+async def read_backlogs(reader: Reader, timeline: Timeline, queue: str | None) -> dict[BrokerQueue, BrokerBacklog]:
     """Return the backlog of all queues or one, by the name that the broker uses."""
-    backlogs: dict[str, BrokerBacklog] = {}
+    backlogs: dict[BrokerQueue, BrokerBacklog] = {}
     for row in await reader.cached_rows(["metric_series"], _METRICS_SQL, metrics=list(_SOURCES)):
         metric = QueriedMetric(row["metric"], row["metric_type"], row["unit"], False, ["cumulative"], "")
         source = _SOURCES[metric.name]
@@ -71,25 +80,34 @@ async def read_backlogs(reader: Reader, timeline: Timeline, queue: str | None) -
         for labels, values in zip(matrix.labels, matrix.nan_filled, strict=True):
             name = labels[source.queue]
             if not name.startswith(_INTERNAL_QUEUES):
-                backlog = backlogs.setdefault(name, BrokerBacklog(metric.name))
+                backlog = backlogs.setdefault(BrokerQueue(source.system, name), BrokerBacklog(metric.name))
                 if backlog.metric == metric.name:
                     messages = np.where(np.isfinite(values), np.maximum(values, 0), np.nan)
                     backlog.groups[labels.get(source.group, "")] = messages
     return backlogs
 
 
-def broker_name(queue: str, backlogs: Mapping[str, BrokerBacklog]) -> str:
-    """Return the name of a queue in `backlogs`. Spans of RabbitMQ name it `exchange:routing key:queue`."""
-    last_part = queue.rpartition(":")[2]
-    is_rabbitmq = last_part in backlogs and backlogs[last_part].metric == _RABBITMQ
-    return last_part if is_rabbitmq and queue not in backlogs else queue
+def broker_name(queue: str, backlogs: Mapping[BrokerQueue, BrokerBacklog]) -> BrokerQueue:
+    """Return the key of a queue in `backlogs`, or a key that is missing there."""
+    candidates = _list_candidates(queue)
+    return next((key for key in candidates if key in backlogs), candidates[0])
+
+
+def _list_candidates(queue: str) -> list[BrokerQueue]:
+    """Return what metrics may call a queue. They name no cluster, so a queue with a cluster in its name has none."""
+    name, broker = split_queue(queue)
+    systems = [broker] if broker else ["kafka", "rabbitmq"]
+    candidates = [BrokerQueue(system, name) for system in systems]
+    if "rabbitmq" in systems:  # Its spans name a queue `exchange:routing key:queue`.
+        candidates.append(BrokerQueue("rabbitmq", name.rpartition(":")[2]))
+    return candidates
 
 
 async def _evaluate(reader: Reader, metric: QueriedMetric, timeline: Timeline, queue: str | None) -> Matrix:
     source, steps = _SOURCES[metric.name], window_ends(timeline.window, timeline.step)
     q = source.condition
     if queue is not None:
-        names = ", ".join(format_value(name, "string") for name in (queue, queue.rpartition(":")[2]))
+        names = ", ".join(format_value(key.name, "string") for key in _list_candidates(queue))
         q += f" and {source.queue} in ({names})"
     grouping = parse_grouping(f"{source.queue},{source.group}")
     selection = await select_series(reader, metric, q, grouping, since=steps.start - steps.step - _STALENESS_MS)

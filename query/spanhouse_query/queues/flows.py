@@ -15,6 +15,8 @@ from spanhouse_calls.spans import MESSAGING
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import Place
 from spanhouse_query.service_map.edges import MapEdges, read_edges
+from spanhouse_query.service_map.equal_names import split_queue
+from spanhouse_query.service_map.node_names import show_peers
 from spanhouse_query.service_map.peer_calls import Timeline
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.store_access.time_range import TimeRange
@@ -24,7 +26,7 @@ Floats = NDArray[np.float64]
 _TOTALS = EdgeQuery(("stored", "calls", "errors", "named", "found", *LATENCIES, "first", "last"))
 _STEPS = EdgeQuery(("stored", "calls", "gap_ns"), start="unit_start")
 _ALL_QUEUES = "(client_type = 'messaging' OR server_type = 'messaging')"
-_ONE_QUEUE = f"{_ALL_QUEUES} AND (client = {{queue:String}} OR server = {{queue:String}})"
+_ONE_QUEUE = f"{_ALL_QUEUES} AND (startsWith(client, {{queue:String}}) OR startsWith(server, {{queue:String}}))"
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,9 +72,9 @@ async def _read(context: RequestContext, window: TimeRange, query: EdgeQuery, qu
     if queue is None:
         query = replace(query, where=_ALL_QUEUES)
     else:
-        query = replace(query, where=_ONE_QUEUE, parameters=(("queue", queue),))
+        query = replace(query, where=_ONE_QUEUE, parameters=(("queue", split_queue(queue)[0]),))
     edges = await read_edges(context, window, query)
-    table = edges.table
+    table = show_peers(edges.table, await context.reader.fetch_node_names())
     rows = (table.client_type == MESSAGING) | (table.server_type == MESSAGING)
     if queue is not None:
         rows &= table.has_name("client", {queue}) | table.has_name("server", {queue})

@@ -13,11 +13,12 @@ from spanhouse_calls.spans import MESSAGING
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
 from spanhouse_query.queues.answer import Backlog, Consumer, Producer, Queue, State
-from spanhouse_query.queues.broker import BrokerBacklog, broker_name
+from spanhouse_query.queues.broker import BrokerBacklog, BrokerQueue, broker_name
 from spanhouse_query.queues.estimate import MIN_UNRECEIVED, estimate_backlog, find_obstacle
 from spanhouse_query.queues.flows import Floats, Flow, build_flows, count_messages
 from spanhouse_query.service_map.answer import NO_LATENCY, build_latencies
 from spanhouse_query.service_map.edges import MapEdges
+from spanhouse_query.service_map.equal_names import split_queue
 from spanhouse_query.service_map.peer_calls import Timeline, build_totals
 from spanhouse_query.services.percentiles import Latency
 
@@ -37,7 +38,7 @@ class Present:
 
     timeline: Timeline
     steps: EdgeTable
-    backlogs: Mapping[str, BrokerBacklog]
+    backlogs: Mapping[BrokerQueue, BrokerBacklog]
     lookback: int
     now: int
 
@@ -55,7 +56,8 @@ def build_queues(edges: MapEdges, present: Present) -> list[Queue]:
     flows = build_flows(present.steps, len(present.timeline.starts))
     idle_times = _measure_idle_times(edges.table, present)
     names = producers.keys() | consumers.keys()
-    names |= present.backlogs.keys() - {broker_name(name, present.backlogs) for name in names}
+    with_spans = {broker_name(name, present.backlogs) for name in names}
+    names |= {queue.name for queue in present.backlogs if queue not in with_spans}
 
     def build(name: str) -> Queue:
         broker = present.backlogs.get(broker_name(name, present.backlogs))
@@ -72,6 +74,7 @@ def build_queues(edges: MapEdges, present: Present) -> list[Queue]:
             state = "growing"
         return Queue(
             name=name,
+            destination=split_queue(name)[0],
             state=state,
             behind_ns=behind,
             idle_ns=idle_times.get(name),

@@ -10,6 +10,7 @@ import numpy as np
 from anyio import to_thread
 from pydantic import BaseModel, Field
 from spanhouse_calls import EdgeTable
+from spanhouse_calls.qualified_names import may_be_qualified
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -29,7 +30,7 @@ from spanhouse_query.service_map.node_names import (
     current_name,
     find_stored_names,
     resolve_nodes,
-    show_databases,
+    show_peers,
 )
 from spanhouse_query.service_map.peer_services import IS_UNANSWERED, assign_peers
 from spanhouse_query.service_map.rollup import EdgeQuery
@@ -78,7 +79,8 @@ class EdgeAnswer(BaseModel):
 
 
 # Rows without a client count the server's spans whose caller is unknown.
-ONE_EDGE = f"client IN ({{client:String}}, '') AND (server IN {{servers:Array(String)}} OR {IS_UNANSWERED})"
+ONE_EDGE = f"""(client IN ({{client:String}}, '') OR {may_be_qualified("client")})
+    AND (server IN {{servers:Array(String)}} OR {IS_UNANSWERED} OR {may_be_qualified("server")})"""
 
 
 async def edge(context: RequestContext, parameters: EdgeParameters) -> EdgeAnswer:
@@ -97,10 +99,9 @@ async def edge(context: RequestContext, parameters: EdgeParameters) -> EdgeAnswe
         parameters=(("client", parameters.client), ("servers", find_stored_names(server, node_names))),
     )
     map_edges = await count_late_spans(context, await read_edges(context, window, query))
-    table = map_edges.table[map_edges.table.has_name("client", {parameters.client, ""})]
-    table = await assign_peers(context.reader, table, window, node_names.services, map_edges.addresses)
+    table = await assign_peers(context.reader, map_edges.table, window, node_names.services, map_edges.addresses)
     table = resolve_nodes(table, node_names)
-    table = table[table.has_name("server", {server})]
+    table = table[table.has_name("client", {parameters.client, ""}) & table.has_name("server", {server})]
     map_edges = replace(map_edges, table=table)
 
     calls = table[table.has_client]
@@ -122,7 +123,7 @@ async def _check_ends(
 ) -> None:
     """Raise Problem (404) if client or server is neither on the service map of the time range nor a service."""
     map_edges = await read_edges(context, window, EdgeQuery(("stored",)))
-    edges = show_databases(map_edges.table[map_edges.table.has_client], node_names).edges()
+    edges = show_peers(map_edges.table[map_edges.table.has_client], node_names).edges()
     names = sorted({name for edge in edges for name in (edge.client, edge.server)})
     for name in (parameters.client, parameters.server):
         await check_name(context.reader, name, names)

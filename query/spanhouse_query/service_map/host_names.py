@@ -8,6 +8,8 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from spanhouse_calls.qualified_names import NAMESPACE_MARK
+
 _LABEL = "[a-z0-9-]+"
 _CLUSTER_HOST = re.compile(
     rf"(?:(?P<pod>{_LABEL})\.)?(?P<name>{_LABEL})\.(?P<namespace>{_LABEL})\.svc(?:\.(?P<domain>.+))?"
@@ -76,10 +78,22 @@ class HostNames:
 
     def candidates(self, address: str) -> set[str]:
         """Return the services that the address names in any namespace."""
+        address, _, namespace = address.partition(NAMESPACE_MARK)
         names = {service for host in parse_host(address) for service in self._by_name.get(host.name, ())}
-        return names | self._services.intersection([address])
+        return names | self._services.intersection([address, f"{namespace}/{address}"])
 
     def find(self, address: str, client: str, namespaces: Namespaces) -> str | None:
+        address, _, namespace = address.partition(NAMESPACE_MARK)
+        if not namespace:
+            return self._find_host(address, client, namespaces)
+        if f"{namespace}/{address}" in self._services:
+            return f"{namespace}/{address}"
+        service = address if address in self._services else self._find_host(address, client, namespaces)
+        # A service that reports no namespace may be in any.
+        reported = namespaces.logical.get(service or "")
+        return service if not reported or namespace.lower() in reported else None
+
+    def _find_host(self, address: str, client: str, namespaces: Namespaces) -> str | None:
         for host in parse_host(address):
             services = self._by_name.get(host.name, [])
             # A name without a namespace is looked up in that of the client.

@@ -18,6 +18,7 @@ from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage.columns import Flags, Names
 
 from spanhouse_query.service_map.host_names import HostNames, Namespaces
+from spanhouse_query.service_map.rpc_services import RPC_SERVICE, read_rpc_servers
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
@@ -110,6 +111,7 @@ async def find_callees(
     if not peers:
         return {}
     days = range(window.start // DAY_NS, (window.end - 1) // DAY_NS + 1)
+    recent = list(recent)
     answers = _select_nearest([*await _read_addresses(reader, {peer.address for peer in peers}, days), *recent], days)
     hosts = await to_thread.run_sync(HostNames, services)
     callees, named = await to_thread.run_sync(_find_by_answers, peers, answers, hosts)
@@ -118,6 +120,26 @@ async def find_callees(
     for peer in named:
         if service := hosts.find(peer.address, peer.client, namespaces):
             callees[peer] = Callee(service)
+    if rpc_peers := [peer for peer in peers if peer not in callees and RPC_SERVICE.fullmatch(peer.address)]:
+        callees |= await _find_rpc_servers(reader, rpc_peers, days, recent)
+    return callees
+
+
+async def _find_rpc_servers(
+    reader: Reader, peers: Collection[Peer], days: range, recent: Iterable[ServiceAddress]
+) -> dict[Peer, Callee]:
+    """Return the service that answers each RPC service. Of several, it is the one that has answered the client."""
+    memory = range(max(0, days.start - _MEMORY_DAYS), days.stop + _MEMORY_DAYS)
+    servers = _select_nearest(await read_rpc_servers(reader, {peer.address for peer in peers}, memory), days)
+    answered = set()
+    if not all(map(_only_callee, servers.values())):
+        answered = {(row.client, row.service) for row in [*await _read_addresses(reader, (), days), *recent]}
+    callees = {}
+    for peer in peers:
+        rows = servers.get(peer.address, [])
+        of_client = [row for row in rows if (peer.client, row.service) in answered]
+        if callee := _only_callee(of_client or rows):
+            callees[peer] = callee
     return callees
 
 
@@ -169,6 +191,7 @@ def _select_nearest(answers: Iterable[ServiceAddress], days: range) -> dict[str,
 
 
 async def _read_addresses(reader: Reader, addresses: Collection[str], days: range) -> list[ServiceAddress]:
+    """Return the answers at some addresses, or at all if none is given."""
     is_short = sum(len(address.encode()) + 4 for address in addresses) <= _MAX_PARAMETER_SIZE
     rows = await reader.cached_rows(
         ["service_addresses"],

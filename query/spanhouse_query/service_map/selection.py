@@ -31,7 +31,7 @@ from spanhouse_query.service_map.answer import Place
 from spanhouse_query.service_map.edges import WHOLE_RANGE, MapEdges, matching, read_edges, read_live_addresses
 from spanhouse_query.service_map.late_spans import count_late_spans
 from spanhouse_query.service_map.live_spans import minutes_of
-from spanhouse_query.service_map.node_names import closest_names, resolve_nodes, show_databases
+from spanhouse_query.service_map.node_names import closest_names, resolve_nodes, show_peers
 from spanhouse_query.service_map.nodes import ObservedNode
 from spanhouse_query.service_map.peer_services import assign_peers, is_unanswered
 from spanhouse_query.service_map.resource_groups import ResourceGroups
@@ -215,5 +215,5 @@ async def read_map_edges(
         table = await groups.assign_peers(context.reader, table, window, node_names.services, recent)
     else:
         table = await assign_peers(context.reader, table, window, node_names.services, recent)
-    resolve = show_databases if groups else resolve_nodes
+    resolve = show_peers if groups else resolve_nodes
     return replace(edges, table=await to_thread.run_sync(lambda: resolve(table, node_names).merge(*EDGE)))

@@ -10,6 +10,7 @@ from typing import Any, Literal
 
 from opentelemetry import trace
 from pydantic import BaseModel, Field
+from spanhouse_calls.qualified_names import is_qualified
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage import QueryPool, Store
 from spanhouse_storage.cluster.layout import MAX_REPLICA_DELAY
@@ -57,10 +58,12 @@ class NodeNames:
     """Names of services and databases, which are nodes of the service map.
 
     services: names of all services that ever sent a span. databases: stored names of databases, with their addresses.
+    qualified: stored names of other peers, with their brokers or namespaces.
     """
 
     services: frozenset[str]
     databases: frozenset[str]
+    qualified: frozenset[str] = frozenset()
 
 
 class RangeAnswer(BaseModel):
@@ -302,7 +305,8 @@ class Reader:
         async def load() -> NodeNames:
             (row,) = await self.rows(_NODE_NAMES_SQL)
             self._newest.setdefault("resources", int(row["newest"]))
-            return NodeNames(frozenset(row["services"]), frozenset(row["databases"]))
+            qualified = frozenset(filter(is_qualified, row["databases"]))
+            return NodeNames(frozenset(row["services"]), frozenset(row["databases"]) - qualified, qualified)
 
         return await self.cache.read("node names", load, tables=["red_1d", "database_names"])
 

@@ -7,6 +7,7 @@ from collections import Counter
 import anyio
 import pytest
 from spanhouse_calls import Matching
+from spanhouse_calls.qualified_names import BROKER_MARK
 
 from tests.query.edge_rollup import create_rollup, roll_up, run_step
 from tests.query.queues.messages import MINUTE, RANGE, START
@@ -189,7 +190,7 @@ def test_message_counts_once_in_slices_of_a_minute(service, stored, use_views):
     calls = Counter()
     for table in tables:
         for edge, count in zip(table.edges(), table.counts["calls"], strict=True):
-            calls[edge.client] += count if edge.client_type == "messaging" else 0
+            calls[edge.client.partition(BROKER_MARK)[0]] += count if edge.client_type == "messaging" else 0
     assert len(tables) > 3
     assert +calls == CALLS
 

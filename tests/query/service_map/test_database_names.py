@@ -30,6 +30,12 @@ from spanhouse_query.service_map.node_names import display_names
         (["redis:0@cache", "redis:1@cache", "redis@cache.svc", "redis:1@jobs"], ["redis", "redis", "redis", "redis:1"]),
         (["postgresql:a|x@db", "postgresql:a|y@db"], ["postgresql:a|x", "postgresql:a|y"]),
         (["postgresql:a|x@db", "postgresql:a@db"], ["postgresql:a", "postgresql:a"]),
+        (["mysql@db", "mysql:a@db", "mysql@other"], ["mysql:a", "mysql:a", "mysql"]),
+        (["mysql@db", "mysql:a@db", "mysql:b@db"], ["mysql", "mysql:a", "mysql:b"]),
+        (["mysql@eu", "mysql:a@eu", "mysql:a@us"], ["mysql:a@eu", "mysql:a@eu", "mysql:a@us"]),
+        (["microsoft.sql_server@db", "mssql:a@db", "redis@db"], ["mssql:a", "mssql:a", "redis"]),
+        (["mysql@", "mysql:a@"], ["mysql:a", "mysql:a"]),
+        (["sqlite", "sqlite:a"], ["sqlite", "sqlite:a"]),
     ],
 )
 def test_display_names_have_an_address_only_if_ambiguous(stored, expected):

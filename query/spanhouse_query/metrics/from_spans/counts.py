@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 from spanhouse_calls import EdgeTable
 from spanhouse_calls.calls import CONNECTIONS
 from spanhouse_calls.groups import group_rows
+from spanhouse_calls.qualified_names import is_qualified, may_be_qualified
 from spanhouse_calls.sketches import Sketches
 from spanhouse_calls.spans import DATABASE, SERVICE, USER
 from spanhouse_runtime.units import SECOND_NS
@@ -28,7 +29,7 @@ from spanhouse_query.metrics.from_spans.timeline import Timeline
 from spanhouse_query.metrics.series.labels import Identity, LabelKey, Labels, identity
 from spanhouse_query.metrics.series.selector import Alternatives, Matcher
 from spanhouse_query.service_map.edges import read_edges
-from spanhouse_query.service_map.node_names import show_databases
+from spanhouse_query.service_map.node_names import show_peers
 from spanhouse_query.service_map.peer_services import IS_UNANSWERED, assign_peers, is_unanswered
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.services.rollups import select_red_source
@@ -42,7 +43,10 @@ _AT_NODES = "roundDown({start}, {{nodes:Array(UInt32)}})"
 _KIND = "if(kind = 'server' AND NOT entry, 'internal', kind::String)"
 # Databases are stored under other names than matchers know, and a host may become a service. These rows are filtered
 # after reading.
-_MAY_BE_RENAMED = f"server_type = 'database' OR {IS_UNANSWERED}"
+_MAY_BE_RENAMED = {
+    "client": may_be_qualified("client"),
+    "server": f"server_type = 'database' OR {IS_UNANSWERED} OR {may_be_qualified('server')}",
+}
 _SPAN_COLUMNS = {
     "service": "service",
     "span_name": "operation",
@@ -155,7 +159,9 @@ def build_condition(columns: Mapping[str, str], alternatives: Alternatives) -> t
         name = f"matcher_{len(parameters)}"
         parameters[name] = pattern_of(matcher)
         condition = OPERATORS[matcher.operator].format(value=columns[matcher.name], bound=f"{{{name}:String}}")
-        return f"({condition} OR {_MAY_BE_RENAMED})" if matcher.name == "server" else f"({condition})"
+        if matcher.name in _MAY_BE_RENAMED:
+            condition += f" OR {_MAY_BE_RENAMED[matcher.name]}"
+        return f"({condition})"
 
     conditions = [
         " AND ".join([compare(matcher) for matcher in matchers if matcher.name in columns]) or "true"
@@ -194,6 +200,7 @@ async def _read_calls(
     map_edges = await read_edges(context, timeline.range, query, can_use=timeline.fits, use_cache=False)
     edges = map_edges.table
     needs_names = metric.measure == "server_ns" or ((edges.server_type == DATABASE) | is_unanswered(edges)).any()
+    needs_names = needs_names or any(map(is_qualified, edges.names))
     node_names = await context.reader.fetch_node_names() if needs_names else NodeNames(frozenset(), frozenset())
     edges = await assign_peers(context.reader, edges, timeline.range, node_names.services, map_edges.addresses)
     return await to_thread.run_sync(_count_calls, edges, node_names, metric, timeline)
@@ -210,7 +217,7 @@ def _measures(metric: SpanMetric) -> tuple[str, ...]:
 
 
 def _count_calls(edges: EdgeTable, node_names: NodeNames, metric: SpanMetric, timeline: Timeline) -> Counts:
-    edges = show_databases(edges[edges.has_client], node_names)
+    edges = show_peers(edges[edges.has_client], node_names)
     if metric.part == "value":
         edges = edges[edges.counts["stored"] > 0]
         value = edges.counts[metric.measure]
@@ -353,7 +360,7 @@ SELECT
     count() AS rows, sum({metric.measure})::Float64 AS value
 FROM log_counts_1m
 WHERE tenant = {{tenant:String}} AND minute >= toDateTime({{first:Int64}}) AND minute < toDateTime({{last:Int64}})
-    AND toStartOfHour(minute) BETWEEN toStartOfHour(toDateTime({{first:Int64}})) AND toDateTime({{last:Int64}})
+    AND toStartOfHour(minute) BETWEEN toStartOfHour(toDateTime({{first:Int64}}, 'UTC')) AND toDateTime({{last:Int64}})
     AND {condition}
 GROUP BY service, level, node
 """

@@ -23,7 +23,7 @@ from spanhouse_query.metrics.series.labels import Identity, Labels, identity
 from spanhouse_query.metrics.series.selector import Alternatives
 from spanhouse_query.metrics.series.source import Exemplar
 from spanhouse_query.service_map.edges import align_window, read_edges
-from spanhouse_query.service_map.node_names import show_databases
+from spanhouse_query.service_map.node_names import show_peers
 from spanhouse_query.service_map.peer_services import assign_peers
 from spanhouse_query.service_map.rollup import EdgeQuery
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
@@ -107,8 +107,8 @@ async def _read_calls(
     minutes = align_window(window, context.reader.now, context.settings.retention)
     map_edges = await read_edges(context, minutes, query, can_use=lambda *_: False, use_cache=False)
     node_names = await context.reader.fetch_node_names()
-    edges = show_databases(map_edges.table[map_edges.table.has_client], node_names)
-    edges = await assign_peers(context.reader, edges, minutes, node_names.services, map_edges.addresses)
+    edges = await assign_peers(context.reader, map_edges.table, minutes, node_names.services, map_edges.addresses)
+    edges = show_peers(edges[edges.has_client], node_names)
     series, labels = label_calls(edges)
     # SQL cannot apply all matchers, so the limit comes after them. It leaves out the series that are sorted last.
     is_selected = await select_labels(context.reader, labels, alternatives)

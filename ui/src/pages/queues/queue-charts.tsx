@@ -49,7 +49,7 @@ function toCharts({ queue, times: starts, sent, consumers, backlog, step_ns }: Q
       format: formatCount,
       ...axis,
       series: backlog.map(({ group, messages }) => ({ name: displayName(group || "messages"), values: messages })),
-      ...(queue.backlog.metric && { panel: backlogPanel(queue.name, queue.backlog.metric) }),
+      ...(queue.backlog.metric && { panel: backlogPanel(queue.destination, queue.backlog.metric) }),
     },
     {
       title: "Messages per second",

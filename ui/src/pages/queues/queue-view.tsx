@@ -74,7 +74,7 @@ export function QueueView({ name }: { name: string }) {
 }
 
 function Summary({ queue }: { queue: Queue }) {
-  const q = NAME_KEYS.map((key) => `${key} = ${JSON.stringify(queue.name)}`).join(" or ");
+  const q = NAME_KEYS.map((key) => `${key} = ${JSON.stringify(queue.destination)}`).join(" or ");
   const hasSpans = queue.producers.length + queue.consumers.length > 0;
   const { messages, metric, no_estimate } = queue.backlog;
   const total = (sides: readonly { calls: number }[]) => formatCount(sides.reduce((sum, { calls }) => sum + calls, 0));

@@ -1,0 +1,33 @@
+"""Stored names of peers that include the broker of a queue, or the namespace of a service.
+
+The native module adds these qualifiers. Queries show them only where they tell equal names apart.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import numpy as np
+from numpy.typing import NDArray
+from spanhouse_storage.columns import Names
+
+BROKER_MARK = "\x1fbroker="
+"""Precedes `system/cluster`. The cluster can be empty."""
+NAMESPACE_MARK = "\x1fnamespace="
+
+
+def is_qualified(name: str) -> bool:
+    return BROKER_MARK in name or NAMESPACE_MARK in name
+
+
+def may_be_qualified(column: str) -> str:
+    """Return an SQL condition that holds for all qualified names."""
+    return f"position({column}, char(31)) > 0"
+
+
+def number_destinations(names: Iterable[str]) -> NDArray[np.uint32]:
+    """Return a number for each name, which is equal for queues that differ only in their broker, and 0 for no name.
+
+    A framework and its client library can report different systems for the same message.
+    """
+    return Names("").numbers(name.partition(BROKER_MARK)[0] for name in names)
