@@ -40,5 +40,6 @@ def create_metrics(value):
     return metrics_request({"shop": metrics})
 
 
-def calls_on_map(server):
-    return [(edge["client"], edge["server"], edge["calls"]) for edge in server.get_json("/api/v1/service-map")["edges"]]
+def calls_on_map(server, tenant="default"):
+    edges = server.get_json("/api/v1/service-map", tenant)["edges"]
+    return [(edge["client"], edge["server"], edge["calls"]) for edge in edges]

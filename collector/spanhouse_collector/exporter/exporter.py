@@ -17,7 +17,7 @@ from spanhouse_storage.frame import read_segment
 from spanhouse_collector.exporter.deduplication_window import MAX_SAFE_SEGMENTS, DeduplicationWindow
 from spanhouse_collector.exporter.fallback import count_block_items, count_stored_items, insert_other_tables
 from spanhouse_collector.exporter.isolation import FaultIsolation
-from spanhouse_collector.exporter.partial_inserts import may_have_forgotten
+from spanhouse_collector.exporter.partial_inserts import have_view_tokens_changed, may_have_forgotten
 from spanhouse_collector.exporter.series_limits import RefusedPoints
 from spanhouse_collector.exporter.shard_inserts import ShardInserts
 from spanhouse_collector.internal_telemetry.metrics import SignalMetrics
@@ -159,6 +159,9 @@ class Exporter:
         stored_since = self._window.record_attempt(segment)
         if self._shards.has_begun(segment) or self._signal.is_idempotent:
             return False
+        resumes_views = segment.uses_views and self._window.was_attempted_before_start(segment)
+        if resumes_views and have_view_tokens_changed(self._signal, self._store, segment.age):
+            return True
         age, shards = self._window.seconds_since_attempt(segment), segment.shards.missing if segment.shards else None
         try:
             return stored_since >= MAX_SAFE_SEGMENTS or may_have_forgotten(self._signal, self._store, age, shards)

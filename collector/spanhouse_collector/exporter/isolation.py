@@ -96,7 +96,7 @@ class FaultIsolation:
         data, frames, _ = read_segment(segment.path)
         if not self._is_stored(segment, data, frames):
             return False
-        reason = "partly stored before so many other segments that ClickHouse may store it again"
+        reason = "partly stored before an upgrade, or before so many other segments that ClickHouse may store it again"
         self.quarantine_partial(segment, frames, reason)
         return True
 

@@ -20,7 +20,7 @@ from spanhouse_storage.errors import ShardUnavailable
 from spanhouse_storage.frame import Frame
 from spanhouse_storage.span_columns import counted_time
 
-from spanhouse_collector.signals import TRACES, OtlpSignal
+from spanhouse_collector.signals import LOGS, TRACES, OtlpSignal
 from spanhouse_collector.signals.signal import TRUSTED_FUTURE, TRUSTED_PAST
 from spanhouse_collector.signals.spans import has_valid_ids
 
@@ -46,6 +46,10 @@ WHERE stored >= now64(3) - toIntervalSecond({age:UInt64})
 _SEGMENT_ITEMS = """
 SELECT count() > 0 AS is_true FROM {database:Identifier}.{items:Identifier}
 WHERE arrived = fromUnixTimestamp64Nano({arrived:Int64})
+"""
+# ClickHouse derives the token for a table from all views that lead to it, and migration 30 added views for logs.
+_RECENT_LOG_VIEWS = """
+SELECT 1 FROM schema_migrations WHERE version = 30 AND applied_at >= now() - toIntervalSecond({age:UInt64})
 """
 _ON_ALL_REPLICAS = """
 SELECT * FROM clusterAllReplicas({{database:String}}, view(SELECT getMacro('shard') AS shard, is_true FROM ({})))
@@ -86,6 +90,11 @@ def may_have_forgotten(signal: OtlpSignal, store: Store, age: float, shards: Col
         return False
     arrivals = signal.tables.arrivals
     return _is_true_anywhere(store, _LATER_PARTS, shards, arrivals=arrivals, age=int(age) + 1, limit=_MAX_SAFE_PARTS)
+
+
+def have_view_tokens_changed(signal: OtlpSignal, store: Store, age: float) -> bool:
+    """Return whether a migration within `age` seconds gave the inserts through views other deduplication tokens."""
+    return signal is LOGS and bool(store.rows(_RECENT_LOG_VIEWS, {"age": int(age) + 1}))
 
 
 def _is_true_anywhere(store: Store, sql: str, shards: Collection[int] | None, **values: int | str) -> bool:
