@@ -151,9 +151,9 @@ async def read_sample(
 
 
 async def _name_peers(reader: Reader, spans: Spans, time_range: TimeRange, names: Names) -> Spans:
-    """Replace the peers of unanswered calls by the names of their nodes on the service map."""
+    """Replace the peers of calls by the names of their nodes on the service map."""
     calls = np.flatnonzero((spans.peer_type > 0) & ~np.isin(spans.key, spans.parent_key[spans.kind >= Kind.SERVER]))
-    if not len(calls):
+    if not spans.peer_type.any():
         return spans
     group, first = group_rows(spans.service[calls], spans.peer[calls], spans.peer_type[calls])
     texts, examples = list(names), spans[calls[first]]
@@ -164,7 +164,7 @@ async def _name_peers(reader: Reader, spans: Spans, time_range: TimeRange, names
     databases = {texts[peer] for peer in examples.peer[examples.peer_type == DATABASE]}
     display = display_names(node_names.databases | databases) | qualified_display_names(texts, node_names)
     nodes = (callees[peer].service if peer in callees else display.get(peer.address, peer.address) for peer in peers)
-    peer = spans.peer.copy()
+    peer = names.numbers(display.get(text, text) for text in texts)[spans.peer]
     peer[calls] = names.numbers(nodes)[group]
     return replace(spans, peer=peer)
 

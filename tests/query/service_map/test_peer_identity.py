@@ -203,3 +203,19 @@ def test_all_endpoints_tell_queues_of_two_brokers_apart(service, tenant, feed):
         query = f'increase(traces_service_graph_request_total{{client="{caller}", server="{callee}"}}[25m])'
         answer = service.get("/prometheus/api/v1/query", {"query": query, "time": END // SECOND}, tenant=tenant)
         assert [series["value"][1] for series in answer["data"]["result"]] == ["1"]
+
+
+@pytest.mark.slow
+def test_explain_names_a_queue_as_the_map_does(service, tenant, feed):
+    before, after = (
+        [span("POST", kind=SERVER, start=start + second * SECOND) for second in range(60)]
+        for start in (AT - 5 * MINUTE, AT)
+    )
+    sent = [message("kafka", start=root.start_time_unix_nano, parent=root) for root in before]
+    received = [message("kafka", CONSUMER, start=item.end_time_unix_nano, parent=item) for item in sent]
+    feed({"web": before + after + sent, "worker": received})
+
+    answer = service.response("/api/v1/explain", {"from": AT, "to": AT + MINUTE}, tenant=tenant).text
+
+    assert "at orders" in answer
+    assert "broker=" not in answer
