@@ -5,6 +5,7 @@ NATIVE_BUILD=required makes it an error instead.
 """
 
 import os
+import shutil
 import signal
 import sys
 import tomllib
@@ -20,9 +21,6 @@ from build_backend.toolchain import ToolchainError, has_toolchain, report, tempo
 # maturin warns if it is not the backend that pyproject.toml names.
 os.environ["MATURIN_NO_MISSING_BUILD_BACKEND_WARNING"] = "1"
 
-build_editable = maturin.build_editable
-build_sdist = maturin.build_sdist
-
 # maturin needs cargo for the metadata. Without this hook, pip builds the wheel and reads them there.
 if has_toolchain():
     prepare_metadata_for_build_wheel = maturin.prepare_metadata_for_build_wheel
@@ -35,9 +33,10 @@ def build_wheel(
     if has_toolchain():
         return maturin.build_wheel(wheel_directory, config_settings, metadata_directory)
 
-    # Delete the toolchain after these signals too, as after Ctrl-C.
+    # Delete the toolchain after these signals too, as after Ctrl-C. Under nohup, the build has to continue.
     for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.default_int_handler)
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, signal.default_int_handler)
 
     try:
         with temporary_toolchain():
@@ -52,6 +51,16 @@ def build_wheel(
     report(f"WARNING: Cannot build the native module: {problem}")
     report("Spanhouse will run in the reduced mode until you correct this and repeat the command with --no-cache-dir.")
     return _write_empty_wheel(Path(wheel_directory))
+
+
+# The package has no Python source that an editable installation could refer to.
+build_editable = build_wheel
+
+
+def build_sdist(sdist_directory: str, config_settings: Mapping[str, Any] | None = None) -> str:
+    if not shutil.which("cargo"):
+        sys.exit("Cannot build the sdist of the native module without cargo. Install Rust, or build only the wheel.")
+    return maturin.build_sdist(sdist_directory, config_settings)
 
 
 def _write_empty_wheel(directory: Path) -> str:

@@ -34,6 +34,7 @@ _CHANNEL = "https://conda.anaconda.org/conda-forge"
 _ATTEMPTS = 3
 _TIMEOUT_SECONDS = 20
 _MB = 1_000_000
+_DISK_MB = 1500
 _PROGRESS_BYTES = 20 * _MB
 _UNUSED_FILE = re.compile(r"^share/(doc|man)/|/locale/")
 
@@ -73,12 +74,13 @@ def temporary_toolchain() -> Iterator[None]:
     if os.environ.get("NATIVE_DOWNLOAD", "on").lower() not in ("", "on", "1", "true", "yes"):
         raise ToolchainError("the machine lacks a recent Rust or a linker, and NATIVE_DOWNLOAD is not on")
     packages = _read_pins()
+    _check_temporary_directory()
     megabytes = sum(package.size for package in packages) // _MB
 
     with tempfile.TemporaryDirectory(prefix="spanhouse-toolchain-") as name:
         directory = Path(name)
         report(f"The native module needs Rust. Downloading a toolchain of {megabytes} MB from conda-forge.")
-        report(f"It takes up to 1.5 GB in {directory} until the build ends. NATIVE_DOWNLOAD=off turns this off.")
+        report(f"It takes up to {_DISK_MB} MB in {directory} until the build ends. NATIVE_DOWNLOAD=off turns this off.")
         for number, package in enumerate(packages, start=1):
             report(f"[{number}/{len(packages)}] {package.path}")
             archive = directory / "package.conda"
@@ -102,6 +104,14 @@ def _read_pins() -> list[_Package]:
     return [_Package(**package) for package in pins[system]]
 
 
+def _check_temporary_directory() -> None:
+    directory = tempfile.gettempdir()
+    if sys.platform == "linux" and os.statvfs(directory).f_flag & os.ST_NOEXEC:
+        raise ToolchainError(f"{directory} is mounted with noexec; set TMPDIR to another directory")
+    if shutil.disk_usage(directory).free < _DISK_MB * _MB:
+        raise ToolchainError(f"{directory} has less than {_DISK_MB} MB free; set TMPDIR to another directory")
+
+
 def _download(package: _Package, archive: Path) -> None:
     channel = os.environ.get("NATIVE_CHANNEL") or _CHANNEL
     url = f"{channel.rstrip('/')}/{package.path}"
@@ -113,7 +123,10 @@ def _download(package: _Package, archive: Path) -> None:
             continue
         if digest == package.sha256:
             return
-        problem = "its SHA-256 hash is not the pinned one"
+        problem = f"got {archive.stat().st_size} of {package.size} bytes, and its SHA-256 hash is not the pinned one"
+        received = archive.stat().st_size
+        if received < package.size:
+            problem += f", because only {received:,} of {package.size:,} bytes arrived"
     raise ToolchainError(f"cannot download {package.path}: {problem}. NATIVE_CHANNEL names a mirror of conda-forge")
 
 
