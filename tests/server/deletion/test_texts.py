@@ -6,6 +6,7 @@ import uuid
 from urllib.parse import quote, quote_plus
 
 import pytest
+from spanhouse_calls.qualified_names import BROKER_MARK, NAMESPACE_MARK
 from spanhouse_query.filters.text_search import encoded_text_pattern
 from spanhouse_server.maintenance.deletion.otlp_items import search
 from spanhouse_storage import engine
@@ -145,3 +146,15 @@ def test_searched_text_leaves_the_traces_of_spanhouse_itself(tmp_path):
         )
 
         assert (result.returncode, count_searches()) == (0, 1), result.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("text", "mark"), [("broker", BROKER_MARK), ("space", NAMESPACE_MARK)], ids=["queue", "peer"])
+def test_text_is_not_found_in_the_mark_of_a_stored_name(tenant, text, mark):
+    unrelated = f"orders{mark}eu"
+    for name in (unrelated, f"{text}{mark}eu", f"orders{mark}{text}"):
+        tenant.store.command(f"INSERT INTO database_names SELECT '{tenant.name}', '{name}', today()")
+
+    tenant.send("/deletions", {"where": text})
+
+    assert tenant.store.rows(f"SELECT name FROM database_names WHERE tenant = '{tenant.name}'") == [{"name": unrelated}]

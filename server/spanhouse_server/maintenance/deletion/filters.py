@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from spanhouse_calls.qualified_names import BROKER_MARK, NAMESPACE_MARK
 from spanhouse_query.filters import LOG, SPAN, FilterError, Subject, parse, parse_search
 from spanhouse_query.filters.ast import (
     And,
@@ -170,7 +171,9 @@ def _in_names(bind: Bindings, node: Node) -> str:
     match node:
         case Contains(text):
             names = "arrayPushBack(other_names, ifNull(operation_name, ''))"
-            return f"arrayExists(x -> match(x, {bind(encoded_text_pattern(text))}), {names})"
+            marks = bind(f"{BROKER_MARK}|{NAMESPACE_MARK}")  # their words come from Spanhouse, not from the data
+            unmarked = f"replaceRegexpAll(x, {marks}, char(31))"
+            return f"arrayExists(x -> match({unmarked}, {bind(encoded_text_pattern(text))}), {names})"
         case Compare(Field("service" | "operation" as name), operator, value):
             return f"ifNull({operation(f'{name}_name', operator, bind(value))}, false)"
         case In(Field("service" | "operation" as name), values):
