@@ -124,9 +124,6 @@ def _download(package: _Package, archive: Path) -> None:
         if digest == package.sha256:
             return
         problem = f"got {archive.stat().st_size} of {package.size} bytes, and its SHA-256 hash is not the pinned one"
-        received = archive.stat().st_size
-        if received < package.size:
-            problem += f", because only {received:,} of {package.size:,} bytes arrived"
     raise ToolchainError(f"cannot download {package.path}: {problem}. NATIVE_CHANNEL names a mirror of conda-forge")
 
 

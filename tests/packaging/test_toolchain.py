@@ -65,7 +65,7 @@ def test_package_with_another_hash_is_refused(run_python, tmp_path):
     result = run_python(*INSTALL, NATIVE_CHANNEL=(tmp_path / "mirror").as_uri(), NATIVE_BUILD="required")
 
     assert result.returncode != 0
-    assert "its SHA-256 hash is not the pinned one, because only 23 of" in result.stderr
+    assert "its SHA-256 hash is not the pinned one" in result.stderr
     assert "got 23 of " in result.stderr
     assert list((tmp_path / "tmp").iterdir()) == []
 
