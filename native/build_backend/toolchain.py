@@ -124,7 +124,7 @@ def _download(package: _Package, archive: Path) -> None:
         if digest == package.sha256:
             return
         problem = f"got {archive.stat().st_size} of {package.size} bytes, and its SHA-256 hash is not the pinned one"
-    raise ToolchainError(f"cannot download {package.path}: {problem}. NATIVE_CHANNEL names a mirror of conda-forge")
+    raise ToolchainError(f"cannot download {package.path}: {problem}. To use a mirror, set NATIVE_CHANNEL")
 
 
 def _copy(url: str, archive: Path, size: int) -> str:
