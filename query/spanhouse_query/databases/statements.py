@@ -134,7 +134,7 @@ async def _read_statements(
         statements=[_build_statement(name, row, totals, scale) for row in rows],
         total=total,
         sample_share=min(1, stored_read / database.counts["stored"][0]) if is_sample else None,
-        q=database_filter(name, (values for row in rows for values in row["databases"])) if rows else None,
+        q=database_filter(name, [values for row in rows for values in row["databases"]]) if rows else None,
         meta=await reader.meta(
             truncated=total > len(rows), effective=edges.covered_range, kept_from=kept_from, sampling=edges.sampling
         ),

@@ -12,6 +12,7 @@ from spanhouse_query.traces.normalization import (
     COLLECTION_KEYS,
     KEY_PREFIX,
     KEY_VALUE,
+    SYSTEM_KEYS,
     TEXT_KEYS,
     build_pattern,
     dialect_of,
@@ -20,9 +21,11 @@ from spanhouse_query.traces.normalization import (
 _MAX_EXACT_LENGTH = 600
 
 
-def database_filter(name: str, databases: Iterable[Sequence[str]]) -> str:
+def database_filter(name: str, databases: Collection[Sequence[str]]) -> str:
     """Return a filter for the calls to a database. databases: the values of DATABASE_KEYS that its spans have."""
-    return _attributes_filter(DATABASE_KEYS, databases, ignored=() if "@" in name else ADDRESS_KEYS)
+    # A client that reports no namespace belongs to a database such as `postgresql:shop` only by its address.
+    needs_address = "@" in name or (":" in name and any(map(_is_unnamed, databases)))
+    return _attributes_filter(DATABASE_KEYS, databases, ignored=() if needs_address else ADDRESS_KEYS)
 
 
 def statement_filter(name: str, row: Mapping[str, Any]) -> str:
@@ -32,6 +35,11 @@ def statement_filter(name: str, row: Mapping[str, Any]) -> str:
         conditions.append(_attributes_filter(COLLECTION_KEYS, row["collection_values"]))
     conditions.append(_any_of([_text_filter(source, row) for source in sorted(row["sources"])]))
     return " and ".join(conditions)
+
+
+def _is_unnamed(database: Sequence[str]) -> bool:
+    keys = {key for key, value in zip(DATABASE_KEYS, database, strict=True) if value}
+    return keys <= {*SYSTEM_KEYS, *ADDRESS_KEYS}
 
 
 def _text_filter(source: int, row: Mapping[str, Any]) -> str:
