@@ -254,12 +254,12 @@ def test_request_of_another_shape_is_refused(body):
         push(body)
 
 
-def test_reasons_for_rejected_labels_have_no_quotes_that_privacy_rules_would_hide():
+def test_long_and_malformed_labels_are_rejected_with_their_own_reasons():
     entry = encode_entry(TIME, b"line")
     _, message = push(encode_stream('{job="' + "a" * (128 << 10) + '"}', entry) + encode_stream("job", entry))
     assert message.split("; ") == [
         "rejected 1 lines whose labels are longer than 128 KiB",
-        "rejected 1 lines whose labels are not like {NAME=VALUE}, with each value in quotes",
+        'rejected 1 lines whose labels are not like {job="web"}',
     ]
 
 

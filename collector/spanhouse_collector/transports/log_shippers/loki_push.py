@@ -36,8 +36,7 @@ _STREAM_TAG, _LABELS_TAG, _ENTRY_TAG = 0x0A, 0x0A, 0x12
 _LABEL = re.compile(rb'\s*+(?:([^\s=,"{}]++)|"((?:[^"\\]|\\.)++)")\s*+=\s*+"((?:[^"\\]|\\.)*+)"\s*+(?:,|\Z)')
 _ESCAPE = re.compile(rb"\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U(00(?:0[0-9a-fA-F]|10)[0-9a-fA-F]{4})|(.))")
 _ESCAPED_BYTES = dict(zip(b'abfnrtv"\\', b'\a\b\f\n\r\t\v"\\', strict=True))
-# Messages have no quotes, because privacy rules hide everything from the first one.
-_JSON_SHAPE = "{streams: [{stream: {NAME: VALUE}, values: [[NANOSECONDS, LINE]]}]}"
+_JSON_SHAPE = '{"streams": [{"stream": {"job": "web"}, "values": [["NANOSECONDS", "LINE"]]}]}'
 _VALUES_DEPTH = 4
 
 declare(
@@ -118,7 +117,7 @@ class LokiPush:
             self._rejected[f"lines whose labels are longer than {_MAX_LABELS_BYTES >> 10} KiB"] += len(entries)
             return
         if (labels := _parse_labels(label_text)) is None:
-            self._rejected["lines whose labels are not like {NAME=VALUE}, with each value in quotes"] += len(entries)
+            self._rejected['lines whose labels are not like {job="web"}'] += len(entries)
             return
         stream = self._open_stream(labels)
         for encoded_entry in entries:
