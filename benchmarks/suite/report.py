@@ -69,8 +69,7 @@ def _format_stages(stages: Result) -> str:
     inserts = sum(cost for name, cost in steps.items() if name.startswith("insert"))
     return (
         f"A span takes {steps['validation'] + steps['conversion to blocks']:.1f} µs of CPU time to validate and "
-        f"convert, {inserts:.1f} µs to insert, and up to {steps['one merge of all tables']:.1f} µs for each merge. "
-        f"Without the native module, the insert takes {stages['views']:.0f} µs."
+        f"convert, {inserts:.1f} µs to insert, and up to {steps['one merge of all tables']:.1f} µs for each merge."
     )
 
 
