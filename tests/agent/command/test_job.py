@@ -3,6 +3,7 @@
 import os
 import pty
 import random
+import signal
 import subprocess
 import sys
 from subprocess import DEVNULL, PIPE, STDOUT
@@ -68,6 +69,8 @@ def test_terminal_stays_a_terminal(collector):
 
 
 def test_closed_pipe_ends_the_command(collector):
+    # An engine of an earlier test has blocked this signal, and children would inherit that.
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGPIPE])
     with Child(job(collector, "exec cat /dev/urandom"), stdout=PIPE) as process:
         process.stdout.close()
         assert process.wait() == 141
