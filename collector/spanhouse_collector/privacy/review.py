@@ -36,7 +36,7 @@ def _find_shadowed(rule: Rule, earlier_rules: Sequence[Rule]) -> Iterator[str]:
     """Find the names that an earlier `keep` leaves unprotected. Its `*` does not reach texts such as `span:name`."""
     if rule.action in ("keep", "scrub"):
         return
-    kept_patterns = [pattern for earlier in earlier_rules if earlier.action == "keep" for pattern in earlier.patterns]
+    exempt_patterns = [pattern for earlier in earlier_rules if earlier.action == "keep" for pattern in earlier.patterns]
     for pattern in rule.patterns:
-        if ":" not in pattern and any(fnmatchcase(pattern, kept) for kept in kept_patterns):
+        if ":" not in pattern and any(fnmatchcase(pattern, exempt) for exempt in exempt_patterns):
             yield f"{pattern!a:.100} has no effect after a `keep` that matches it, because the first rule decides"

@@ -75,8 +75,8 @@ class HeartbeatMiddleware:
     def _next_time(self) -> int:
         """Return the time of a report. Reports within one millisecond get different times, which keep their order."""
         now = unix_milliseconds()
-        is_taken = 0 <= self._last_time - now < 1000  # beyond that, the clock was set back
-        self._last_time = self._last_time + 1 if is_taken else now
+        is_already_used = 0 <= self._last_time - now < 1000  # beyond that, the clock was set back
+        self._last_time = self._last_time + 1 if is_already_used else now
         return self._last_time
 
     async def _find_problem(self, tenant: str, name: str) -> str:
