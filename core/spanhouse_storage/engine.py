@@ -43,6 +43,8 @@ CLIENT_SETTINGS: Settings = {
     "max_query_size": 1 << 28,
     # After a query with two filters, the cache can make other queries skip granules that match the first filter.
     "use_query_condition_cache": 0,
+    # Otherwise `toStartOfDay(hour) >= …` becomes a condition on `hour`, for which the primary key is not used.
+    "optimize_time_filter_with_preimage": 0,
 }
 # Clients turn this off if their engine has it (25.12 and newer). For some conditions with OR, it skips matching rows.
 COMBINED_INDEXES = "use_skip_indexes_for_disjunctions"
