@@ -72,6 +72,11 @@ class RequestContext:
         """The media types that the client accepts."""
         return self.origin.headers.get("Accept", "*/*") if self.admission else "*/*"
 
+    @property
+    def is_refresh(self) -> bool:
+        """Whether a page loads its data again by itself, so that nobody waits for the newest data."""
+        return self.admission is not None and self.origin.headers.get("X-Spanhouse-Refresh") == "1"
+
     def spans_missing_before(self, start: int) -> int | None:
         """Return the time before which spans may be deleted, or None if `start` is later and no span is missing."""
         retained_from = max(spans_retention_start(self.settings.retention, self.reader.now), self.reader.size_cutoff)

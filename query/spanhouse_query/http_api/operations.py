@@ -26,9 +26,6 @@ Arguments = TypeVar("Arguments")
 Result = TypeVar("Result")
 TrackQuery = Callable[[Collection[str]], AbstractAsyncContextManager[None]]
 
-# The web UI sends it when it loads data again by itself.
-_REFRESH_HEADER = "X-Spanhouse-Refresh"
-
 
 class Operations:
     """The operations of a process by name. All transports share it.
@@ -116,5 +113,5 @@ class Operations:
                     return await handler(context, arguments)
 
     def _track(self, context: RequestContext, signals: Collection[str]) -> AbstractAsyncContextManager[None]:
-        is_reader = context.may(Action.READ) and context.origin.headers.get(_REFRESH_HEADER) != "1"
+        is_reader = context.may(Action.READ) and not context.is_refresh
         return self.track_query(signals) if self.track_query and is_reader else nullcontext()

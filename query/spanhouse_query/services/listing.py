@@ -200,7 +200,7 @@ class Listing:
         if not self.ownership:
             since = max(0, min(self.previous_range.start, self._elapsed.end - RECENT))
             since -= since % MINUTE_NS  # so that refreshes share a cache entry
-            self.ownership = await read_ownership(self._context.reader, since)
+            self.ownership = await read_ownership(self._context.reader, since, is_refresh=self._context.is_refresh)
 
     def _before(self, length: int) -> TimeRange:
         """Return the period that ends where the time range starts. It is never empty and never before 1970."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from spanhouse_runtime.units import MILLISECOND_NS
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS
 from spanhouse_storage.span_columns import CLIENT_ERROR, HAS_FAILED
 
 from spanhouse_query.filters.span_filter import IS_ENTRY_SPAN, MAX_DURATION
@@ -34,7 +34,9 @@ SELECT
     argMax(if(owner != '', owner, namespace), (owner != '', namespace != '', last_seen, id)) AS team
 FROM resources
 WHERE tenant = {{tenant:String}} AND last_seen >= fromUnixTimestamp64Milli({{since:Int64}}, 'UTC')
-    AND concat(namespace, '/', service) NOT IN (SELECT service FROM resources WHERE tenant = {{tenant:String}})
+    AND concat(namespace, '/', service) NOT IN (
+        SELECT service FROM resources WHERE tenant = {{tenant:String}} AND position(service, '/') > 0
+    )
 GROUP BY name
 """
 
@@ -68,10 +70,18 @@ class Ownership:
     team: str | None = None
 
 
-async def read_ownership(reader: Reader, since: int) -> dict[str, Ownership]:
-    """Return environments and team of each service that sent data since a time in nanoseconds since 1970."""
+async def read_ownership(reader: Reader, since: int, *, is_refresh: bool = False) -> dict[str, Ownership]:
+    """Return environments and team of each service that sent data since a time in nanoseconds since 1970.
+
+    is_refresh: whether an earlier result of the same minute is enough.
+    """
+    key, minute = ("ownership", since), reader.now // MINUTE_NS
+    if is_refresh and (cached := reader.cache.get(key, dict, minute)):
+        return cached
     rows = await reader.cached_rows(["resources"], OWNERSHIP_SQL, since=since // MILLISECOND_NS)
-    return {row["name"]: Ownership(row["environments"], row["team"] or None) for row in rows}
+    services = {row["name"]: Ownership(row["environments"], row["team"] or None) for row in rows}
+    reader.cache.put(key, services, minute)
+    return services
 
 
 @dataclass(frozen=True, slots=True)
