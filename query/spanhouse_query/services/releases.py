@@ -16,7 +16,7 @@ from operator import attrgetter
 from typing import Any
 
 from pydantic import BaseModel, Field
-from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
@@ -40,7 +40,8 @@ SELECT
     version,
     toUnixTimestamp64Milli(min(first)) * 1000000 AS start,
     toUnixTimestamp64Milli(max(last)) * 1000000 AS end,
-    groupArray(id) AS resources
+    groupArray(id) AS resources,
+    min(lacks_spans)::Bool AS has_only_metrics
 FROM
 (
     SELECT
@@ -53,7 +54,7 @@ FROM
         min(only_metrics) AS lacks_spans,
         min(lacks_spans) OVER (PARTITION BY service) AS service_lacks_spans
     FROM resources AS r
-    WHERE tenant = {{tenant:String}}
+    WHERE tenant = {{tenant:String}} AND last_seen >= fromUnixTimestamp64Milli({{since:Int64}}, 'UTC')
         AND (empty({{services:Array(String)}}) AND r.{IS_NO_CHECK} OR r.service IN {{services:Array(String)}})
     GROUP BY id
 )
@@ -108,12 +109,13 @@ class VersionRun:
     start: int
     end: int
     resources: list[int]
+    has_only_metrics: bool = False
     is_rollback: bool = False
 
 
 async def releases(context: RequestContext, parameters: ReleasesParameters) -> ReleasesAnswer:
     time_range = parameters.range
-    runs = _merge_runs(await context.reader.rows(SENDERS_SQL, services=parameters.services))
+    runs = await _read_runs(context.reader, time_range.start, parameters.services)
     if parameters.environment:
         runs = [run for run in runs if run.environment == parameters.environment]
     versions: dict[str, list[str]] = {}
@@ -142,10 +144,26 @@ async def read_releases(
     reader: Reader, since: int, services: Iterable[str] = (), *, by_arrival: bool = False
 ) -> list[VersionRun]:
     """Return the runs that began with a release since a time, the latest first. by_arrival: read no spans."""
-    runs = _merge_runs(await reader.rows(SENDERS_SQL, services=sorted(services)))
+    runs = await _read_runs(reader, since, services)
     if not by_arrival and since < reader.now:
         await _correct_starts(reader, runs, TimeRange(max(0, since), reader.now))
     return sorted((run for _, run in _version_changes(runs) if run.start >= since), key=lambda run: -run.start)
+
+
+async def _read_runs(reader: Reader, since: int, services: Iterable[str]) -> list[VersionRun]:
+    """Return the runs that were active since a time, and all runs of the services that may have a release since."""
+    seen_from = max(0, since - _MAX_PAUSE) // MILLISECOND_NS
+    recent = _merge_runs(await reader.rows(SENDERS_SQL, services=sorted(services), since=seen_from))
+    if not seen_from:
+        return recent
+    # Only older senders tell which version came before a run, and whether it is a rollback.
+    incomplete = {run.service for run in recent if run.start >= since}
+    if without_recent_spans := {run.service for run in recent if run.has_only_metrics}:
+        incomplete |= without_recent_spans & (await reader.fetch_node_names()).services
+    if not incomplete:
+        return recent
+    history = _merge_runs(await reader.rows(SENDERS_SQL, services=sorted(incomplete), since=0))
+    return history + [run for run in recent if run.service not in incomplete]
 
 
 def _merge_runs(rows: Iterable[dict[str, Any]]) -> list[VersionRun]:
