@@ -25,12 +25,13 @@ _SPANS = """
 SELECT count() AS spans, toString(groupBitXor(reinterpretAsUInt64(span_id))) AS xor,
     toString(sum(reinterpretAsUInt64(span_id))) AS sum
 FROM all_spans
+WHERE tenant != '_spanhouse'
 """
 
 
 @dataclass(frozen=True)
 class StoreContents:
-    """The fingerprint of all spans in a store, the size of its tables in bytes, and the number of log records."""
+    """The fingerprint of the received spans, the size of the tables in bytes, and the number of log records."""
 
     fingerprint: Fingerprint
     table_sizes: dict[str, int]

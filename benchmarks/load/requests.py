@@ -25,6 +25,7 @@ class Request:
 
     body: bytes
     fingerprint: Fingerprint
+    due: float | None = None  # seconds after the start of the load, if the request has its own schedule
 
 
 @dataclass(frozen=True)

@@ -103,7 +103,12 @@ async def _send_all(
 
     async def work(send: Send) -> None:
         for number, request in numbered_requests:
-            due_at = start + number / per_second if per_second else time.perf_counter()
+            if request.due is not None:
+                due_at = start + request.due
+            elif per_second:
+                due_at = start + number / per_second
+            else:
+                due_at = time.perf_counter()
             if due_at >= end:
                 return
             await asyncio.sleep(max(0.0, due_at - time.perf_counter()))

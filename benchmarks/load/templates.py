@@ -75,20 +75,27 @@ class RequestTemplate:
         return Fingerprint(len(ids), int(np.bitwise_xor.reduce(ids)), int(ids.sum(dtype=np.uint64)))
 
 
-def batch_by_sdk(workload: Workload) -> list[RequestTemplate]:
-    """Create requests of up to 512 spans of one service, so that client and server span are in different requests."""
+def group_by_resource(workload: Workload) -> list[list[ExportedSpan]]:
+    """Return the spans of each resource in the order in which they end."""
     by_resource: dict[int, list[ExportedSpan]] = defaultdict(list)
     for span in sorted(workload.spans, key=lambda span: span.end):
         by_resource[span.resource].append(span)
+    return list(by_resource.values())
+
+
+def batch_by_sdk(workload: Workload) -> list[RequestTemplate]:
+    """Create requests of up to 512 spans of one service, so that client and server span are in different requests."""
     batches = [
-        spans[start : start + SDK_SPANS] for spans in by_resource.values() for start in range(0, len(spans), SDK_SPANS)
+        spans[start : start + SDK_SPANS]
+        for spans in group_by_resource(workload)
+        for start in range(0, len(spans), SDK_SPANS)
     ]
-    return [_create_template(workload, spans) for spans in sorted(batches, key=lambda spans: spans[-1].end)]
+    return [create_template(workload, spans) for spans in sorted(batches, key=lambda spans: spans[-1].end)]
 
 
 def batch_by_gateway(workload: Workload) -> list[RequestTemplate]:
     """Create requests of up to 8,192 spans of all services and at most 4 MB."""
-    return [_create_template(workload, spans) for spans in _split(sorted(workload.spans, key=lambda span: span.end))]
+    return [create_template(workload, spans) for spans in _split(sorted(workload.spans, key=lambda span: span.end))]
 
 
 PACKAGINGS: dict[str, Callable[[Workload], list[RequestTemplate]]] = {"SDK": batch_by_sdk, "gateway": batch_by_gateway}
@@ -107,7 +114,7 @@ def _split(spans: Iterable[ExportedSpan]) -> Iterator[list[ExportedSpan]]:
         yield batch
 
 
-def _create_template(workload: Workload, spans: Sequence[ExportedSpan]) -> RequestTemplate:
+def create_template(workload: Workload, spans: Sequence[ExportedSpan]) -> RequestTemplate:
     by_resource: dict[int, list[EncodedSpan]] = defaultdict(list)
     for span in spans:
         by_resource[span.resource].append(span.message)

@@ -19,6 +19,9 @@ class Goal:
 
 def check_goals(result: Result) -> Iterator[Goal]:
     """Check the goals of all measurements that a result contains."""
+    for rate, row in result.get("steady", {}).items():
+        description = f"problems under a steady load of {int(rate):,} spans per second"
+        yield Goal(description, "none", "; ".join(row["problems"]) or "none", not row["problems"])
     if "peers" in result:
         yield from _check_throughput(result["peers"])
     if "latency" in result:
@@ -46,7 +49,7 @@ def _check_throughput(peers: Result) -> Iterator[Goal]:
         if packaging not in own:
             continue
         speed = own[packaging]["spans_per_cpu_second"]
-        description = f"spans per CPU-second, {packaging} packaging"
+        description = f"spans per CPU-second in a burst, {packaging} packaging"
         yield Goal(description, f"≥ {minimum:,}", f"{speed:,.0f}", speed >= minimum)
         if packaging in rotel:
             ratio = speed / rotel[packaging]["spans_per_cpu_second"]

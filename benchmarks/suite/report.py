@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from benchmarks.reporting import markdown_table
+from benchmarks.reporting import Cell, markdown_table
 from benchmarks.suite.goals import Result, check_goals
+from benchmarks.suite.scale import COMPLETE
 
 
 def format_blocks(result: Result) -> dict[str, str]:
@@ -19,7 +20,8 @@ def format_blocks(result: Result) -> dict[str, str]:
         "correctness": _format_correctness,
         "kills": _format_kills,
     }
-    return {name: format_block(result[name]) for name, format_block in formatters.items() if name in result}
+    blocks = {name: format_block(result[name]) for name, format_block in formatters.items() if name in result}
+    return {"steady": _format_steady(result.get("steady", {})), **blocks}
 
 
 def format_goals(result: Result) -> str:
@@ -33,6 +35,26 @@ def has_lost_or_duplicate_spans(result: Result) -> bool:
     stores = [*result.get("matrix", []), *([result["overload"]] if "overload" in result else [])]
     kills = result.get("kills", {})
     return not all(store["same_spans"] for store in stores) or any(kills.get(name) for name in ("lost", "duplicated"))
+
+
+def _format_steady(steady: Result) -> str:
+    columns = {
+        "cpu_us_per_span": "CPU time per span, µs",
+        "core_percent": "% of a core",
+        "memory_mb": "median MB",
+        "peak_memory_mb": "peak MB",
+    }
+    empty_cells = [None] * (len(columns) - 1)
+    rows: list[list[Cell]] = []
+    for rate in sorted({*COMPLETE.steady_rates, *map(int, steady)}):
+        row = steady.get(str(rate))
+        if row is None:
+            rows.append([rate, "not measured", *empty_cells])
+        elif row["problems"]:
+            rows.append([rate, f"failed: {'; '.join(row['problems'])}", *empty_cells])
+        else:
+            rows.append([rate, *(row[column] for column in columns)])
+    return markdown_table(("spans per second", *columns.values()), rows)
 
 
 def _format_peers(peers: Result) -> str:

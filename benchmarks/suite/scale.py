@@ -9,6 +9,11 @@ from dataclasses import dataclass, replace
 class Scale:
     cycle: int  # spans of a workload before it is repeated with new ids
     idle_seconds: float  # how long a process must use almost no CPU to count as idle
+    check_rollups: bool  # and other periodic jobs, which takes minutes
+    # steady
+    steady_rates: tuple[int, ...]  # spans per second
+    steady_warmup_seconds: int
+    steady_seconds: int
     # latency and overload
     maximum_spans: int  # for finding the maximum rate
     level_seconds: float
@@ -21,7 +26,6 @@ class Scale:
     round_spans: int
     warmup_spans: int
     # correctness
-    check_rollups: bool
     services: int  # for which operations are compared
     # matrix, kills, stages
     whole_matrix: bool
@@ -35,6 +39,9 @@ class Scale:
 COMPLETE = Scale(
     cycle=100_000,
     idle_seconds=1.2,
+    steady_rates=(200, 2_000, 20_000),
+    steady_warmup_seconds=120,
+    steady_seconds=360,  # a multiple of two minutes, the longest interval of the built-in rules
     maximum_spans=1_000_000,
     level_seconds=8,
     probes=8,
@@ -57,6 +64,9 @@ SHORT = replace(COMPLETE, contenders=4, rounds=3, whole_matrix=False)
 QUICK = Scale(
     cycle=2_000,
     idle_seconds=0.3,
+    steady_rates=(200,),
+    steady_warmup_seconds=1,
+    steady_seconds=4,
     maximum_spans=8_000,
     level_seconds=1,
     probes=1,

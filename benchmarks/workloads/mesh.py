@@ -2,37 +2,38 @@
 
 from __future__ import annotations
 
-from benchmarks.workloads.otlp import CLIENT, INTERNAL, SERVER, Attributes, Kind
-from benchmarks.workloads.workload import MILLISECOND, GeneratedSpan, Workload
+from collections.abc import Sequence
 
-_LAYERS = 4
-_SERVICES_PER_LAYER = 6
+from benchmarks.workloads.otlp import CLIENT, INTERNAL, SERVER, Attributes, Kind
+from benchmarks.workloads.workload import MILLISECOND, WINDOW, GeneratedSpan, Workload
+
+_LAYER_SIZES = (6, 6, 6, 6)
 _ROUTES = ("/", "/items/{id}", "/cart", "/checkout", "/search")
 
 
-def mesh(seed: int, spans: int) -> Workload:
-    """Generate user requests that pass through all layers."""
+def mesh(seed: int, spans: int, *, layer_sizes: Sequence[int] = _LAYER_SIZES, window: int = WINDOW) -> Workload:
+    """Generate user requests that pass through all layers of services, and start within `window` nanoseconds."""
     workload = Workload(seed, instances=1)
     while len(workload.spans) < spans:
-        _add_trace(workload)
+        _add_trace(workload, layer_sizes, window)
     return workload
 
 
-def _add_trace(workload: Workload) -> None:
-    gateway, start = _random_service(workload, 0), workload.random_start()
-    durations = sorted((workload.random_duration(20) for _ in range(2 * _LAYERS)), reverse=True)
+def _add_trace(workload: Workload, layer_sizes: Sequence[int], window: int) -> None:
+    gateway, start = _random_service(workload, layer_sizes, 0), workload.random.randrange(window)
+    durations = sorted((workload.random_duration(20) for _ in range(2 * len(layer_sizes))), reverse=True)
     workload.expect_call("user", gateway)
     server = _add_span(workload, gateway, SERVER, None, start, durations[0])
     caller = _add_span(workload, gateway, INTERNAL, server, start + MILLISECOND, durations[1])
-    for layer in range(1, _LAYERS):
-        service = _random_service(workload, layer)
+    for layer in range(1, len(layer_sizes)):
+        service = _random_service(workload, layer_sizes, layer)
         client = _add_span(workload, caller.service, CLIENT, caller, caller.start + MILLISECOND, durations[2 * layer])
         caller = _add_span(workload, service, SERVER, client, client.start + MILLISECOND, durations[2 * layer + 1])
         workload.expect_call(client.service, service)
 
 
-def _random_service(workload: Workload, layer: int) -> str:
-    return f"layer{layer}-{workload.random.randrange(_SERVICES_PER_LAYER)}"
+def _random_service(workload: Workload, layer_sizes: Sequence[int], layer: int) -> str:
+    return f"layer{layer}-{workload.random.randrange(layer_sizes[layer])}"
 
 
 def _add_span(
