@@ -305,9 +305,9 @@ class Collector:
         retries = run_retries([pipeline.retries for pipeline in self._pipelines], self._stopping)
         return [*map(Pipeline.run, self._pipelines), start_task(retries, "quarantine retries")]
 
-    async def _catch_up(self, signals: Collection[str]) -> None:
+    async def _catch_up(self, signals: Collection[str], seconds: float) -> None:
         pipelines = [pipeline for pipeline in self._pipelines if pipeline.signal.name in signals]
-        await asyncio.gather(*(pipeline.wal.catch_up() for pipeline in pipelines))
+        await asyncio.gather(*(pipeline.catch_up(seconds) for pipeline in pipelines))
 
     def _connect_gauges(self) -> None:
         """Register functions that supply the current values of gauges whenever metrics are scraped."""

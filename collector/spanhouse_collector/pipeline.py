@@ -52,14 +52,11 @@ class Pipeline:
         self._capacity = capacity
         state_directory = data.log / f"{signal.name}.state"
         quarantine = Quarantine(data.quarantine / signal.name, metrics.count_quarantined)
-        configured_age = getattr(config, signal.segment_age_field)
-        self._is_sealing = False
+        self._configured_age: float = getattr(config, signal.segment_age_field)
 
         def segment_age() -> float:
-            if self._is_sealing:
-                return 0.0
             has_backlog = store.layout.is_cluster and self.wal.waiting_segments >= _BACKLOG_SEGMENTS
-            age = query_activity.segment_age(signal.name, configured_age, self.wal.pause)
+            age = query_activity.segment_age(signal.name, self._configured_age, self.wal.pause)
             return max(age, _BACKLOG_SEGMENT_AGE) if has_backlog else age
 
         self._recent_requests = RecentRequests(2 * MAX_REQUESTS)
@@ -142,11 +139,11 @@ class Pipeline:
 
     async def seal(self) -> None:
         """Close the open segment, whatever its age."""
-        self._is_sealing = True
-        try:
-            await self.wal.seal_if_due()
-        finally:
-            self._is_sealing = False
+        await self.wal.seal_if_older(0.0)
+
+    async def catch_up(self, seconds: float) -> None:
+        """Store the data that is older than the configured age of segments, and wait at most `seconds` for this."""
+        await self.wal.catch_up(self._configured_age, seconds)
 
     async def close_log(self) -> None:
         """Write all accepted requests to disk, and close the write-ahead log."""

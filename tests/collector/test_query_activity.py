@@ -15,7 +15,7 @@ def clock():
     return Clock()
 
 
-async def do_nothing(_signals):
+async def do_nothing(_signals, _seconds):
     pass
 
 
@@ -36,7 +36,8 @@ async def test_first_query_finds_all_acknowledged_data(start, monkeypatch):
         async with running.collector.track_query():
             assert running.count_new_spans() == 1
             await running.export(request_body("second"))
-            await running.wait_for_spans(2)
+            await asyncio.sleep(0.5)
+            assert running.count_new_spans() == 1  # a slow query causes no further insert
 
 
 @pytest.mark.slow
@@ -52,35 +53,34 @@ async def test_first_query_waits_for_a_segment_that_has_to_be_rewritten(start, m
 
 
 @pytest.mark.slow
-async def test_wait_in_vain_for_one_signal_stores_the_open_segments_of_the_others(start, monkeypatch):
+async def test_slow_store_delays_only_the_first_query_and_causes_no_further_inserts(start, monkeypatch):
     monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
-    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 0.0)
     async with start(segment_age=0.05, unread_age=600) as running:
-        await running.export(request_body("first"))
-        await asyncio.sleep(0.1)  # until the writer sleeps
-        monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 600.0)
-        async with running.collector.track_query(["logs"]):
-            pass
+        async with running.collector.hold_inserts():
+            await running.export(request_body("first"))
+            await asyncio.sleep(0.1)
+            async with asyncio.timeout(100):  # half of the time that waits of two seconds would take
+                for _ in range(100):
+                    await run_query(running.collector)
         await running.wait_for_spans(1)
+        await running.export(request_body("second"))
+        await asyncio.sleep(1.5)  # longer than the writer sleeps
+        assert running.count_new_spans() == 1
 
 
-async def test_segments_collect_longer_unless_their_signal_is_being_read(clock):
+async def test_segments_collect_longer_after_the_first_minute(clock):
     activity = QueryActivity(do_nothing, 10.0, clock)
     assert activity.segment_age("traces", 1.0) == 1.0
     clock.now += 61
     assert activity.segment_age("traces", 1.0) == 10.0
     assert activity.segment_age("traces", 20.0) == 20.0
-    async with activity.track_query(["traces"]):
-        assert activity.segment_age("traces", 1.0) == 1.0
-        assert activity.segment_age("logs", 1.0) == 10.0
-    assert activity.segment_age("traces", 1.0) == 10.0
 
 
 async def test_each_query_waits_for_its_signals_and_jobs_at_most_every_five_seconds(clock):
     waits = []
 
-    async def catch_up(signals):
-        waits.append(signals)
+    async def catch_up(signals, seconds):
+        waits.append((*signals, seconds))
 
     activity = QueryActivity(catch_up, 10.0, clock)
     clock.now += 61
@@ -91,19 +91,20 @@ async def test_each_query_waits_for_its_signals_and_jobs_at_most_every_five_seco
     await activity.store_recent_data(["metrics", "logs"])
     clock.now += 5
     await activity.store_recent_data(["metrics"])
-    assert waits == [["traces"], ["traces"], ["metrics"], ["logs"], ["metrics"]]
+    assert waits == [("traces", 2), ("traces", 2), ("metrics", 10), ("logs", 10), ("metrics", 10)]
 
 
-async def test_after_a_wait_in_vain_data_is_stored_without_readers_and_queries_do_not_wait(clock, monkeypatch):
-    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 0.05)
-    activity = QueryActivity(lambda _signals: asyncio.Event().wait(), 10.0, clock)
+async def test_job_waits_for_the_insert_that_another_one_has_begun(clock):
+    is_stored = asyncio.Event()
+    activity = QueryActivity(lambda *_: is_stored.wait(), 10.0, clock)
     clock.now += 61
-    await asyncio.gather(run_query(activity), run_query(activity))
-    monkeypatch.setattr(query_activity, "_CATCH_UP_SECONDS", 3600.0)
-    await run_query(activity)
-    assert activity.segment_age("logs", 1.0) == 1.0
-    clock.now += 61
-    assert activity.segment_age("logs", 1.0) == 10.0
+    jobs = [asyncio.create_task(activity.store_recent_data(["traces"])) for _ in range(2)]
+
+    done, _ = await asyncio.wait(jobs, timeout=0.01)
+
+    assert not done
+    is_stored.set()
+    await asyncio.gather(*jobs)
 
 
 def test_segments_never_collect_longer_if_other_processes_answer_queries(clock):
@@ -112,14 +113,15 @@ def test_segments_never_collect_longer_if_other_processes_answer_queries(clock):
     assert activity.segment_age("traces", 1.0) == 1.0
 
 
-def test_open_page_gets_steady_data_every_five_seconds_and_data_after_a_pause_soon(clock):
-    activity = QueryActivity(do_nothing, 10.0, clock)
+@pytest.mark.parametrize(("signal", "ages"), [("traces", [16.0, 14.0, 1.0]), ("logs", [5.0, 3.0, 1.0])])
+def test_open_page_gets_steady_data_at_intervals_and_data_after_a_pause_soon(clock, signal, ages):
+    activity = QueryActivity(do_nothing, 30.0, clock)
     with activity.track_page():
-        assert activity.segment_age("traces", 1.0) == 1.0
+        assert activity.segment_age(signal, 1.0) == 1.0
         clock.now += 61
-        assert [activity.segment_age("traces", 1.0, pause) for pause in (0.0, 2.0, 30.0)] == [5.0, 3.0, 1.0]
-        assert activity.segment_age("traces", 20.0) == 20.0
-    assert activity.segment_age("traces", 1.0, 30.0) == 10.0
+        assert [activity.segment_age(signal, 1.0, pause) for pause in (0.0, 2.0, 6.0)] == ages
+        assert activity.segment_age(signal, 20.0) == 20.0
+    assert activity.segment_age(signal, 1.0, 30.0) == 30.0
 
 
 @pytest.mark.slow
@@ -132,6 +134,7 @@ async def test_open_page_determines_when_segments_are_stored(start, monkeypatch)
             await running.wait_for_empty_log()
             assert (running.count_new_spans(), running.collector.count_inserts()) == (1, 1)
             monkeypatch.setattr(query_activity, "_PAGE_SECONDS", 600.0)
+            monkeypatch.setattr(query_activity, "_PAGE_SECONDS_OF_STEADY_SPANS", 600.0)
             await running.export(request_body("second"))
             await asyncio.sleep(0.5)  # ten times the age
             assert running.count_new_spans() == 1

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from anyio import to_thread
@@ -55,6 +56,7 @@ class WriteAheadLog:
         self.exports = ExportActivity()
         self._sealed_segments: set[Segment] = set()
         self._segment_replaced = asyncio.Event()
+        self._awaited_since: dict[str, float] = {}
 
     async def open(self, on_frame: Callable[[Frame], None], first_token: str | None = None) -> None:
         """Recover the WAL files of an earlier process, and start to write new ones. Raises OSError.
@@ -122,21 +124,28 @@ class WriteAheadLog:
         segments = tuple(self._sealed_segments)
         return max((segment.age for segment in segments if not segment.was_quarantined), default=0.0)
 
-    async def seal_if_due(self) -> None:
+    async def seal_if_older(self, age: float) -> None:
         if self._writer is not None:
-            await self._writer.seal_if_due()
+            await self._writer.seal_if_older(age)
 
-    async def catch_up(self) -> None:
-        """Wait until all data is exported that has been in the WAL for longer than `segment_age` currently allows."""
+    async def catch_up(self, age: float, seconds: float) -> None:
+        """Wait until all data is exported that has been in the WAL for at least `age` seconds.
+
+        seconds: the longest wait. It counts from the first wait for a segment, so a backlog does not delay each caller.
+        """
         if self._writer is None:
             return
-        await self._writer.seal_if_due()
-        age = self._segment_age()
-        tokens = tuple(segment.token for segment in self._sealed_segments if segment.age >= age)
-        # Tokens of replacements start with the one of the original.
-        while any(segment.token.startswith(tokens) for segment in self._sealed_segments):
-            self._segment_replaced.clear()
-            await self._segment_replaced.wait()
+        now = asyncio.get_running_loop().time()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds) as timeout:
+                await self._writer.seal_if_older(age)
+                tokens = tuple(segment.token for segment in self._sealed_segments if segment.age >= age)
+                self._awaited_since = {token: self._awaited_since.get(token, now) for token in tokens}
+                timeout.reschedule(min(self._awaited_since.values(), default=now) + seconds)
+                # Tokens of replacements start with the one of the original.
+                while any(segment.token.startswith(tokens) for segment in self._sealed_segments):
+                    self._segment_replaced.clear()
+                    await self._segment_replaced.wait()
 
     def replace(self, segment: Segment, replacements: Sequence[Segment]) -> None:
         """Remove a WAL file from the list of waiting ones, and queue its replacements for export.

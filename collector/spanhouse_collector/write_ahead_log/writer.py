@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -85,6 +86,7 @@ class SegmentWriter:
         self._condition = threading.Condition()
         self._frames: list[PendingFrame] = []
         self._seal_checks: list[asyncio.Future[None]] = []
+        self._due_if_created_by = -math.inf
         self._is_closing = False
         self._segment: OpenSegment | None = None
         self._thread = threading.Thread(target=self._run, name="segment-writer")
@@ -98,10 +100,11 @@ class SegmentWriter:
             self._frames.append(frame)
             self._condition.notify()
 
-    def seal_if_due(self) -> asyncio.Future[None]:
-        """Close the current segment if it is too old for a new `segment_age`. The future is done after this check."""
+    def seal_if_older(self, age: float) -> asyncio.Future[None]:
+        """Make the current segment due if it has this age in seconds. The future is done after this check."""
         check: asyncio.Future[None] = self._loop.create_future()
         with self._condition:
+            self._due_if_created_by = max(self._due_if_created_by, time.monotonic() - age)
             self._seal_checks.append(check)
             self._condition.notify()
         return check
@@ -169,15 +172,19 @@ class SegmentWriter:
         if self._segment is None:
             return None
         now = time.monotonic()
-        due = self._segment.creation_time + self._segment_age()
+        due = self._due_time(self._segment)
         if due <= now:  # still open, because the exporter is busy
             due = now + _QUEUE_CHECK_SECONDS
         return max(0.0, min(due, self._next_sync or due, now + _AGE_CHECK_SECONDS) - now)
 
+    def _due_time(self, segment: OpenSegment) -> float:
+        is_requested = segment.creation_time <= self._due_if_created_by
+        return segment.creation_time + (0.0 if is_requested else self._segment_age())
+
     def _is_seal_due(self, segment: OpenSegment) -> bool:
         if self._is_exporter_busy():
             return segment.size >= max_busy_size(self._segment_bytes)
-        is_old = time.monotonic() >= segment.creation_time + self._segment_age()
+        is_old = time.monotonic() >= self._due_time(segment)
         return is_old or segment.size >= self._segment_bytes
 
     def _sync(self) -> None:
