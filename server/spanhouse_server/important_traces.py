@@ -9,7 +9,7 @@ from spanhouse_query.important_traces.archiver import Archiver
 from spanhouse_runtime.periodic import Job
 from spanhouse_storage import Store
 
-_INTERVAL = 30.0
+_INTERVAL = 120.0  # each step reads its newest minute again, and has a fixed cost
 
 
 class ArchiverJob(BackgroundJob):
