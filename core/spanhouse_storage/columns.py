@@ -106,6 +106,15 @@ def blocks_of(answer: bytes, names: Names) -> Iterator[Columns]:
             yield block
 
 
+def minutes_of_block(block: bytes) -> list[int]:
+    """Return the distinct minutes, in unix seconds, of a block whose first columns are `tenant` and `minute`."""
+    reading = _Reading(block)
+    _width, height = reading.number(), reading.number()
+    _name, _kind, _tenants = reading.text(), reading.text(), reading.texts(Names())
+    _name, _kind, minutes = reading.text(), reading.text(), reading.array("<u4", height)
+    return list(set(minutes.tolist()))
+
+
 def _member_types(kind: str) -> list[str]:
     """Return the types inside a ClickHouse type such as Tuple(a UInt8, b String), without the names of members."""
     inner = kind[kind.index("(") + 1 : -1]

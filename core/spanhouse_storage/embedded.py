@@ -6,6 +6,7 @@ import os
 import shutil
 import tempfile
 import threading
+from contextlib import nullcontext
 from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
@@ -134,7 +135,10 @@ class EmbeddedEngine:
         self._insert_file(client, signal.table, str(segment), "Protobuf", settings)
 
     def insert_block(self, client: Client, table: str, block: bytes, token: str) -> None:
-        with _anonymous_file() as file:
+        from spanhouse_storage.columns import minutes_of_block  # commands start faster without numpy
+
+        counting = WRITE_COUNTS.inserting_red_block(minutes_of_block(block)) if table == "red_1m" else nullcontext()
+        with counting, _anonymous_file() as file:
             file.write(block)
             file.seek(0)
             path = f"/dev/fd/{file.fileno()}"

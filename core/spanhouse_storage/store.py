@@ -98,6 +98,15 @@ class Store:
         """
         return WRITE_COUNTS.count(tables) if self.is_embedded else None
 
+    @property
+    def counts_writes_by_minute(self) -> bool:
+        """Whether this process knows the minutes of all new spans, because it creates their blocks."""
+        return self.is_embedded and native.is_available()
+
+    def red_write_count(self, start: int, end: int) -> int | None:
+        """Return the `write_count` of the rollups of requests, for a range of whole minutes in unix nanoseconds."""
+        return WRITE_COUNTS.count_red(start, end) if self.is_embedded else None
+
     def open_pool(self, size: int, limits: QueryLimits, *, reads_telemetry: bool = False) -> QueryPool:
         """Return another pool, for statements that must not wait for `queries`. The store closes it."""
         return self._add_pool(size, limits, _OWN_POOL_SETTINGS, self.telemetry_gate if reads_telemetry else self._gate)

@@ -3,8 +3,9 @@
 from types import SimpleNamespace
 
 import pytest
+from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage import StoreError
-from spanhouse_storage.write_counts import VIEW_TARGETS, TableWatch
+from spanhouse_storage.write_counts import VIEW_TARGETS, TableWatch, WriteCounts
 
 pytestmark = pytest.mark.not_on_cluster("servers have no counts")
 
@@ -83,3 +84,18 @@ def test_watch_always_reports_a_change_without_counts():
     watch.confirm()
 
     assert watch.has_changed()
+
+
+@pytest.mark.parametrize("minute", [30_000_000, 458 * 65_536 - 1, 458 * 65_536])
+def test_block_of_requests_changes_only_the_counts_of_its_minutes(minute):
+    counts = WriteCounts()
+
+    def count(first, end):
+        return counts.count_red((minute + first) * MINUTE_NS, (minute + end) * MINUTE_NS)
+
+    with counts.inserting_red_block([minute * 60]):
+        counts.record("INSERT INTO red_1m FORMAT Native")
+    assert [count(-60, 0), count(0, 1), count(1, 60), count(-60, 60)] == [0, 1, 0, 1]
+
+    counts.record("INSERT INTO red_1m SELECT 1")
+    assert [count(-60, 0), count(0, 1)] == [1, 2]

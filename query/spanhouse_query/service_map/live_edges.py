@@ -46,19 +46,26 @@ class _Progress:
 
 async def match_live_minutes(context: RequestContext, matching: Matching, counts: SpanCounts) -> MatchedEdges:
     """Return the edges of each live minute. Raises QueryTooLarge if there are too many calls."""
-    cache, key, version = context.cache, ("live edges", counts.live), counts.version
-    if (edges := cache.get(key, MatchedEdges, version)) is not None:
-        return edges
-    announced = sum(size.call_spans for size in counts.segments().values())
-    matching = replace(matching, announced=announced, reader=partial(LiveReader, cache=cache, counts=counts))
-    if (result := await _match_new_segments(context, matching, counts)) is not None:
-        edges, is_complete = result
-    else:
-        edges = await matching.edges(counts.minutes)
-        is_complete = edges.native_spans.total() >= announced
-    if is_complete and not edges.depends_on_time:
-        cache.put(key, edges, version)
+    cache, key = context.cache, ("live edges", counts.live)
+    # All reads of a round of rules have the same time.
+    version, version_now = counts.version, (counts.version, context.reader.now)
+    async with cache.take_turn(key):
+        edges = cache.get(key, MatchedEdges, version) or cache.get(key, MatchedEdges, version_now)
+        if edges is None:
+            edges, is_complete = await _match(context, matching, counts)
+            if is_complete:
+                cache.put(key, edges, version_now if edges.depends_on_time else version)
     return edges
+
+
+async def _match(context: RequestContext, matching: Matching, counts: SpanCounts) -> tuple[MatchedEdges, bool]:
+    """Return the edges, and whether all announced spans were read."""
+    announced = sum(size.call_spans for size in counts.segments().values())
+    matching = replace(matching, announced=announced, reader=partial(LiveReader, cache=context.cache, counts=counts))
+    if (result := await _match_new_segments(context, matching, counts)) is not None:
+        return result
+    edges = await matching.edges(counts.minutes)
+    return edges, edges.native_spans.total() >= announced
 
 
 async def _match_new_segments(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from functools import partial
 
 from anyio import to_thread
 from spanhouse_runtime.concurrently import run_both
@@ -97,7 +98,8 @@ class Listing:
 
     async def read(self, apdex_t: int) -> list[Entry]:
         """Return those with spans in the range, with the longest total duration first."""
-        await self._load_minutes(self.red.effective.start)
+        if self._subject == all_services():  # one period of operations is cheaper to add up in ClickHouse
+            await self._load_minutes(self.red.effective.start)
         current = await self._read_totals(self.red, self.steps, apdex_t)
         return [Entry(key, Observation(totals)) for key, totals in current.items()]
 
@@ -149,9 +151,10 @@ class Listing:
 
     async def _load_minutes(self, start: int) -> None:
         """Take the minutes of all periods from the cache, if it has the dimensions of this list."""
-        if self._subject == all_services() and self._environment is None:
+        if self._environment is None:
             time_range = TimeRange(min(start, self.red.effective.start), self.red.effective.end)
-            self._minutes = await read_service_minutes(self._context, time_range)
+            service = self._subject.parameters.get("service")
+            self._minutes = await read_service_minutes(self._context, time_range, operations_of=service)
 
     async def _read_totals(self, red: RedSource, steps: Steps, apdex_t: int = 0) -> dict[Key, Totals]:
         reader, rows = self._context.reader, self._minutes and self._minutes.within(red.effective)
@@ -190,7 +193,10 @@ class Listing:
         whole_days = TimeRange(before.start // DAY_NS * DAY_NS, before.end)
         red = select_red_source(whole_days, self._context.settings.retention, reader.now)
         sql = history_sql(self._subject, red.sql)
-        rows = await reader.cached_rows(RED_TABLES, sql, **red.parameters, **self._subject.parameters)
+        load = partial(reader.rows, sql, **red.parameters, **self._subject.parameters)
+        version = reader.store.red_write_count(red.effective.start, red.effective.end)
+        key = "history", repr(self._subject), red.effective
+        rows = await reader.cache.read(key, load, tables=RED_TABLES, version=version)
         return {
             Key(row["key_name"], row["key_kind"]): History(row["spans"], row["first_seen"], row["last_seen"])
             for row in rows

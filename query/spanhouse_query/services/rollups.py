@@ -15,6 +15,7 @@ from spanhouse_query.store_access.tiers import (
     MINUTE_TIER,
     TierName,
     TierPredicate,
+    TierRange,
     align_to_tiers,
     conditions_by_tier,
     split_by_tier,
@@ -63,7 +64,12 @@ def select_red_source(
     step, usable: conditions for the choice of rollups, see `split_by_tier`.
     """
     effective = align_to_tiers(time_range, retention, now)
-    parts = split_by_tier(effective, retention, now, step=step, usable=usable)
+    return build_red_source(split_by_tier(effective, retention, now, step=step, usable=usable), effective)
+
+
+def build_red_source(parts: Sequence[TierRange], effective: TimeRange | None = None) -> RedSource:
+    """Build a subquery that reads ascending ranges of the rollups. effective: by default, the range around them."""
+    effective = effective or TimeRange(parts[0].range.start, parts[-1].range.end)
     conditions = conditions_by_tier(parts)
     selects = [
         f"""

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
+from spanhouse_calls.groups import group_rows
 from spanhouse_calls.sketches import Sketches, bucket_midpoints
 from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage.columns import Columns, Names, columns_of
@@ -173,14 +174,20 @@ def _parse(columns: Columns, names: list[str], step_count: int, apdex_t: int) ->
 
 
 def add_up_services(minutes: ServiceMinutes, steps: Steps, apdex_t: int = 0) -> dict[Key, Totals]:
-    """Return the same as `read_totals` for all services."""
-    if not len(minutes.counts):
+    """Return the same as `read_totals`, for the services or operations of some minutes."""
+    counts, names = minutes.counts, minutes.names
+    if not len(counts):
         return {}
-    services, group = np.unique(minutes.counts.service, return_inverse=True)
-    columns, sketches = minutes.add_up(group, len(services))
+    group, rows = group_rows(counts.service, counts.operation, counts.kind)
+    columns, sketches = minutes.add_up(group, len(rows))
     cell = group * steps.count + (minutes.starts - steps.start) // steps.length
-    by_step = np.bincount(cell, minutes.counts.requests, len(services) * steps.count).reshape(-1, steps.count)
-    keys = [Key(minutes.names[service], "") for service in services.tolist()]
+    by_step = np.bincount(cell, counts.requests, len(rows) * steps.count).reshape(-1, steps.count)
+    keys = [
+        Key(names[operation] if names[kind] else names[service], names[kind])
+        for service, operation, kind in zip(
+            counts.service[rows], counts.operation[rows], counts.kind[rows], strict=True
+        )
+    ]
     totals, durations = _build_totals(columns, sketches, by_step, apdex_t), columns["duration_sum"].tolist()
     return {keys[row]: totals[row] for row in sorted(range(len(keys)), key=lambda row: (-durations[row], keys[row]))}
 

@@ -6,19 +6,24 @@ because the time range of live queries moves.
 
 from __future__ import annotations
 
+import asyncio
 import math
 import time
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable, Hashable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Hashable, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from typing import Any, TypeVar, cast
+from weakref import WeakValueDictionary
 
+import anyio
 from spanhouse_runtime.resources import own_resources
 from spanhouse_runtime.units import MINUTE_NS
 from spanhouse_storage import Store
 
 _MAX_BYTES = own_resources().scale(64 << 20, full_memory=2 << 30)
 _BYTES_PER_CHARACTER = 6  # of small values in memory, compared with their text
+_MAX_WAIT_SECONDS = 2.0  # while the store hangs, the timeouts of waiting requests must not add up
 ENTRY_OVERHEAD = 1024
 """Bytes that an entry takes in addition to its data."""
 
@@ -44,6 +49,10 @@ class QueryCache:
         self._clock = clock
         self._bytes = 0
         self._entries: OrderedDict[Hashable, _Entry] = OrderedDict()
+        self._locks: WeakValueDictionary[Hashable, asyncio.Lock] = WeakValueDictionary()
+
+    def lock(self, key: Hashable) -> asyncio.Lock:
+        return self._locks.setdefault(key, asyncio.Lock())
 
     def find(self, key: Hashable, version: Hashable = None) -> _Entry | None:
         """Return the entry of a key, unless it has another version or has expired."""
@@ -104,11 +113,20 @@ class TenantCache:
             return await load()
         if tables:
             version = version, self.now // MINUTE_NS
-        if entry := self.shared.find((self.scope, key), version):
-            return cast(T, entry.value)
-        value = await load()
-        self.put(key, value, version)
-        return value
+        async with self.take_turn((key, version)):
+            if entry := self.shared.find((self.scope, key), version):
+                return cast(T, entry.value)
+            value = await load()
+            self.put(key, value, version)
+            return value
+
+    @asynccontextmanager
+    async def take_turn(self, key: Hashable) -> AsyncIterator[None]:
+        """Wait for other requests that find or load the same entry, so that it is loaded once."""
+        async with AsyncExitStack() as stack:
+            with anyio.move_on_after(_MAX_WAIT_SECONDS):
+                await stack.enter_async_context(self.shared.lock((self.scope, key)))
+            yield
 
     def get(self, key: Hashable, value_type: type[T], version: Hashable = None) -> T | None:
         """Return the cached value of a key, or None if there is no value of this type and version."""

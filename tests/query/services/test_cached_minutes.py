@@ -1,11 +1,14 @@
 """Services and their latency from cached minutes equal those that ClickHouse adds up."""
 
+from dataclasses import replace
+
 import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
-from spanhouse_query.services import minutes
+from spanhouse_query.services import minutes, summary
 from spanhouse_query.services.ownership import OWNERSHIP_SQL
 from spanhouse_query.store_access.query_cache import QueryCache
+from spanhouse_storage import Store
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import current_time
@@ -20,6 +23,7 @@ SERVICES = "/api/v1/services"
 spans = st.fixed_dictionaries(
     {
         "service": st.sampled_from(["web", "cart", "é'"]),
+        "name": st.sampled_from(["GET", "web", ""]),
         "age": st.integers(1, 20 * MINUTE),
         "duration": st.sampled_from([0, 1, 1000]) | st.integers(0, 20 * SECOND),
         "kind": st.sampled_from([SERVER, CLIENT]),
@@ -42,6 +46,7 @@ def read_answers(service, tenant, end, length):
     answers = [
         service.get(SERVICES, {**period, "compare": "true"}, tenant=tenant),
         service.get(SERVICES, {**period, "compare": "true", "trends": "true"}, tenant=tenant),
+        service.get(f"{SERVICES}/web/operations", {**period, "compare": "true"}, tenant=tenant),
         service.get("/api/v1/latency", {**period, "group_by": "service", "step": "2m"}, tenant=tenant),
     ]
     return [{**answer, "meta": answer["meta"]["sampling"]} for answer in answers]
@@ -56,7 +61,7 @@ def test_cached_answers_equal_uncached_ones_after_each_late_segment(service, seg
         service.feed([export], tenant=tenants[owner], use_views=use_views)
         cached = [read_answers(service, tenant, end, length) for tenant in tenants]
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(minutes, "_MAX_RANGE", 0)
+            patch.setattr(summary, "_MAX_PERIODS", 0)
             assert cached == [read_answers(service, tenant, end, length) for tenant in tenants]
 
 
@@ -71,33 +76,49 @@ def feed_requests(service, tenant, ages, names=("web",)):
     service.feed([request(items)], tenant=tenant)
 
 
-def test_only_minutes_with_new_spans_are_read(service, tenant, monkeypatch):
-    read, counts = minutes._read_minutes, []
-    monkeypatch.setattr(minutes, "_read_minutes", lambda *args: counts.append(len(args[1])) or read(*args))
+@pytest.fixture
+def loaded_rows(monkeypatch):
+    """Record the number of rows of each period that is read from the store, with a list for each statement."""
+    read, counts = summary._read_periods, []
 
+    async def read_and_count(*arguments):
+        periods = await read(*arguments)
+        counts.append(periods and [rows.count for rows in periods.values() if rows.count])
+        return periods
+
+    monkeypatch.setattr(summary, "_read_periods", read_and_count)
+    return counts
+
+
+@pytest.mark.parametrize("has_other_writers", [False, True])
+def test_only_minutes_with_new_spans_are_read(service, tenant, monkeypatch, loaded_rows, has_other_writers):
+    if has_other_writers:
+        monkeypatch.setattr(Store, "counts_writes_by_minute", False)
     feed_requests(service, tenant, [2, 4, 6])
     assert [count_requests(service, tenant) for _ in range(2)] == [{"web": 3}] * 2
     feed_requests(service, tenant, [4])
 
     assert count_requests(service, tenant) == {"web": 4}
-    assert counts == [3, 1]
+    assert [rows for rows in loaded_rows if rows] == [[1, 1, 1], [1]]  # an empty minute may begin meanwhile
 
 
 def test_minute_from_a_lagging_replica_is_read_again(service, tenant, monkeypatch):
+    monkeypatch.setattr(Store, "counts_writes_by_minute", False)
     feed_requests(service, tenant, [2], ["web", "cart"])
+    read, lagging = summary._read_periods, replace(minutes._SERVICES, where="r.service = 'web'")
     with monkeypatch.context() as patch:
-        patch.setattr(minutes, "MINUTES_SQL", minutes.MINUTES_SQL.replace("GROUP BY", "AND service = 'web' GROUP BY"))
+        patch.setattr(summary, "_read_periods", lambda reader, _, periods: read(reader, lagging, periods))
         assert count_requests(service, tenant) == {"web": 1}
 
     assert count_requests(service, tenant) == {"web": 1, "cart": 1}
 
 
-def test_too_many_rows_are_not_cached(service, tenant, monkeypatch):
-    monkeypatch.setattr(minutes, "_MAX_ROWS", 3)
-    monkeypatch.delattr(minutes, "_read_minutes")
+def test_too_many_rows_are_not_cached(service, tenant, monkeypatch, loaded_rows):
+    monkeypatch.setattr(minutes, "_SERVICES", replace(minutes._SERVICES, max_rows=3))
     feed_requests(service, tenant, [2, 4], ["web", "cart"])
 
-    assert count_requests(service, tenant) == {"web": 2, "cart": 2}
+    assert [count_requests(service, tenant) for _ in range(4)] == [{"web": 2, "cart": 2}] * 4
+    assert loaded_rows in ([None], [None, None])  # an hour may end meanwhile
 
 
 @pytest.mark.not_on_cluster("servers have no counts of writes")

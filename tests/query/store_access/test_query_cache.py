@@ -3,7 +3,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from types import SimpleNamespace
 
+import anyio
 import pytest
+from spanhouse_query.store_access import query_cache
 from spanhouse_query.store_access.query_cache import ENTRY_OVERHEAD, QueryCache, TenantCache
 from spanhouse_runtime.units import SECOND_NS
 
@@ -105,3 +107,22 @@ def test_value_that_a_lagging_replica_may_have_returned_is_loaded_once_more():
             cache.put("key", Value(1), version)
 
     assert loads == [0, 30, 1000, 2000, 2030]
+
+
+@pytest.mark.anyio
+@pytest.mark.parametrize(("max_wait", "expected_loads"), [(600, 1), (0, 3)])
+async def test_concurrent_requests_share_a_load_unless_it_hangs(monkeypatch, max_wait, expected_loads):
+    monkeypatch.setattr(query_cache, "_MAX_WAIT_SECONDS", max_wait)
+    cache, loads, has_answer = of_tenant(QueryCache()), [], anyio.Event()
+
+    async def load():
+        loads.append(1)
+        await has_answer.wait()
+
+    async with anyio.create_task_group() as tasks:
+        for _ in range(3):
+            tasks.start_soon(lambda: cache.read("key", load, version=1))
+        await anyio.wait_all_tasks_blocked()
+        has_answer.set()
+
+    assert len(loads) == expected_loads

@@ -25,6 +25,7 @@ from spanhouse_query.filters.values import LOG_COLUMNS, SEVERITY_LEVEL
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.clickhouse.matchers import OPERATORS, filter_values, pattern_of
 from spanhouse_query.metrics.from_spans.definitions import SpanMetric
+from spanhouse_query.metrics.from_spans.rule_summary import SPAN_KIND, read_from_summary
 from spanhouse_query.metrics.from_spans.timeline import Timeline
 from spanhouse_query.metrics.series.labels import Identity, LabelKey, Labels, identity
 from spanhouse_query.metrics.series.selector import Alternatives, Matcher
@@ -39,8 +40,6 @@ Floats = NDArray[np.float64]
 Integers = NDArray[np.int64]
 
 _AT_NODES = "roundDown({start}, {{nodes:Array(UInt32)}})"
-# Rules and dashboards count SERVER spans as requests, so those within another request get another kind.
-_KIND = "if(kind = 'server' AND NOT entry, 'internal', kind::String)"
 # Databases are stored under other names than matchers know, and a host may become a service. These rows are filtered
 # after reading.
 _MAY_BE_RENAMED = {
@@ -50,7 +49,7 @@ _MAY_BE_RENAMED = {
 _SPAN_COLUMNS = {
     "service": "service",
     "span_name": "operation",
-    "span_kind": f"concat('SPAN_KIND_', upper({_KIND}))",
+    "span_kind": f"concat('SPAN_KIND_', upper({SPAN_KIND}))",
 }
 _LOG_COLUMNS = {"service": "service", "severity": LOG_COLUMNS["severity"]}
 _SPAN_MEASURES = {
@@ -276,6 +275,10 @@ def _choose_latency(edges: EdgeTable, node_names: NodeNames, metric: SpanMetric)
 async def _read_spans(
     context: RequestContext, metric: SpanMetric, alternatives: Alternatives, timeline: Timeline
 ) -> Counts:
+    if rows := await read_from_summary(context, metric, timeline):
+        if not rows.count:
+            return NO_COUNTS
+        return await to_thread.run_sync(_count_spans, rows.columns, rows.names, metric, timeline)
     condition, parameters = build_condition(_SPAN_COLUMNS, alternatives)
     red = select_red_source(timeline.range, context.settings.retention, context.reader.now, usable=timeline.fits)
     answer = await context.reader.raw(
@@ -305,7 +308,7 @@ def spans_sql(metric: SpanMetric, red: str, where: str) -> str:
         each_code = " ARRAY JOIN mapKeys(client_errors) AS code, mapValues(client_errors) AS weight"
     return f"""
 SELECT
-    service, toLowCardinality(operation) AS span_name, toLowCardinality({_KIND}) AS span_kind,
+    service, toLowCardinality(operation) AS span_name, toLowCardinality({SPAN_KIND}) AS span_kind,
     {_AT_NODES.format(start="toUnixTimestamp(e.start)")} AS node,
     count() AS rows, {measures}
 FROM ({red}

@@ -1,0 +1,57 @@
+"""The counts of each operation that rules share, because each of their rounds asks for nearly the same minutes.
+
+Histograms are left out: those of a day would take forty times the memory.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+from spanhouse_calls.groups import group_rows
+from spanhouse_storage.columns import Columns
+
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.metrics.from_spans.definitions import SpanMetric
+from spanhouse_query.metrics.from_spans.timeline import Timeline
+from spanhouse_query.services.summary import Summary, SummaryRows, read_summary
+from spanhouse_query.store_access.tiers import align_to_tiers, split_by_tier
+
+SPAN_KIND = "if(kind = 'server' AND NOT entry, 'internal', kind::String)"
+"""Rules and dashboards count SERVER spans as requests, so those within another request get another kind."""
+
+_OPERATIONS = Summary(
+    keys=(("service", "r.service"), ("span_name", "operation"), ("span_kind", SPAN_KIND)),
+    measures="""sum(r.requests) AS requests, sum(r.errors) AS errors, sum(r.duration_sum)::Float64 AS duration_sum,
+    sumMap(r.client_errors)::Map(UInt16, Float64) AS codes""",
+    max_rows=100_000,  # of about 60 bytes
+    reads_ahead=True,
+)
+_MEASURES = {"value": ("requests", "errors"), "count": ("requests",), "sum": ("duration_sum",)}
+
+
+async def read_from_summary(context: RequestContext, metric: SpanMetric, timeline: Timeline) -> SummaryRows | None:
+    """Return the columns of `spans_sql` for all series of a metric, or None if that statement costs less."""
+    reader, retention = context.reader, context.settings.retention
+    is_repeated = context.admission is None
+    if not is_repeated or not reader.store.counts_writes_by_minute or metric.part not in _MEASURES:
+        return None
+    effective = align_to_tiers(timeline.range, retention, reader.now)
+    parts = split_by_tier(effective, retention, reader.now, usable=timeline.fits)
+    rows = await read_summary(reader, _OPERATIONS, parts)
+    if rows is None or not rows.count:
+        return rows
+    return SummaryRows(rows.names, _add_up_cells(rows.columns, metric, timeline))
+
+
+def _add_up_cells(columns: Columns, metric: SpanMetric, timeline: Timeline) -> Columns:
+    keys = {name: columns[name] for name, _ in _OPERATIONS.keys}
+    keys["cell"] = timeline.find_cells(columns["start"])
+    measures = {name: columns[name] for name in _MEASURES[metric.part]}
+    if metric.measure == "client_errors":
+        keys = {name: column.repeat(columns["codes.lengths"]) for name, column in keys.items()}
+        keys["code"] = columns["codes.keys"]
+        measures = {"requests": columns["codes.values"]}
+    group, rows = group_rows(*keys.values())
+    sums: Columns = {name: np.bincount(group, column, len(rows)) for name, column in measures.items()}
+    sums |= {name: column[rows] for name, column in keys.items()}
+    sums["start"] = sums["node"] = timeline.nodes[sums.pop("cell")]
+    return sums

@@ -1,0 +1,219 @@
+"""Summaries of the rollups of requests, which stay in the query cache with an entry for each minute, hour or day.
+
+Pages and rules add up their ranges from these entries, so only periods with new spans are read again. The version of a
+period is its number of writes, if the store knows it. Otherwise it is its number of spans, which costs a statement.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+import numpy as np
+from anyio import to_thread
+from spanhouse_runtime.units import HOUR_NS, SECOND_NS
+from spanhouse_storage.columns import Columns, Names, columns_of
+
+from spanhouse_query.services.rollups import RED_TABLES, build_red_source
+from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.tiers import MINUTE_TIER, Tier, TierRange
+from spanhouse_query.store_access.time_range import TimeRange
+
+_MAX_PERIODS = 6 * 60
+_END_OF_DATETIME = (1 << 32) * SECOND_NS
+
+
+@dataclass(frozen=True, slots=True)
+class Summary:
+    """What is kept of each period. The SQL refers to the rollups as `r`.
+
+    keys: the name and the SQL of each text by which rows are grouped. measures: the other columns.
+    max_rows: of one range. More would displace the other entries of the cache, and then each other.
+    reads_ahead: whether a missing minute is read with the rest of its hour, for windows that move through the past.
+    """
+
+    keys: tuple[tuple[str, str], ...]
+    measures: str
+    max_rows: int
+    where: str = "true"
+    parameters: tuple[tuple[str, str], ...] = ()
+    reads_ahead: bool = False
+
+    def __repr__(self) -> str:
+        return f"Summary({self.parameters})"  # the cache takes this as the size of a key, whose SQL is shared
+
+
+@dataclass(frozen=True, slots=True)
+class SummaryRows:
+    """columns: the measures, `start` in unix seconds, and the keys as positions in `names`. No rows have no columns."""
+
+    names: Sequence[str]
+    columns: Columns
+
+    @property
+    def count(self) -> int:
+        return len(self.columns.get("start", ()))
+
+    @property
+    def nbytes(self) -> int:
+        arrays = sum(column.nbytes + 200 for column in self.columns.values())
+        return arrays + sum(60 + len(name) for name in self.names)
+
+
+_NO_ROWS = SummaryRows((), {})
+
+
+class _Period(NamedTuple):
+    """A minute, hour or day. start: in unix nanoseconds."""
+
+    start: int
+    tier: Tier
+
+    @property
+    def end(self) -> int:
+        return self.start + self.tier.unit
+
+
+async def read_summary(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> SummaryRows | None:
+    """Return the rows of consecutive time ranges, or None if they are too many to be cached."""
+    period_count = sum((part.range.end - part.range.start) // part.tier.unit for part in parts)
+    if not 0 < period_count <= _MAX_PERIODS or parts[-1].range.end >= _END_OF_DATETIME:
+        return None
+    cache, overflow_key, hour = reader.cache, (summary, "too many rows", period_count), reader.now // HOUR_NS
+    if cache.get(overflow_key, bool, hour):
+        return None
+    async with cache.take_turn(summary):
+        periods = await _read_through_cache(reader, summary, parts)
+    if periods is None or sum(rows.count for rows in periods) > summary.max_rows:
+        cache.put(overflow_key, True, hour)
+        return None
+    return _join(summary, periods)
+
+
+async def _read_through_cache(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> list[SummaryRows] | None:
+    cache, counts_writes = reader.cache, reader.store.counts_writes_by_minute
+
+    def find(versions: Mapping[_Period, int | None]) -> dict[_Period, SummaryRows | None]:
+        return {period: cache.get((summary, period), SummaryRows, version) for period, version in versions.items()}
+
+    versions = _count_writes(reader, parts) if counts_writes else await _count_spans(reader, summary, parts)
+    requested = list(versions)
+    found = find(versions)
+    if counts_writes and summary.reads_ahead and None in found.values():
+        versions = _count_writes(reader, [*parts[:-1], _to_end_of_hour(parts[-1])])
+        found = find(versions)
+
+    if missing := [period for period, rows in found.items() if rows is None]:
+        if (loaded := await _read_periods(reader, summary, missing)) is None:
+            return None
+        for period, rows in loaded.items():
+            # A replica that lags returns fewer spans than the version has, so that the period is read again.
+            version = versions[period] if counts_writes else int(np.sum(rows.columns.get("all_spans", 0)))
+            cache.put((summary, period), rows, version)
+        found.update(loaded)
+    return [found[period] or _NO_ROWS for period in requested]
+
+
+def _list_periods(parts: Iterable[TierRange]) -> list[_Period]:
+    return [
+        _Period(start, part.tier) for part in parts for start in range(part.range.start, part.range.end, part.tier.unit)
+    ]
+
+
+def _to_end_of_hour(part: TierRange) -> TierRange:
+    return TierRange(part.tier, TimeRange(part.range.start, part.range.align(HOUR_NS).end))
+
+
+def _count_writes(reader: Reader, parts: Sequence[TierRange]) -> dict[_Period, int | None]:
+    return {period: reader.store.red_write_count(period.start, period.end) for period in _list_periods(parts)}
+
+
+async def _count_spans(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> dict[_Period, int | None]:
+    """Return the number of spans of each period that has some."""
+    red = build_red_source(parts)
+    sql = f"""
+SELECT toUInt32(r.start) AS start, sum(spans) AS all_spans FROM ({red.sql}
+) AS r
+WHERE {summary.where}
+GROUP BY start
+"""
+    rows = await reader.cached_rows(RED_TABLES, sql, **red.parameters, **dict(summary.parameters))
+    spans = {row["start"] * SECOND_NS: row["all_spans"] for row in rows}
+    return {period: spans[period.start] for period in _list_periods(parts) if period.start in spans}
+
+
+async def _read_periods(
+    reader: Reader, summary: Summary, periods: Sequence[_Period]
+) -> dict[_Period, SummaryRows] | None:
+    red = build_red_source(_cover(periods))
+    keys = ", ".join(f"({value})::String::LowCardinality(String) AS {name}" for name, value in summary.keys)
+    sql = f"""
+SELECT toUInt32(r.start) AS start, {keys}, sum(r.spans) AS all_spans,
+    {summary.measures}
+FROM ({red.sql}
+) AS r
+WHERE {summary.where} AND toUInt32(r.start) IN {{starts:Array(UInt32)}}
+GROUP BY start, {", ".join(name for name, _ in summary.keys)}
+ORDER BY start
+LIMIT {summary.max_rows + 1}
+"""
+    # ClickHouse stops once it has too many rows, which the length of the result then shows.
+    settings: dict[str, str | int] = {"max_rows_to_group_by": summary.max_rows, "group_by_overflow_mode": "break"}
+    starts = [period.start // SECOND_NS for period in periods]
+    parameters = {**red.parameters, **dict(summary.parameters), "starts": starts}
+    answer = await reader.raw(sql, output="Native", settings=settings, **parameters)
+    return await to_thread.run_sync(_split_by_period, answer, summary, periods)
+
+
+def _cover(periods: Sequence[_Period]) -> list[TierRange]:
+    """Return few ranges that contain ascending periods. Minutes are stored by hour, so gaps in one cost nothing."""
+    parts: list[TierRange] = []
+    for period in periods:
+        start = period.start
+        max_gap = HOUR_NS if period.tier is MINUTE_TIER else 0
+        if parts and parts[-1].tier is period.tier and start - parts[-1].range.end <= max_gap:
+            start = parts.pop().range.start
+        parts.append(TierRange(period.tier, TimeRange(start, period.end)))
+    return parts
+
+
+def _split_by_period(
+    answer: bytes, summary: Summary, periods: Collection[_Period]
+) -> dict[_Period, SummaryRows] | None:
+    names = Names()
+    columns = columns_of(answer, names)
+    rows = SummaryRows(list(names), columns)
+    if rows.count > summary.max_rows:
+        return None
+    return {period: _copy_period(summary, rows, period.start // SECOND_NS) for period in periods}
+
+
+def _copy_period(summary: Summary, rows: SummaryRows, start: int) -> SummaryRows:
+    """Return the rows of one period. They are copies, which do not keep the memory of the others."""
+    first, end = np.searchsorted(rows.columns.get("start", ()), [start, start + 1])
+    if first == end:
+        return _NO_ROWS
+    columns = {}
+    for name, column in rows.columns.items():
+        map_name, _, member = name.partition(".")
+        if member in ("keys", "values"):
+            lengths = rows.columns[f"{map_name}.lengths"]
+            columns[name] = column[lengths[:first].sum() : lengths[:end].sum()].copy()
+        else:
+            columns[name] = column[first:end].copy()
+    used_names = np.unique([columns[key] for key, _ in summary.keys])
+    for key, _ in summary.keys:
+        columns[key] = np.searchsorted(used_names, columns[key]).astype(np.uint32)
+    return SummaryRows([rows.names[number] for number in used_names.tolist()], columns)
+
+
+def _join(summary: Summary, periods: Iterable[SummaryRows]) -> SummaryRows:
+    names, tables = Names(), []
+    for rows in periods:
+        if rows.count:
+            numbers = names.numbers(rows.names)
+            tables.append(rows.columns | {key: numbers[rows.columns[key]] for key, _ in summary.keys})
+    if not tables:
+        return _NO_ROWS
+    return SummaryRows(list(names), {name: np.concatenate([table[name] for table in tables]) for name in tables[0]})
