@@ -122,6 +122,10 @@ async def test_search_waits_while_many_spans_arrive_and_no_minute_is_due(store, 
     insert("many", serialized("cart", *(span(kind=SERVER, parent=client_span, start=start + 5 * MINUTE) for _ in "12")))
 
     assert await roll_up(rollup, "many") == []
+    assert rollup.is_due() != store.is_embedded
+    with monkeypatch.context() as patch:
+        patch.setattr("spanhouse_collector.edges.rollup.unix_milliseconds", lambda: int(time.time() + 60) * 1000)
+        assert rollup.is_due()
     assert await roll_up(rollup, "many") == [start // SECOND]
 
 

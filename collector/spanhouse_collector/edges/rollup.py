@@ -143,7 +143,8 @@ class EdgeRollup(BackgroundJob):
         now = unix_milliseconds()
         settled_until = self._settled_at(now)
         has_due_minutes = any(start < settled_until for _, start in (*self._pending, *self._incomplete.due(now)))
-        interval = MINUTE_S if settled_until <= self._active_until else _QUIET_SECONDS
+        is_active = self._postponed_spans > 0 or settled_until <= self._active_until
+        interval = MINUTE_S if is_active else _QUIET_SECONDS
         has_due_tiers = self._has_due_tiers(now, settled_until)
         return has_due_minutes or has_due_tiers or abs(settled_until - self._settled_until) >= interval
 
@@ -173,6 +174,7 @@ class EdgeRollup(BackgroundJob):
         # Spans that arrived while the clock was ahead count only in the first step. Otherwise they would stay new.
         new_spans = await self._finder.count_new_spans(watermark, self._watermark and now + MINUTE_MS)
         if self._postpone(new_spans, settled_until):
+            self._watch.confirm()  # a step before the next insert would take the pause for the end of the traffic
             return []
         distant, starts = await self._distant.find(watermark, new_spans, self._pending)
         self._schedule({*new_spans, *distant}, watermark)

@@ -110,7 +110,7 @@ def test_value_that_a_lagging_replica_may_have_returned_is_loaded_once_more():
 
 
 @pytest.mark.anyio
-@pytest.mark.parametrize(("max_wait", "expected_loads"), [(600, 1), (0, 3)])
+@pytest.mark.parametrize(("max_wait", "expected_loads"), [(600, 1), (0.01, 3)])
 async def test_concurrent_requests_share_a_load_unless_it_hangs(monkeypatch, max_wait, expected_loads):
     monkeypatch.setattr(query_cache, "_MAX_WAIT_SECONDS", max_wait)
     cache, loads, has_answer = of_tenant(QueryCache()), [], anyio.Event()
@@ -122,6 +122,8 @@ async def test_concurrent_requests_share_a_load_unless_it_hangs(monkeypatch, max
     async with anyio.create_task_group() as tasks:
         for _ in range(3):
             tasks.start_soon(lambda: cache.read("key", load, version=1))
+        await anyio.wait_all_tasks_blocked()
+        await anyio.sleep(0.01)
         await anyio.wait_all_tasks_blocked()
         has_answer.set()
 
