@@ -142,7 +142,7 @@ test-all: export TEST_EFFORT := full
 test-all: test ## Run all tests, also the slow ones
 
 .PHONY: test-release
-test-release: $(TOOLS) $(if $(PART)$(ARGS),,check) ## Run the checks and all tests with more inputs, also on engines and shards; PART=1/6 runs a sixth of the tests
+test-release: $(TOOLS) $(if $(PART)$(ARGS),,check) ## Run the checks and all tests with more inputs, also on engines and shards; PART=1/12 runs a twelfth of the tests
 	@$(SCHEDULE) release $(if $(PART),--part '$(PART)') $(ARGS)
 
 .PHONY: test-suites

@@ -41,7 +41,7 @@ jobs:
       fail-fast: false
       matrix:
         python: ["3.11", "3.12", "3.13", "3.14"]
-        part: [1, 2, 3, 4, 5, 6]
+        part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
@@ -53,14 +53,14 @@ jobs:
         fetch-depth: 0
     - uses: mamba-org/setup-micromamba@v2
     - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-    - run: .ci/run test-release PART=${{ matrix.part }}/6
+    - run: .ci/run test-release PART=${{ matrix.part }}/12
 
   nightly-macos:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     strategy:
       fail-fast: false
       matrix:
-        part: [1, 2, 3, 4, 5, 6]
+        part: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]
     runs-on: macos-15
     timeout-minutes: 90
     env:
@@ -74,4 +74,4 @@ jobs:
       with:
         python-version: "3.13"
     # .ci/install needs Debian, so tests whose programs are missing are skipped.
-    - run: make test-release PART=${{ matrix.part }}/6
+    - run: make test-release PART=${{ matrix.part }}/12
