@@ -23,6 +23,7 @@ from spanhouse_query.important_traces.copying import AUTOMATIC, PINNED, CopyLimi
 from spanhouse_query.important_traces.marks import Mark, read_marks, write_marks
 from spanhouse_query.important_traces.progress import Progress
 from spanhouse_query.important_traces.selection import select_traces
+from spanhouse_query.store_access.query_cache import QueryCache
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 from spanhouse_query.traces.copies import OF_TRACES
@@ -34,13 +35,18 @@ logger = logging.getLogger(__name__)
 
 _QUERY_SECONDS = 30
 # For each step, so that an upgrade or an import does not slow down the ingest.
-_BACKLOG_SECONDS = 3.0
+_BACKLOG_SECONDS = 12.0
 _DELETION_DELAY_SECONDS = 30.0  # the disk fills meanwhile
 _COMMIT_SECONDS = 5 * MINUTE_S
 
-_NEAR = f"""tenant = {{tenant:String}} AND (reason IN ('pinned', 'incident')
-    OR toUnixTimestamp64Nano(ts) BETWEEN {{from:Int64}} - {DAY_NS} AND {{to:Int64}} + {DAY_NS})"""
-_IS_MARKED = f"trace_id IN (SELECT trace_id FROM important_traces WHERE {_NEAR})"
+# With OR instead of UNION, neither the partitions nor the index of reasons would be used.
+_IS_MARKED = f"""trace_id IN (
+    SELECT trace_id FROM important_traces WHERE tenant = {{tenant:String}} AND reason IN ('pinned', 'incident')
+    UNION ALL
+    SELECT trace_id FROM important_traces WHERE tenant = {{tenant:String}}
+        AND ts >= fromUnixTimestamp64Nano({{from:Int64}} - {DAY_NS}, 'UTC')
+        AND ts <= fromUnixTimestamp64Nano({{to:Int64}} + {DAY_NS}, 'UTC')
+)"""
 _MARKED_IN_WINDOW_SQL = f"""
 SELECT lower(hex(trace_id)) AS id FROM all_spans WHERE {SPANS_IN_RANGE} AND {_IS_MARKED} GROUP BY trace_id
 UNION ALL
@@ -59,6 +65,7 @@ class Archiver:
         self._config = config
         self._read_examples = read_examples
         self._pool = store.open_pool(1, replace(store.queries.limits, seconds=_QUERY_SECONDS, rows=0, threads=1))
+        self._cache = QueryCache(max_bytes=1 << 20)
         self._progress = Progress(self._pool)
         self._watch = TableWatch(store, "red_1h", "log_arrivals", "log_counts_1m", "alert_changes")
         self._incidents_since = 0
@@ -91,7 +98,8 @@ class Archiver:
         self._watch.confirm()
 
     def _context(self, tenant: str) -> AbstractContextManager[RequestContext]:
-        return TenantQueries(self._store, tenant, self._config, pool=self._pool).context(int(time.time() * 1000))
+        queries = TenantQueries(self._store, tenant, self._config, self._cache, pool=self._pool)
+        return queries.context(int(time.time() * 1000))
 
     async def _keep_incident_examples(self, since: int) -> None:
         examples = await self._read_examples(self._pool, since)

@@ -21,7 +21,10 @@ _INSERT_SQL = """
 INSERT INTO important_traces (tenant, trace_id, reason, ts, subject, duration, spans, user, changed, is_removed)
 SELECT
     {tenant:String}, unhex(m.1), m.2, fromUnixTimestamp64Nano(m.3, 'UTC'), m.4, m.5, m.6, m.7,
-    greatest({changed:UInt64}, (SELECT max(changed) + 1 FROM important_traces WHERE tenant = {tenant:String})),
+    greatest({changed:UInt64}, (
+        SELECT max(changed) + 1 FROM important_traces
+        WHERE tenant = {tenant:String} AND ts >= fromUnixTimestamp64Nano({since:Int64}, 'UTC')
+    )),
     {is_removed:Bool}
 FROM (SELECT arrayJoin({marks:Array(Tuple(String, String, Int64, UInt64, UInt64, UInt64, String))}) AS m)
 """
@@ -45,6 +48,8 @@ async def read_marks(reader: Reader, where: str, **parameters: object) -> list[M
 
 async def write_marks(reader: Reader, marks: Sequence[Mark], *, is_removed: bool = False) -> None:
     for start in range(0, len(marks), _MARKS_PER_INSERT):
-        rows = [tuple(mark) for mark in marks[start : start + _MARKS_PER_INSERT]]
-        values = {"marks": rows, "changed": time.time_ns(), "is_removed": is_removed}
+        batch = marks[start : start + _MARKS_PER_INSERT]
+        rows = [tuple(mark) for mark in batch]
+        since = min(mark.time for mark in batch)  # a mark only replaces one with the same time
+        values = {"marks": rows, "since": since, "changed": time.time_ns(), "is_removed": is_removed}
         await reader.pool.execute(_INSERT_SQL, {"tenant": reader.tenant, **values})

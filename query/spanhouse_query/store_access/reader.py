@@ -27,8 +27,9 @@ WITHIN_SHARD = "/* within one shard */"
 """In a statement, this lets each shard run the subqueries on its own rows. See `keep_on_shards`."""
 
 _NEWEST = "toUnixTimestamp64Milli(max(last_seen)) AS newest"
-_FROM_RESOURCES = "FROM resources WHERE tenant = {tenant:String}"
-_NEWEST_SQL = f"SELECT {_NEWEST} FROM %s WHERE tenant = {{tenant:String}}"
+_SEEN_SINCE = "tenant = {tenant:String} AND last_seen >= fromUnixTimestamp64Milli({since:Int64}, 'UTC')"
+_FROM_RESOURCES = f"FROM resources WHERE {_SEEN_SINCE}"
+_NEWEST_SQL = f"SELECT {_NEWEST} FROM %s WHERE {_SEEN_SINCE}"
 _SERVICES = "SELECT groupUniqArray(service::String) FROM red_1d WHERE tenant = {tenant:String}"
 _DATABASES = "SELECT groupUniqArray(name) FROM database_names WHERE tenant = {tenant:String}"
 _NODE_NAMES_SQL = f"SELECT {_NEWEST}, ({_SERVICES}) AS services, ({_DATABASES}) AS databases {_FROM_RESOURCES}"
@@ -295,7 +296,8 @@ class Reader:
         resources: the table with the senders of this data.
         """
         if resources not in self._newest:
-            (row,) = await self.cached_rows([resources], _NEWEST_SQL % resources)
+            load = partial(self._read_newest, _NEWEST_SQL % resources, resources)
+            row = await self.cache.read(("freshness", resources), load, tables=[resources])
             self._newest[resources] = int(row["newest"])
         return self._newest[resources]
 
@@ -303,7 +305,7 @@ class Reader:
         """Return the names of all services and databases. The query also fetches the time that `freshness` returns."""
 
         async def load() -> NodeNames:
-            (row,) = await self.rows(_NODE_NAMES_SQL)
+            row = await self._read_newest(_NODE_NAMES_SQL, "resources")
             self._newest.setdefault("resources", int(row["newest"]))
             qualified = frozenset(filter(is_qualified, row["databases"]))
             return NodeNames(frozenset(row["services"]), frozenset(row["databases"]) - qualified, qualified)
@@ -332,6 +334,16 @@ class Reader:
             damage=self.find_damage(*ranges.values()),
             **others | {name: format_range(value) for name, value in ranges.items()},
         )
+
+    async def _read_newest(self, sql: str, resources: str) -> dict[str, Any]:
+        """Run a query for the newest arrival. It skips the senders that were last seen before its previous result."""
+        key = "newest arrival", resources
+        since = self.cache.get(key, int) or 0
+        (row,) = await self.rows(sql, since=since)
+        if row["newest"] < since:  # that sender has expired, or this replica lacks it
+            (row,) = await self.rows(sql, since=0)
+        self.cache.put(key, int(row["newest"]))
+        return row
 
     async def _rows(
         self, sql: str, parameters: Mapping[str, Any], tenant: str | None, settings: Settings | None = None

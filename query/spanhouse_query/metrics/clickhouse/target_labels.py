@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from spanhouse_runtime.units import HOUR_MS, HOUR_NS
+
 from spanhouse_query.store_access.check_spans import AGENT_SERVICE
 from spanhouse_query.store_access.query_cache import TenantCache
 from spanhouse_query.store_access.reader import Reader
@@ -34,6 +36,7 @@ FROM
         SELECT {JOB} AS job, {_PROCESS} AS process, min(first_seen) AS since, max(last_seen) AS until
         FROM resources
         WHERE tenant = {{tenant:String}} AND {INSTANCE} = ''
+            AND last_seen >= fromUnixTimestamp64Milli({{seen_from:Int64}}, 'UTC')
         GROUP BY job, process
     )
     WHERE process != ''
@@ -72,7 +75,14 @@ async def find_replicated_jobs(reader: Reader, cache: TenantCache) -> frozenset[
     """
 
     async def load() -> frozenset[str]:
-        return frozenset(row["job"] for row in await reader.rows(_REPLICATED_JOBS))
+        # A job stays replicated, so the processes of the past are read only once an hour.
+        key, hour = "replicated jobs so far", reader.now // HOUR_NS
+        earlier_jobs = cache.get(key, frozenset, hour)
+        seen_from = 0 if earlier_jobs is None else (hour - 1) * HOUR_MS
+        rows = await reader.rows(_REPLICATED_JOBS, seen_from=seen_from)
+        jobs = frozenset(row["job"] for row in rows).union(earlier_jobs or ())
+        cache.put(key, jobs, hour)
+        return jobs
 
     return await cache.read("replicated jobs", load, version=reader.now // _CACHE_NANOSECONDS)
 
