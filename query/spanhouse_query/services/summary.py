@@ -80,13 +80,14 @@ async def read_summary(reader: Reader, summary: Summary, parts: Sequence[TierRan
     period_count = sum((part.range.end - part.range.start) // part.tier.unit for part in parts)
     if not 0 < period_count <= _MAX_PERIODS or parts[-1].range.end >= _END_OF_DATETIME:
         return None
-    cache, overflow_key, hour = reader.cache, (summary, "too many rows", period_count), reader.now // HOUR_NS
-    if cache.get(overflow_key, bool, hour):
+    cache = reader.cache
+    overflow_key = summary, "too many rows", period_count, parts[0].range.start // HOUR_NS
+    if cache.get(overflow_key, bool):
         return None
     async with cache.take_turn(summary):
         periods = await _read_through_cache(reader, summary, parts)
     if periods is None or sum(rows.count for rows in periods) > summary.max_rows:
-        cache.put(overflow_key, True, hour)
+        cache.put(overflow_key, True)
         return None
     return _join(summary, periods)
 

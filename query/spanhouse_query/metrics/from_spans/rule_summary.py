@@ -13,7 +13,7 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.from_spans.definitions import SpanMetric
 from spanhouse_query.metrics.from_spans.timeline import Timeline
 from spanhouse_query.services.summary import Summary, SummaryRows, read_summary
-from spanhouse_query.store_access.tiers import align_to_tiers, split_by_tier
+from spanhouse_query.store_access.tiers import DAY_TIER, align_to_tiers, retention_start, split_by_tier
 
 SPAN_KIND = "if(kind = 'server' AND NOT entry, 'internal', kind::String)"
 """Rules and dashboards count SERVER spans as requests, so those within another request get another kind."""
@@ -35,6 +35,8 @@ async def read_from_summary(context: RequestContext, metric: SpanMetric, timelin
     if not is_repeated or not reader.store.counts_writes_by_minute or metric.part not in _MEASURES:
         return None
     effective = align_to_tiers(timeline.range, retention, reader.now)
+    if effective.start < retention_start(DAY_TIER, retention, reader.now):
+        return None  # these days expire without a write
     parts = split_by_tier(effective, retention, reader.now, usable=timeline.fits)
     rows = await read_summary(reader, _OPERATIONS, parts)
     if rows is None or not rows.count:

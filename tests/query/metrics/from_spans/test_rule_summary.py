@@ -3,13 +3,16 @@
 import random
 
 import pytest
+from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_query.metrics.from_spans.counts import CountReader
 from spanhouse_query.metrics.from_spans.definitions import SPAN_METRICS
+from spanhouse_query.metrics.from_spans.rule_summary import read_from_summary
 from spanhouse_query.metrics.from_spans.timeline import TimelineBuilder
 from spanhouse_query.metrics.series import Matcher, Steps
 from spanhouse_query.services import summary
 from spanhouse_query.store_access.reader import Reader
+from spanhouse_storage import Retention
 
 from tests.support.clock import NOW
 from tests.support.spans import CLIENT, SECOND, SERVER, group_by_service, request, span
@@ -88,3 +91,12 @@ async def test_round_runs_one_statement_after_new_spans_and_otherwise_none(servi
     await read_round(queries, now + 2 * MINUTE)
 
     assert [statement["starts"] for statement in statements] == [[now // SECOND]]
+
+
+async def test_days_that_may_expire_are_not_kept_in_memory(service, tenant):
+    config, now_ms = QueryConfig(retention=Retention(days=500 * 86_400)), NOW // 10**6
+    timelines = TimelineBuilder.at(NOW, config.retention)
+    timeline = timelines.for_windows(Steps.at(now_ms - 500 * DAY // 10**6), [DAY // 10**6])
+
+    with TenantQueries(service.store, tenant, config).context(now_ms) as context:
+        assert await read_from_summary(context, SPAN_METRICS[METRICS[0]], timeline) is None
