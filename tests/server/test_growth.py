@@ -1,4 +1,4 @@
-"""Pages and periodic jobs of a running process read as many rows from 30 days of data as from 3, with some exceptions."""
+"""The rows that pages and periodic jobs of a running process read from 3 and from 30 days of data."""
 
 import re
 import time
