@@ -11,7 +11,8 @@ from numpy.typing import NDArray
 from spanhouse_calls.groups import group_rows
 from spanhouse_calls.spans import DATABASE, EXTERNAL, SERVICE, Kind
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
-from spanhouse_storage.columns import Flags, Names, Table, columns_of
+from spanhouse_storage.columns import Columns, Flags, Names, Table, columns_of
+from spanhouse_storage.engine import Settings
 from spanhouse_storage.span_columns import HTTP_STATUS_KEYS, RPC_STATUS_KEYS, START_NS
 
 from spanhouse_query.explain.question import Question
@@ -19,7 +20,7 @@ from spanhouse_query.explain.status_codes import parse_code
 from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.service_map.node_names import display_names, qualified_display_names
 from spanhouse_query.service_map.peer_services import Peer, find_callees
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.reader import SMALL_READ, Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.sample_plan import Plan
 
@@ -61,7 +62,7 @@ SELECT
     toBool(error AND match(concat(status_message, {_ERROR_TYPE}), '(?i)timed?[ _-]?out|deadline')) AS timed_out,
     toBool((%(requests)s) AND %(selected)s) AS is_selected, toBool(sides = 0) AS lacks_peer,
     adjusted_count, {_RANDOM} AS random, {_BOOST} AS boost
-FROM all_spans WHERE tenant = {{tenant:String}} AND (%(reach)s) AND {_TRACES}
+FROM all_spans WHERE tenant = {{tenant:String}} AND (%(reach)s)
 """
 _ALIASES = {"kind": "role", "duration": "length", "peer_type": "node_type", "events": "steps"}
 # Spans that the views stored have their peers in another table.
@@ -117,12 +118,17 @@ class Sample:
 async def read_sample(
     reader: Reader, plan: Plan, question: Question, boosts: Mapping[int, float], names: Names
 ) -> Sample:
-    """Return the traces with a span that the question selects. boosts: by the hash of service and operation."""
+    """Return the traces that the question selects, or all if few. boosts: by the hash of service and operation."""
     if not plan.slices:
         return Sample(_NO_SPANS, plan, plan.share)
     selected = "service IN {services:Array(String)}" if question.services else "true"
     selected += "" if question.operation is None else " AND name = {operation:String}"
-    parts = {"reach": plan.reach_sql, "requests": plan.requests_sql, "selected": selected}
+    parts = {
+        "reach": plan.reach_sql,
+        "requests": plan.requests_sql,
+        "selected": selected,
+        "minutes": _minutes_sql(plan),
+    }
     parameters: dict[str, Any] = {
         "services": sorted(question.services),
         "operation": question.operation or "",
@@ -130,7 +136,15 @@ async def read_sample(
         "boosts": [1.0, *boosts.values()],
         "most": MAX_SPANS,
     }
-    columns = columns_of(await reader.raw(_SPANS_SQL % parts, output="Native", settings=None, **parameters), names)
+
+    async def read(sql: str, settings: Settings | None = None) -> Columns:
+        return columns_of(await reader.raw(sql % parts, output="Native", settings=settings, **parameters), names)
+
+    # Choosing among few spans costs more than reading all. Their number is an estimate, so the read has a limit.
+    limit = MAX_SPANS // 5
+    columns = await read(f"{_SPANS_SQL} LIMIT {limit}", SMALL_READ) if plan.rows < limit else None
+    if columns is None or len(columns.get("key", ())) == limit:
+        columns = await read(f"{_SPANS_SQL} AND {_TRACES}")
     if not columns:
         return Sample(_NO_SPANS, plan, plan.share)
     reader.rows_read += len(columns["key"])
@@ -143,9 +157,7 @@ async def read_sample(
     columns["code"] = names.numbers(parse_code(*texts[code].split(" ", 1)) for code in codes.tolist())[index]
     spans = Spans(*(columns[_ALIASES.get(field.name, field.name)] for field in fields(Spans)))
     if (columns["lacks_peer"] & np.isin(spans.kind, (Kind.CLIENT, Kind.PRODUCER))).any():
-        sql = _PEERS_SQL % (parts | {"minutes": _minutes_sql(plan)})
-        callers = columns_of(await reader.raw(sql, output="Native", settings=None, **parameters), names)
-        spans = _add_peers(spans, callers)
+        spans = _add_peers(spans, await read(_PEERS_SQL))
     reach = TimeRange(plan.slices[0].reach.start, plan.slices[-1].reach.end)
     return Sample(await _name_peers(reader, spans, reach, names), plan, max_priority * plan.share)
 

@@ -24,6 +24,15 @@ def test_sample_has_whole_traces_up_to_its_size(explain, monkeypatch):
     assert answer["latency"]["gap_ns"] == pytest.approx(200 * MILLISECOND, rel=0.1)
 
 
+def test_sample_is_not_cut_off_if_the_plan_expects_too_few_spans(explain, monkeypatch):
+    monkeypatch.setattr(sample, "MAX_SPANS", 100 * SPANS_OF_TRACE)
+    monkeypatch.setattr(plan, "_count_spans", lambda *_: 1)
+
+    answer = explain(Shop(network=200))
+
+    assert (answer["baseline"]["traces"], answer["window"]["traces"]) == (100, 100)
+
+
 def test_sample_prefers_a_rare_operation_that_changed(service, tenant, explain, monkeypatch):
     monkeypatch.setattr(sample, "MAX_SPANS", 50 * SPANS_OF_TRACE)
     for first, duration in ((BASELINE, 50 * MILLISECOND), (WINDOW, SECOND)):
