@@ -9,7 +9,7 @@ from functools import cached_property
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_calls.groups import Integers, group_rows
+from spanhouse_calls.groups import Integers, group_rows, number_values
 from spanhouse_calls.spans import DATABASE, Kind
 from spanhouse_storage.columns import Flags
 from spanhouse_storage.span_columns import CONNECT_NAME
@@ -183,7 +183,7 @@ class Forest:
         return self.names[int(self.spans.peer[span])]
 
     def _test_names(self, indexes: NDArray[np.uint32], test: Callable[[str], object]) -> Flags:
-        distinct, inverse = np.unique(indexes, return_inverse=True)
+        distinct, inverse = number_values(indexes.astype(np.int64), len(self.names))
         return np.array([bool(test(self.names[index])) for index in distinct.tolist()])[inverse]
 
     def is_above(self, flags: Flags) -> Flags:
@@ -219,7 +219,7 @@ class Forest:
         return np.bincount(cell, minlength=2 * groups).reshape(-1, 2), weights.reshape(-1, 2)
 
     def count_traces(self, spans: Integers | Flags) -> int:
-        return len(np.unique(self.trace[spans]))
+        return int(np.count_nonzero(np.bincount(self.trace[spans])))
 
     def trace_ids(self, spans: Integers) -> list[str]:
         """Return the ids of the first three traces of some spans."""
@@ -236,7 +236,7 @@ def build_forest(before: Sample, after: Sample, names: Sequence[str], question: 
     in_window = np.arange(len(spans)) >= len(before.spans)
     is_complete = np.concatenate([_starts_in_reach(before), _starts_in_reach(after)])
     is_complete &= spans.start + spans.duration <= settled
-    rows = np.unique(spans.key + spans.kind, return_index=True)[1]  # A sender that retries may store a span twice.
+    rows = _find_distinct(spans.key + spans.kind)  # A sender that retries may store a span twice.
     spans, in_window, is_complete = spans[rows], in_window[rows], is_complete[rows]
 
     parent = _find_parents(spans)
@@ -272,6 +272,14 @@ def build_forest(before: Sample, after: Sample, names: Sequence[str], question: 
     )
 
 
+def _find_distinct(keys: NDArray[np.uint64]) -> Integers:
+    """Return one index for each key. `np.unique` finds the first one, for which it needs a slow, stable sort."""
+    order = np.argsort(keys)
+    is_new: Flags = np.ones(len(keys), bool)
+    is_new[1:] = np.diff(keys[order]) != 0
+    return order[is_new]
+
+
 def _starts_in_reach(sample: Sample) -> Flags:
     """Return for each span whether all its time was read. A very long one may have children that were not."""
     start, end = sample.spans.start, sample.spans.start + sample.spans.duration
@@ -284,7 +292,9 @@ def _starts_in_reach(sample: Sample) -> Flags:
 def _find_parents(spans: Spans) -> Integers:
     """Return the index of each span's parent, or -1 if it is missing or the parents form a cycle."""
     order = np.argsort(spans.key)
-    parent = order[np.searchsorted(spans.key[order][:-1], spans.parent_key)]
+    by_parent = np.argsort(spans.parent_key)  # Searches in ascending order stay in the processor's cache.
+    parent = np.empty_like(order)
+    parent[by_parent] = order[np.searchsorted(spans.key[order][:-1], spans.parent_key[by_parent])]
     parent = np.where(spans.key[parent] == spans.parent_key, parent, -1)
     top, _ = _climb(parent, np.ones(len(parent)))
     parent[top[parent[top] >= 0]] = -1

@@ -23,6 +23,8 @@ def measure_own_times(spans: Spans, parent: Integers, is_leaf: Flags) -> tuple[F
     """
     duration = spans.duration.astype(np.float64)
     child = np.flatnonzero(parent >= 0)
+    # In the order of their parents, the intervals below are nearly sorted, so sorting and searching them is fast.
+    child = child[np.argsort(parent[child] * len(parent) + child)]
     above = parent[child]
     low = (spans.start[child] - spans.start[above]).astype(np.float64)
     # The clock of another process may be wrong, so a called span is moved into its caller.

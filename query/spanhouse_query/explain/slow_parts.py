@@ -14,6 +14,7 @@ from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.blame import Blame
 from spanhouse_query.explain.finding import (
     CONSEQUENCE,
+    MIN_FACTOR,
     Finding,
     describe_change,
     filter_of,
@@ -63,6 +64,9 @@ def find_slow_parts(parts: Parts, is_examined: Flags, common_factor: float) -> I
     group = parts.of_span[rows]
     times = compare_means(forest, rows, forest.own_time[rows], group, len(parts))
     before, after = times.means.T
+    # Only these parts can pass `select_changed`, so the others need no shares.
+    has_grown = (after >= MIN_FACTOR * before)[group]
+    rows, group = rows[has_grown], group[has_grown]
     added = (after - before) * sum_per_request(forest, rows, forest.weight[rows], group, len(parts))
     shares = added / usual_durations(forest, rows, group, len(parts))
     changed = select_changed(times, shares)
@@ -102,8 +106,12 @@ def find_repeated_steps(forest: Forest, is_examined: Flags) -> Iterator[Finding]
     rows, step = forest.parent[steps[first]], forest.step[steps[first]]
     group, example = group_rows(forest.operation[rows], forest.kind_of_step[step])
     repeats = np.bincount(repetition, minlength=len(rows)).astype(np.float64)
-    counts = compare_means(forest, rows, repeats, group, len(example))
+    # Most steps are never repeated, and need no comparison.
+    is_compared = np.isin(group, group[repeats > 1])
+    counts = compare_means(forest, rows[is_compared], repeats[is_compared], group[is_compared], len(example))
     before, after = counts.means.T
+    if not (after >= before + 1).any():
+        return
     durations = np.bincount(repetition, (forest.weight * forest.spans.duration)[steps], len(rows)).astype(np.float64)
     added = sum_per_request(forest, rows, durations, group, len(example)) * (1 - before / np.maximum(after, 1))
     shares = np.where(after >= before + 1, added / usual_durations(forest, rows, group, len(example)), 0)

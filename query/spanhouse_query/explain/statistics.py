@@ -58,6 +58,12 @@ def quantile(values: Floats, level: float) -> float:
     return float(np.interp(level * (len(values) - 1), np.arange(len(values)), values))
 
 
+def _sort_groups(group: Integers) -> Integers:
+    """Return the stable order of group numbers, which must not be negative. Small types get a fast radix sort."""
+    smallest_type = np.min_scalar_type(group.max(initial=0))
+    return np.argsort(group.astype(smallest_type), kind="stable")
+
+
 class TraceMeans:
     """The mean of a value in each trace, for each group of spans in the baseline and in the window.
 
@@ -73,7 +79,8 @@ class TraceMeans:
         means = np.bincount(unit, values * counts, len(first)) / totals
         weights = totals / np.bincount(unit, minlength=len(first))
         cell = 2 * group[first] + in_window[first]
-        order = np.lexsort((means, cell))
+        by_mean = np.argsort(means)
+        order = by_mean[_sort_groups(cell[by_mean])]
         self._values, cell, weights = means[order], cell[order], weights[order]
         sizes = np.bincount(cell, minlength=2 * groups)
         self._starts = np.append(0, np.cumsum(sizes))
@@ -92,7 +99,7 @@ class Members:
     """The rows of each group."""
 
     def __init__(self, rows: Integers, group: Integers) -> None:
-        order = np.argsort(group, kind="stable")
+        order = _sort_groups(group)
         self._rows, self._groups = rows[order], group[order]
 
     def __getitem__(self, group: int) -> Integers:
