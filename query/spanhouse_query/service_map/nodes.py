@@ -8,8 +8,12 @@ from functools import partial
 from typing import TypeVar
 
 import numpy as np
+from anyio import to_thread
 from spanhouse_calls import EdgeTable
-from spanhouse_calls.spans import SERVICE
+from spanhouse_calls.calls import CONNECTIONS
+from spanhouse_calls.edges import NO_EDGES
+from spanhouse_calls.exemplars import Exemplars
+from spanhouse_calls.spans import NODE_TYPES, SERVICE
 from spanhouse_runtime.concurrently import run_all
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
@@ -18,6 +22,7 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.service_map.answer import NO_LATENCY, Place, build_latencies
 from spanhouse_query.service_map.live_spans import SettledSpans
 from spanhouse_query.service_map.rollup import read_table
+from spanhouse_query.services.minutes import ServiceMinutes, read_service_minutes
 from spanhouse_query.services.percentiles import Latency
 from spanhouse_query.services.rollups import RED_TABLES, RedSource, select_red_source
 from spanhouse_query.store_access.reader import Sampling, summarize_sampling
@@ -133,10 +138,44 @@ async def read_services(
 
 
 async def read_requests(context: RequestContext, window: TimeRange, settled: SettledSpans | None = None) -> EdgeTable:
-    """Return a row with the requests of each service, which is its server. All but the last minutes are cached.
+    """Return a row with the requests of each service, which is its server.
 
     settled: the spans before the live minutes of this range, if they were counted.
     """
+
+    async def load() -> EdgeTable:
+        if minutes := await read_service_minutes(context, window):
+            return await to_thread.run_sync(_add_up_minutes, minutes)
+        return await _read_rollups(context, window, settled)
+
+    return await context.cache.read(("requests of services", window), load, tables=RED_TABLES)
+
+
+def _add_up_minutes(minutes: ServiceMinutes) -> EdgeTable:
+    """Return the same table as `requests_sql`."""
+    services, group = np.unique(minutes.counts.service, return_inverse=True)
+    count = len(services)
+    sums, sketches = minutes.add_up(group, count)
+    no_traces = np.zeros(count, "V16")
+    return EdgeTable(
+        names=minutes.names,
+        start=np.zeros(count, int),
+        client=np.full(count, minutes.names.index("")),
+        client_type=np.full(count, NODE_TYPES.index("none")),
+        server=services,
+        server_type=np.full(count, SERVICE),
+        connection=np.full(count, CONNECTIONS.index("internal")),
+        counts={"stored": sums["spans"].astype(np.float64), "calls": sums["requests"], "errors": sums["errors"]},
+        latencies={"server_ns": sketches},
+        exemplars={
+            end: Exemplars((sums[f"{end}_request"] // SECOND_NS).astype(np.uint64), no_traces)
+            for end in ("first", "last")
+        },
+    )
+
+
+async def _read_rollups(context: RequestContext, window: TimeRange, settled: SettledSpans | None) -> EdgeTable:
+    """Read the requests of a range that has too many minutes to keep them. All but the last minutes are cached."""
     settled_until = settled.end if settled else (context.reader.now - _SETTLE_TIME) // MINUTE_NS * MINUTE_NS
     settled_until = min(max(settled_until, window.start), window.end)
     has_minutes = finest_tier(settled_until, context.settings.retention, context.reader.now) is MINUTE_TIER
@@ -178,6 +217,8 @@ async def _read_cached(context: RequestContext, window: TimeRange, version: Hash
     count = partial(context.reader.rows, span_count_sql(red.sql), red.parameters)
     key = "span count", window, version is None
     (row,) = await context.cache.read(key, count, tables=RED_TABLES, version=version)
+    if not row["spans"]:
+        return NO_EDGES
     return await context.cache.read(("requests", window), partial(_read, context, red), version=row["spans"])
 
 

@@ -14,10 +14,10 @@ import numpy as np
 from anyio import sleep, to_thread
 from numpy.typing import NDArray
 from spanhouse_calls import EdgeTable
-from spanhouse_calls.edges import EDGE
+from spanhouse_calls.edges import EDGE, NO_EDGES
 from spanhouse_calls.rollup_tables import DAYS, DURATION_SUMS, HOURS, MINUTES, EdgeTier
 from spanhouse_runtime.concurrently import run_all
-from spanhouse_runtime.units import DAY_NS, DAY_S, HOUR_S, SECOND_NS
+from spanhouse_runtime.units import DAY_NS, DAY_S, HOUR_NS, HOUR_S, SECOND_NS
 from spanhouse_storage import StoreUnavailable
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -45,6 +45,8 @@ _NO_UNITS = np.empty(0, _VERSION)
 # The versions of minutes are spread over the table of edges. In longer ranges, most of them only show whether hours are
 # up to date. Their copies are sufficient for that, and ten times faster to read.
 _LONG_RANGE = 2 * DAY_NS
+# A page reads several ranges, most of them within this time from now. They share one statement for their versions.
+_RECENT = 2 * HOUR_NS
 # Seconds before each attempt to read edges. Versions may come from a replica that is ahead of the one with the edges.
 _DELAYS = (0, 0.1, 0.5, 1.5)
 _ALL_EDGES = "true"
@@ -152,11 +154,16 @@ async def _read_versions(context: RequestContext, last_step: int | None, sql: st
 
 async def _read_units(context: RequestContext, window: TimeRange, last_step: int | None) -> dict[Tier, Units]:
     """Read which versions of the stored service map edges are valid in a time range."""
+    recent = TimeRange(max(0, context.reader.now - _RECENT), context.reader.now + _RECENT).align(HOUR_NS)
+    is_recent = recent.start <= window.start and window.end <= recent.end
+    # A cluster does not cache versions.
+    shared_range = recent if is_recent and not context.reader.store.layout.is_cluster else window
 
     async def fetch(tier: Tier) -> Units:
-        since, until = window.start // SECOND_NS, window.end // SECOND_NS
+        since, until = shared_range.start // SECOND_NS, shared_range.end // SECOND_NS
         sql = versions_sql(tier, from_copies=_uses_copies(tier, window))
-        return await _read_versions(context, last_step, sql, since=since, until=until)
+        units = await _read_versions(context, last_step, sql, since=since, until=until)
+        return _select_ranges(units, [window])
 
     tiers = [tier for tier in TIERS if -(-window.start // tier.unit) < window.end // tier.unit]
     return dict(zip(tiers, await run_all([fetch(tier) for tier in tiers]), strict=True))
@@ -224,6 +231,8 @@ async def read_rollup(
         units = _select_ranges(current_units.get(tier, _NO_UNITS), tier_ranges)
         if _uses_copies(tier, window):
             units = await _read_versions(context, last_step, versions_sql(tier, within), **parameters)
+        if not len(units):
+            return NO_EDGES
 
         async def read_once() -> EdgeTable:
             return await read_table(
@@ -240,7 +249,9 @@ async def read_rollup(
 
         # Versions only grow, so their sum changes with each of them.
         version = int(units["version"].sum()) if use_cache else None
-        return await context.cache.read(("edges", tier.name, tier_ranges, query), load, version=version)
+        # Ranges that differ only in times without edges have the same result.
+        key = "edges", tier.name, tuple(units["start"].tolist()), query
+        return await context.cache.read(key, load, version=version)
 
     conditions = conditions_by_tier(ranges)
     tables = await run_all([read(tier, condition.sql, condition.parameters) for tier, condition in conditions.items()])

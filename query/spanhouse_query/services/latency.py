@@ -265,7 +265,7 @@ async def latency(context: RequestContext, parameters: LatencyParameters) -> Lat
 async def _read_rollups(context: RequestContext, parameters: LatencyParameters) -> SpanSeries:
     if parameters.selects_whole_services and parameters.group_by.keys() <= {"service"}:
         effective, step = align_to_rollups(context, parameters, parameters.step)
-        if step % HOUR_NS and (minutes := await read_service_minutes(context, effective)):
+        if step % HOUR_NS and (minutes := await read_service_minutes(context, effective, parameters.service or None)):
             rows = await to_thread.run_sync(_add_up_series, minutes, parameters, effective, step)
             return SpanSeries(rows, effective, step, ["minute"])
     sql = partial(sketch_sql, parameters, _quantiles(parameters))

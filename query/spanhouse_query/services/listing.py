@@ -154,7 +154,9 @@ class Listing:
         if self._environment is None:
             time_range = TimeRange(min(start, self.red.effective.start), self.red.effective.end)
             service = self._subject.parameters.get("service")
-            self._minutes = await read_service_minutes(self._context, time_range, operations_of=service)
+            self._minutes = await read_service_minutes(
+                self._context, time_range, service, by_operation=service is not None
+            )
 
     async def _read_totals(self, red: RedSource, steps: Steps, apdex_t: int = 0) -> dict[Key, Totals]:
         reader, rows = self._context.reader, self._minutes and self._minutes.within(red.effective)

@@ -41,7 +41,6 @@ _OPERATIONS = Summary(
     (("service", "r.service"), ("operation", "r.operation"), ("kind", "r.kind")),
     _SUMS.format(is_request="true"),
     _MAX_ROWS,
-    where="r.service = {service:String}",
 )
 
 
@@ -112,15 +111,17 @@ class ServiceMinutes:
 
 
 async def read_service_minutes(
-    context: RequestContext, time_range: TimeRange, operations_of: str | None = None
+    context: RequestContext, time_range: TimeRange, service: str | None = None, *, by_operation: bool = False
 ) -> ServiceMinutes | None:
     """Return the minutes of a range of whole minutes. Return None if it has none, or too many to cache them.
 
-    operations_of: a service whose operations are read instead of all services.
+    service: the only one to read. by_operation: whether to read the operations of this service.
     """
     if finest_tier(time_range.start, context.settings.retention, context.reader.now) is not MINUTE_TIER:
         return None
-    summary = _SERVICES if operations_of is None else replace(_OPERATIONS, parameters=(("service", operations_of),))
+    summary = _OPERATIONS if by_operation else _SERVICES
+    if service is not None:
+        summary = replace(summary, where="r.service = {service:String}", parameters=(("service", service),))
     rows = await read_summary(context.reader, summary, [TierRange(MINUTE_TIER, time_range)])
     return _from_rows(rows) if rows else None
 

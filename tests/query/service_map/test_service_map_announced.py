@@ -3,6 +3,7 @@
 import pytest
 
 from tests.query.edge_rollup import roll_up
+from tests.query.service_map.test_service_map_kept import get_uncached
 from tests.support.clock import current_time
 from tests.support.spans import SECOND, SERVER, request, span
 
@@ -35,5 +36,4 @@ def test_map_waits_for_announced_edges(service, tenant, monkeypatch):
 
     store.command(f"DELETE FROM {CART}", values)
     store.command("ALTER TABLE service_edges_1m UPDATE announced = 0 WHERE stamp > 0 SETTINGS mutations_sync = 1")
-    window["from"] -= 60 * SECOND  # not cached
-    assert [edge["server"] for edge in service.get(MAP, window, tenant=tenant)["edges"]] == ["web"]
+    assert [edge["server"] for edge in get_uncached(service, window, tenant)["edges"]] == ["web"]
