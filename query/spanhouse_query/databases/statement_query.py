@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import chain
 
+from spanhouse_runtime.units import SECOND_NS
 from spanhouse_storage.span_columns import is_bookkeeping
 
 from spanhouse_query.filters.span_filter import MAX_DURATION
@@ -25,7 +27,6 @@ DATABASE_KEYS = (*SYSTEM_KEYS, "db.namespace", "db.name", "service.peer.name", "
 
 _COLUMNS = "service, name, attributes, duration, status, adjusted_count"
 _IS_SELECTED = "peer_type = 'database' AND peer IN {peers:Array(String)}"
-_IS_CALL = f"peer_type = 'database' AND NOT {is_bookkeeping()}"
 _RANKINGS = ("total_ns", "calls", "percentiles[3]", "errors")
 
 
@@ -33,34 +34,44 @@ def _values(keys: Sequence[str]) -> str:
     return "[" + ", ".join(f"attributes['{key}']" for key in keys) + "]"
 
 
-def _calls_sql(periods: Sequence[TimeRange], bind: Bindings) -> str:
+def _in_periods(periods: Sequence[TimeRange]) -> str:
+    """Return the condition for spans in ascending periods of whole seconds."""
+    bounds = [(period.start // SECOND_NS, period.end // SECOND_NS) for period in periods]
+    comparisons = " OR ".join(f"ts >= {start} AND ts < {end}" for start, end in bounds)
+    # Only the primary key needs the comparisons. For a row, it is cheaper to look up the last bound before it.
+    last_bound = f"roundDown(toUnixTimestamp(ts), {[0, *chain.from_iterable(bounds)]})"
+    return f"indexHint({comparisons}) AND {last_bound} IN {[start for start, _ in bounds]}"
+
+
+def _calls_sql(periods: Sequence[TimeRange], *, has_view_spans: bool) -> str:
     """Return an SQL query for the spans of calls. As on the service map, nested client spans count once."""
-
-    def instant(time: int) -> str:
-        return f"fromUnixTimestamp64Nano({bind(time, 'Int64')}, 'UTC')"
-
-    in_periods = " OR ".join(f"ts >= {instant(period.start)} AND ts < {instant(period.end)}" for period in periods)
-    spans = f"{SPANS_IN_RANGE}\n            AND ({in_periods})"
+    spans = f"{SPANS_IN_RANGE}\n            AND {_in_periods(periods)}"
+    own_key, parent_key = "cityHash64(trace_id, span_id)", "cityHash64(trace_id, parent_span_id)"
+    # PREWHERE tests all rows, so it has only the cheap conditions.
+    calls = f"""
+        SELECT {_COLUMNS} FROM spans_v2
+        PREWHERE {_IS_SELECTED} AND {spans}
+        WHERE NOT {is_bookkeeping()} AND {parent_key} NOT IN (
+            SELECT {own_key} FROM spans_v2 PREWHERE peer_type = 'database' AND {spans} WHERE NOT {is_bookkeeping()})"""
+    if not has_view_spans:
+        return calls
     # The table `spans` has no column for the peer.
     halves = f"""SELECT key FROM call_halves WHERE {spans} AND side = 'caller'
             AND minute >= toDateTime(intDiv({{from:Int64}}, 1000000000), 'UTC')
             AND minute < toDateTime(intDiv({{to:Int64}}, 1000000000), 'UTC')"""
-    own_key, parent_key = "cityHash64(trace_id, span_id)", "cityHash64(trace_id, parent_span_id)"
-    return f"""
-        SELECT {_COLUMNS} FROM spans_v2
-        PREWHERE {spans} AND {_IS_SELECTED} AND NOT {is_bookkeeping()}
-        WHERE {parent_key} NOT IN (SELECT {own_key} FROM spans_v2 WHERE {spans} AND {_IS_CALL})
+    return f"""{calls}
         UNION ALL
         SELECT {_COLUMNS} FROM spans
         PREWHERE {spans} AND {own_key} IN ({halves} AND {_IS_SELECTED})
         WHERE {parent_key} NOT IN ({halves} AND peer_type = 'database')"""
 
 
-def statements_sql(periods: Sequence[TimeRange], bind: Bindings) -> str:
+def statements_sql(periods: Sequence[TimeRange], bind: Bindings, *, has_view_spans: bool) -> str:
     """Return an SQL query for the first {limit} statements by time, calls, p95 and errors.
 
     Equal query texts are grouped first, so that each is normalized once.
     `source` is the position of the attribute in TEXT_KEYS from 1 on, or 0 for the name of the span.
+    has_view_spans: whether the table `spans` has rows. It usually has none.
     """
     percentiles = weighted_percentiles_sql(STANDARD_QUANTILES, "groupArrayArray(durations)", "groupArrayArray(weights)")
     ranks = ", ".join(f"row_number() OVER (ORDER BY {measure} DESC, total_ns DESC, id)" for measure in _RANKINGS)
@@ -94,7 +105,7 @@ FROM
         groupArray(limited) AS durations, groupArray(adjusted_count) AS weights,
         sum(adjusted_count) AS weight, sumIf(adjusted_count, status = 'error') AS failed,
         sum(adjusted_count * limited) AS time
-    FROM ({_calls_sql(periods, bind)}
+    FROM ({_calls_sql(periods, has_view_spans=has_view_spans)}
     )
     GROUP BY source, text, database, collections, caller
 )

@@ -7,6 +7,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, Field
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
+from spanhouse_storage.engine import Settings
 
 from spanhouse_query.databases.calls import no_calls, read_calls
 from spanhouse_query.databases.sample import select_periods
@@ -25,6 +26,13 @@ from spanhouse_query.store_access.time_range import TimeRange, range_parameters
 from spanhouse_query.thresholds import MIN_REQUESTS, STATEMENT_SLOWDOWN
 
 _MAX_LIMIT = 200
+_ANY_VIEW_SPAN = "SELECT 1 AS found FROM spans WHERE tenant = {tenant:String} LIMIT 1"
+# Most of the time goes into the attributes of scattered granules. They are read as one column, and in small blocks.
+_READ_SETTINGS: Settings = {
+    "optimize_functions_to_subcolumns": 0,
+    "local_filesystem_read_method": "pread",
+    "max_block_size": 8192,
+}
 
 
 class StatementsParameters(RangeParameters):
@@ -124,8 +132,10 @@ async def _read_statements(
     active = TimeRange(first, last + MINUTE_NS)
     periods = select_periods(active, await _count_spans(context, active), database.counts["stored"][0])
     bind = Bindings()
-    sql = statements_sql(periods, bind)
-    rows = await reader.rows(sql, bind.parameters | range_parameters(active), peers=stored_names, limit=limit)
+    has_view_spans = bool(await reader.cached_rows(["spans"], _ANY_VIEW_SPAN))
+    sql = statements_sql(periods, bind, has_view_spans=has_view_spans)
+    parameters = {**bind.parameters, **range_parameters(active), "peers": stored_names, "limit": limit}
+    rows = await reader.rows_with(_READ_SETTINGS, sql, parameters)
     (totals,) = build_totals(database, edges.covered_range, reader.now)
     is_sample = periods != [active]
     calls_read, stored_read, total = (rows[0][key] if rows else 0 for key in ("all_calls", "all_stored", "total"))
