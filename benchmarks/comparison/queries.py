@@ -115,7 +115,7 @@ def _measure_live_minute(server: Spanhouse, history_end: int) -> dict[str, list[
 def _compare_requests(name: str, servers: Sequence[Spanhouse], path: Callable[[int], str]) -> Comparison:
     rounds = alternate(servers, _ROUNDS + 1, lambda server, number: timed_request(server, path(number)))
     for number, ((_, earlier), (_, current)) in enumerate(rounds):
-        if not _is_contained(_essence(earlier), _essence(current)):
+        if not is_contained(_essence(earlier), _essence(current)):
             raise SystemExit(f"the versions return different answers for {path(number)}")
     return Comparison(name, "ms", [[milliseconds for milliseconds, _ in pair] for pair in rounds[1:]])
 
@@ -129,12 +129,12 @@ def _essence(answer: dict[str, Any]) -> list[Any]:
     return [value for name, value in answer.items() if name not in ("meta", "hints")]
 
 
-def _is_contained(earlier: Any, current: Any) -> bool:
+def is_contained(earlier: Any, current: Any) -> bool:
     """Return whether two values are equal, apart from the fields that the current version has added."""
     if isinstance(earlier, dict) and isinstance(current, dict):
-        return all(name in current and _is_contained(value, current[name]) for name, value in earlier.items())
+        return all(name in current and is_contained(value, current[name]) for name, value in earlier.items())
     if isinstance(earlier, list) and isinstance(current, list):
-        return len(earlier) == len(current) and all(map(_is_contained, earlier, current))
+        return len(earlier) == len(current) and all(map(is_contained, earlier, current))
     return bool(earlier == current)
 
 

@@ -1,7 +1,6 @@
 """The API requests with which the web UI first loads each page, for healthy services and the default time range.
 
 Requests to alerting and for the state of the process are left out, and so are the pages that need no others.
-`tests/web_page/test_page_requests.py` compares the lists with what a browser sends.
 """
 
 from __future__ import annotations
@@ -46,7 +45,7 @@ def page_requests(
         "Traces": [
             _last_hour("traces", sort="recent", limit=50, entry="true"),
             _last_hour("latency/heatmap", scale=1, exemplars="false", spans="entry"),
-            _last_hour("attributes", signal="spans"),
+            _last_hour("attributes", signal="spans", limit=500),
             *(_last_hour("analyze", group_by=name, limit=100) for name in ("status", "service", "operation")),
         ],
         "Trace": [
@@ -60,7 +59,7 @@ def page_requests(
             _last_hour("logs", sort="recent", limit=100, answer_after="1s"),
             _last_hour("logs/counts"),
             _last_hour("logs/counts", group_by="service", limit=100),
-            _last_hour("attributes", signal="logs"),
+            _last_hour("attributes", signal="logs", limit=500),
         ],
         "Errors": [_last_hour("errors", state="open", limit=200)],
         "Explain": [_url("explain", onset="auto"), _last_hour("latency", to="now", percentiles=95)],

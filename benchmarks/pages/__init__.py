@@ -1,0 +1,1 @@
+"""The cost of the first load of each page."""
