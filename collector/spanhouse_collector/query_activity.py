@@ -41,7 +41,7 @@ class QueryActivity:
         self._open_pages = 0
         self._eager_until = clock() + _EAGER_SECONDS
         self._next_job_reads: dict[str, float] = {}
-        self._job_lock = asyncio.Lock()
+        self._job_waits: dict[str, asyncio.Event] = {}
 
     @property
     def _is_eager(self) -> bool:
@@ -81,6 +81,14 @@ class QueryActivity:
         now = self._clock()
         due = [signal for signal in signals if now >= self._next_job_reads.get(signal, now)]
         self._next_job_reads |= dict.fromkeys(due, now + _PAGE_SECONDS)
-        async with self._job_lock:  # so that a job also waits for what another one has just asked for
-            if due and not self._is_eager:
+        # Another job may have asked for the other signals so recently that they are not stored yet.
+        other_waits = [wait for signal, wait in self._job_waits.items() if signal in signals and signal not in due]
+        if due and not self._is_eager:
+            has_ended = asyncio.Event()
+            self._job_waits |= dict.fromkeys(due, has_ended)
+            try:
                 await self._catch_up(due, _JOB_CATCH_UP_SECONDS)
+            finally:
+                has_ended.set()
+        for other_wait in other_waits:
+            await other_wait.wait()

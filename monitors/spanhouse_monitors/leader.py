@@ -46,15 +46,15 @@ _MAX_PAUSE = 30_000
 class Leader:
     """Takes the lease `monitors` when it is available, and works while it holds it.
 
-    alerting: None if it is switched off. catch_up: function that waits until the data that this process has received
-    is stored. backlog: function that returns for how many seconds this data has waited.
+    alerting: None if it is switched off. catch_up: function that waits until the received data of some signals is
+    stored. backlog: function that returns for how many seconds this data has waited.
     """
 
     def __init__(
         self,
         monitors: Monitors,
         alerting: Alerting | None,
-        catch_up: Callable[[], Awaitable[None]] | None = None,
+        catch_up: Callable[[list[str]], Awaitable[None]] | None = None,
         backlog: Callable[[], float] = lambda: 0.0,
         clock: Callable[[], int] = unix_milliseconds,
         monotonic: Callable[[], float] = time.monotonic,
@@ -106,7 +106,7 @@ class Leader:
     async def report_checks(self) -> None:
         tenants = self._monitors.agreement.tenants()
         if self.is_leading and tenants and self._catch_up:
-            await self._catch_up()
+            await self._catch_up(["metrics"])
         await self._for_each_tenant("checks", tenants, self._report_checks_of)
 
     async def report_nodes(self) -> None:
@@ -233,7 +233,7 @@ class Leader:
     async def _send(self, upstream: Upstream) -> None:
         if self.is_leading:
             if self._catch_up:
-                await self._catch_up()
+                await self._catch_up(["traces", "metrics"])
             await upstream.step(self._clock())
 
     async def _delete_old_epochs(self) -> None:

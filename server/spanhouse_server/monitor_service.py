@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import socket
 from contextlib import AsyncExitStack
-from functools import partial
 from typing import TYPE_CHECKING
 
 from spanhouse_alerting.service import Alerting
@@ -105,8 +104,7 @@ class MonitorService:
         if collector is None:
             leader = Leader(self._monitors, alerting)
         else:
-            catch_up = partial(collector.store_recent_data, ["traces", "metrics"])
-            leader = Leader(self._monitors, alerting, catch_up, collector.metrics_backlog)
+            leader = Leader(self._monitors, alerting, collector.store_recent_data, collector.metrics_backlog)
         self._stack.push_async_callback(self._step_down, leader)
         upstream = None
         if self._settings.upstream:

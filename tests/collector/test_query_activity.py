@@ -53,7 +53,8 @@ async def test_first_query_waits_for_a_segment_that_has_to_be_rewritten(start, m
 
 
 @pytest.mark.slow
-async def test_slow_store_delays_only_the_first_query_and_causes_no_further_inserts(start, monkeypatch):
+async def test_backlog_delays_only_the_first_queries_and_causes_no_further_inserts(start, monkeypatch):
+    monkeypatch.setattr("spanhouse_collector.write_ahead_log.log._BACKLOG_SECONDS", 1.0)
     monkeypatch.setattr(query_activity, "_EAGER_SECONDS", 0.0)
     async with start(segment_age=0.05, unread_age=600) as running:
         async with running.collector.hold_inserts():
@@ -96,13 +97,16 @@ async def test_each_query_waits_for_its_signals_and_jobs_at_most_every_five_seco
 
 async def test_job_waits_for_the_insert_that_another_one_has_begun(clock):
     is_stored = asyncio.Event()
-    activity = QueryActivity(lambda *_: is_stored.wait(), 10.0, clock)
+    activity = QueryActivity(
+        lambda signals, _: is_stored.wait() if "traces" in signals else asyncio.sleep(0), 10.0, clock
+    )
     clock.now += 61
     jobs = [asyncio.create_task(activity.store_recent_data(["traces"])) for _ in range(2)]
 
     done, _ = await asyncio.wait(jobs, timeout=0.01)
 
     assert not done
+    await activity.store_recent_data(["logs"])  # another signal does not wait
     is_stored.set()
     await asyncio.gather(*jobs)
 

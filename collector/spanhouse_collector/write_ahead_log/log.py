@@ -24,6 +24,9 @@ from spanhouse_collector.write_ahead_log.writer import PendingFrame, SegmentWrit
 
 logger = logging.getLogger(__name__)
 
+# If the export lags further behind, a wait would only delay each query and each round of rules.
+_BACKLOG_SECONDS = 45.0
+
 
 class WriteAheadLog:
     """The WAL files ("segments") of one signal: the open one, and complete ones that wait for export.
@@ -56,7 +59,6 @@ class WriteAheadLog:
         self.exports = ExportActivity()
         self._sealed_segments: set[Segment] = set()
         self._segment_replaced = asyncio.Event()
-        self._awaited_since: dict[str, float] = {}
 
     async def open(self, on_frame: Callable[[Frame], None], first_token: str | None = None) -> None:
         """Recover the WAL files of an earlier process, and start to write new ones. Raises OSError.
@@ -129,19 +131,15 @@ class WriteAheadLog:
             await self._writer.seal_if_older(age)
 
     async def catch_up(self, age: float, seconds: float) -> None:
-        """Wait until all data is exported that has been in the WAL for at least `age` seconds.
-
-        seconds: the longest wait. It counts from the first wait for a segment, so a backlog does not delay each caller.
-        """
+        """Wait at most `seconds` until the data is exported that has been in the WAL for at least `age` seconds."""
         if self._writer is None:
             return
-        now = asyncio.get_running_loop().time()
         with suppress(TimeoutError):
-            async with asyncio.timeout(seconds) as timeout:
+            async with asyncio.timeout(seconds):
                 await self._writer.seal_if_older(age)
+                if self.oldest_age > age + _BACKLOG_SECONDS:
+                    return
                 tokens = tuple(segment.token for segment in self._sealed_segments if segment.age >= age)
-                self._awaited_since = {token: self._awaited_since.get(token, now) for token in tokens}
-                timeout.reschedule(min(self._awaited_since.values(), default=now) + seconds)
                 # Tokens of replacements start with the one of the original.
                 while any(segment.token.startswith(tokens) for segment in self._sealed_segments):
                     self._segment_replaced.clear()
