@@ -107,12 +107,15 @@ def blocks_of(answer: bytes, names: Names) -> Iterator[Columns]:
 
 
 def minutes_of_block(block: bytes) -> list[int]:
-    """Return the distinct minutes, in unix seconds, of a block whose first columns are `tenant` and `minute`."""
+    """Return the minutes of a block in unix seconds, or none unless it begins with `tenant` and `minute`."""
     reading = _Reading(block)
     _width, height = reading.number(), reading.number()
-    _name, _kind, _tenants = reading.text(), reading.text(), reading.texts(Names())
-    _name, _kind, minutes = reading.text(), reading.text(), reading.array("<u4", height)
-    return list(set(minutes.tolist()))
+    if not height or (reading.text(), reading.text()) != ("tenant", "LowCardinality(String)"):
+        return []
+    reading.texts(Names())
+    if (reading.text(), reading.text()) != ("minute", "DateTime('UTC')"):
+        return []
+    return list(set(reading.array("<u4", height).tolist()))
 
 
 def _member_types(kind: str) -> list[str]:

@@ -137,7 +137,8 @@ class EmbeddedEngine:
     def insert_block(self, client: Client, table: str, block: bytes, token: str) -> None:
         from spanhouse_storage.columns import minutes_of_block  # commands start faster without numpy
 
-        counting = WRITE_COUNTS.inserting_red_block(minutes_of_block(block)) if table == "red_1m" else nullcontext()
+        minutes = minutes_of_block(block) if table == "red_1m" else []
+        counting = WRITE_COUNTS.inserting_red_block(minutes) if minutes else nullcontext()
         with counting, _anonymous_file() as file:
             file.write(block)
             file.seek(0)

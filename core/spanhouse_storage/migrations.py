@@ -1,6 +1,6 @@
 """Migrations of the database schema: numbered `.sql` files, which are applied in order and recorded in the database.
 
-They only add tables and columns, so that processes of the previous version can continue while the new version starts.
+They remove no tables or columns, so that processes of the previous version can continue while the new version starts.
 """
 
 from __future__ import annotations

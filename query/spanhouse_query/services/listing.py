@@ -89,7 +89,7 @@ class Listing:
 
     async def select_environment(self, name: str) -> None:
         """Limit all later reads to an environment."""
-        await self._read_ownership()
+        await self._read_ownership(may_be_old=False)  # or the counts could include other environments
         service = self._subject.parameters.get("service")
         self._environment = Environment.find(
             name, {other: owner for other, owner in self.ownership.items() if service in (None, other)}
@@ -108,7 +108,7 @@ class Listing:
         await self._load_minutes(self.previous_range.start)
         (current, previous), (history, _) = await run_both(
             run_both(self._read_totals(self.red, self.steps, apdex_t), self._read_period(self.previous_range)),
-            run_both(self._read_history(), self._read_ownership()),
+            run_both(self._read_history(), self._read_ownership(may_be_old=self._context.is_refresh)),
         )
         judgements = await self._judge(current, previous)
         entries = list(self._mark(current, previous, history, judgements))
@@ -204,11 +204,11 @@ class Listing:
             for row in rows
         }
 
-    async def _read_ownership(self) -> None:
+    async def _read_ownership(self, *, may_be_old: bool) -> None:
         if not self.ownership:
             since = max(0, min(self.previous_range.start, self._elapsed.end - RECENT))
             since -= since % MINUTE_NS  # so that refreshes share a cache entry
-            self.ownership = await read_ownership(self._context.reader, since, is_refresh=self._context.is_refresh)
+            self.ownership = await read_ownership(self._context.reader, since, may_be_old=may_be_old)
 
     def _before(self, length: int) -> TimeRange:
         """Return the period that ends where the time range starts. It is never empty and never before 1970."""

@@ -40,7 +40,7 @@ _SERVICES = Summary((("service", "r.service"),), _SUMS.format(is_request="entry"
 _OPERATIONS = Summary(
     (("service", "r.service"), ("operation", "r.operation"), ("kind", "r.kind")),
     _SUMS.format(is_request="true"),
-    _MAX_ROWS,
+    _MAX_ROWS // 2,
 )
 
 

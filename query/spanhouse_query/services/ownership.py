@@ -70,13 +70,13 @@ class Ownership:
     team: str | None = None
 
 
-async def read_ownership(reader: Reader, since: int, *, is_refresh: bool = False) -> dict[str, Ownership]:
+async def read_ownership(reader: Reader, since: int, *, may_be_old: bool = False) -> dict[str, Ownership]:
     """Return environments and team of each service that sent data since a time in nanoseconds since 1970.
 
-    is_refresh: whether an earlier result of the same minute is enough.
+    may_be_old: whether an earlier result of the same minute is enough.
     """
     key, minute = ("ownership", since), reader.now // MINUTE_NS
-    if is_refresh and (cached := reader.cache.get(key, dict, minute)):
+    if may_be_old and (cached := reader.cache.get(key, dict, minute)):
         return cached
     rows = await reader.cached_rows(["resources"], OWNERSHIP_SQL, since=since // MILLISECOND_NS)
     services = {row["name"]: Ownership(row["environments"], row["team"] or None) for row in rows}

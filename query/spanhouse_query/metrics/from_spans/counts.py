@@ -275,7 +275,7 @@ def _choose_latency(edges: EdgeTable, node_names: NodeNames, metric: SpanMetric)
 async def _read_spans(
     context: RequestContext, metric: SpanMetric, alternatives: Alternatives, timeline: Timeline
 ) -> Counts:
-    if rows := await read_from_summary(context, metric, timeline):
+    if rows := await read_from_summary(context, metric, alternatives, timeline):
         if not rows.count:
             return NO_COUNTS
         return await to_thread.run_sync(_count_spans, rows.columns, rows.names, metric, timeline)

@@ -1,17 +1,21 @@
 """The counts of each operation that rules share, because each of their rounds asks for nearly the same minutes.
 
-Histograms are left out: those of a day would take forty times the memory.
+Histograms are left out: those of a day would fill most of the cache.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 import numpy as np
+from anyio import to_thread
 from spanhouse_calls.groups import group_rows
 from spanhouse_storage.columns import Columns
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.from_spans.definitions import SpanMetric
 from spanhouse_query.metrics.from_spans.timeline import Timeline
+from spanhouse_query.metrics.series.selector import Alternatives, Matcher
 from spanhouse_query.services.summary import Summary, SummaryRows, read_summary
 from spanhouse_query.store_access.tiers import DAY_TIER, align_to_tiers, retention_start, split_by_tier
 
@@ -28,11 +32,15 @@ _OPERATIONS = Summary(
 _MEASURES = {"value": ("requests", "errors"), "count": ("requests",), "sum": ("duration_sum",)}
 
 
-async def read_from_summary(context: RequestContext, metric: SpanMetric, timeline: Timeline) -> SummaryRows | None:
+async def read_from_summary(
+    context: RequestContext, metric: SpanMetric, alternatives: Alternatives, timeline: Timeline
+) -> SummaryRows | None:
     """Return the columns of `spans_sql` for all series of a metric, or None if that statement costs less."""
     reader, retention = context.reader, context.settings.retention
     is_repeated = context.admission is None
     if not is_repeated or not reader.store.counts_writes_by_minute or metric.part not in _MEASURES:
+        return None
+    if all(map(_names_one_service, alternatives)):
         return None
     effective = align_to_tiers(timeline.range, retention, reader.now)
     if effective.start < retention_start(DAY_TIER, retention, reader.now):
@@ -41,7 +49,11 @@ async def read_from_summary(context: RequestContext, metric: SpanMetric, timelin
     rows = await read_summary(reader, _OPERATIONS, parts)
     if rows is None or not rows.count:
         return rows
-    return SummaryRows(rows.names, _add_up_cells(rows.columns, metric, timeline))
+    return SummaryRows(rows.names, await to_thread.run_sync(_add_up_cells, rows.columns, metric, timeline))
+
+
+def _names_one_service(matchers: Iterable[Matcher]) -> bool:
+    return any(matcher.name == "service" and matcher.operator == "=" for matcher in matchers)
 
 
 def _add_up_cells(columns: Columns, metric: SpanMetric, timeline: Timeline) -> Columns:

@@ -99,4 +99,4 @@ async def test_days_that_may_expire_are_not_kept_in_memory(service, tenant):
     timeline = timelines.for_windows(Steps.at(now_ms - 500 * DAY // 10**6), [DAY // 10**6])
 
     with TenantQueries(service.store, tenant, config).context(now_ms) as context:
-        assert await read_from_summary(context, SPAN_METRICS[METRICS[0]], timeline) is None
+        assert await read_from_summary(context, SPAN_METRICS[METRICS[0]], ((),), timeline) is None
