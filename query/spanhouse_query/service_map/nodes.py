@@ -166,7 +166,7 @@ def _add_up_minutes(minutes: ServiceMinutes) -> EdgeTable:
         server_type=np.full(count, SERVICE),
         connection=np.full(count, CONNECTIONS.index("internal")),
         counts={"stored": sums["spans"].astype(np.float64), "calls": sums["requests"], "errors": sums["errors"]},
-        latencies={"server_ns": sketches},
+        latencies={"server_ns": sketches.with_unique_buckets()},
         exemplars={
             end: Exemplars((sums[f"{end}_request"] // SECOND_NS).astype(np.uint64), no_traces)
             for end in ("first", "last")
