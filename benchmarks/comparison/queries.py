@@ -102,6 +102,7 @@ def _measure_live_minute(server: Spanhouse, history_end: int) -> dict[str, list[
     samples: dict[str, list[float]] = {name: [] for name in paths}
     for spans in (_LIVE_SPANS, *[_NEW_SPANS] * _LIVE_ROUNDS):
         send(server, _requests(rng, spans, minute), "HTTP", retry=True)
+        time.sleep(1)  # a query does not close a younger segment
         server.wait_until_stored()
         time.sleep(2 if spans == _LIVE_SPANS else 0.3)  # for merges
         for name, path in paths.items():
