@@ -46,7 +46,10 @@ _OPERATIONS = Summary(
 
 @dataclass(frozen=True, slots=True)
 class Counts(Table):
-    """start: unix seconds. service, operation, kind: positions in a list of names; the last two may be empty."""
+    """The columns of ServiceMinutes, apart from the histograms.
+
+    start: unix seconds. service, operation, kind: positions in a list of names. For a service, the last two name "".
+    """
 
     start: NDArray[np.uint32]
     service: NDArray[np.uint32]

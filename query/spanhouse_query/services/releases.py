@@ -152,9 +152,9 @@ async def read_releases(
 
 async def _read_runs(reader: Reader, since: int, services: Iterable[str]) -> list[VersionRun]:
     """Return the runs that were active since a time, and all runs of the services that may have a release since."""
-    seen_from = max(0, since - _MAX_PAUSE) // MILLISECOND_NS
-    recent = _merge_runs(await reader.rows(SENDERS_SQL, services=sorted(services), since=seen_from))
-    if not seen_from:
+    active_since = max(0, since - _MAX_PAUSE) // MILLISECOND_NS
+    recent = _merge_runs(await reader.rows(SENDERS_SQL, services=sorted(services), since=active_since))
+    if not active_since:
         return recent
     # Only older senders tell which version came before a run, and whether it is a rollback.
     incomplete = {run.service for run in recent if run.start >= since}

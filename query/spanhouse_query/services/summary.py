@@ -46,7 +46,10 @@ class Summary:
 
 @dataclass(frozen=True, slots=True)
 class SummaryRows:
-    """columns: the measures, `start` in unix seconds, and the keys as positions in `names`. No rows have no columns."""
+    """The rows of some periods.
+
+    columns: the measures, `start` in unix seconds, and the keys as positions in `names`; empty if there is no row.
+    """
 
     names: Sequence[str]
     columns: Columns
@@ -100,20 +103,20 @@ async def _read_through_cache(reader: Reader, summary: Summary, parts: Sequence[
 
     versions = _count_writes(reader, parts) if counts_writes else await _count_spans(reader, summary, parts)
     requested = list(versions)
-    found = find(versions)
-    if counts_writes and summary.reads_ahead and None in found.values():
+    entries = find(versions)
+    if counts_writes and summary.reads_ahead and None in entries.values():
         versions = _count_writes(reader, [*parts[:-1], _to_end_of_hour(parts[-1])])
-        found = find(versions)
+        entries = find(versions)
 
-    if missing := [period for period, rows in found.items() if rows is None]:
+    if missing := [period for period, rows in entries.items() if rows is None]:
         if (loaded := await _read_periods(reader, summary, missing)) is None:
             return None
         for period, rows in loaded.items():
             # A replica that lags returns fewer spans than the version has, so that the period is read again.
             version = versions[period] if counts_writes else int(np.sum(rows.columns.get("all_spans", 0)))
             cache.put((summary, period), rows, version)
-        found.update(loaded)
-    return [found[period] or _NO_ROWS for period in requested]
+        entries.update(loaded)
+    return [entries[period] or _NO_ROWS for period in requested]
 
 
 def _list_periods(parts: Iterable[TierRange]) -> list[_Period]:

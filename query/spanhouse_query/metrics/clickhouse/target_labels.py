@@ -36,7 +36,7 @@ FROM
         SELECT {JOB} AS job, {_PROCESS} AS process, min(first_seen) AS since, max(last_seen) AS until
         FROM resources
         WHERE tenant = {{tenant:String}} AND {INSTANCE} = ''
-            AND last_seen >= fromUnixTimestamp64Milli({{seen_from:Int64}}, 'UTC')
+            AND last_seen >= fromUnixTimestamp64Milli({{active_since:Int64}}, 'UTC')
         GROUP BY job, process
     )
     WHERE process != ''
@@ -78,8 +78,8 @@ async def find_replicated_jobs(reader: Reader, cache: TenantCache) -> frozenset[
         # A job stays replicated, so the processes of the past are read only once an hour.
         key, hour = "replicated jobs so far", reader.now // HOUR_NS
         earlier_jobs = cache.get(key, frozenset, hour)
-        seen_from = 0 if earlier_jobs is None else (hour - 1) * HOUR_MS
-        rows = await reader.rows(_REPLICATED_JOBS, seen_from=seen_from)
+        active_since = 0 if earlier_jobs is None else (hour - 1) * HOUR_MS
+        rows = await reader.rows(_REPLICATED_JOBS, active_since=active_since)
         jobs = frozenset(row["job"] for row in rows).union(earlier_jobs or ())
         cache.put(key, jobs, hour)
         return jobs
