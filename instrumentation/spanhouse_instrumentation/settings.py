@@ -120,6 +120,12 @@ class Settings:
         "true", BOOLEAN, "Keep additional traces of errors and slow requests, at most as many again."
     )
     sampling_url: str = _option("", TEXT, "URL of the sampling strategies; `/sampling` of the endpoint if not set.")
+    profile_after: float = _option(
+        "0", DURATION, "Sample the stacks of spans that run longer than this. `0` is off; `--profile` sets `100ms`."
+    )
+    profile_packages: tuple[str, ...] = _option(
+        "", LIST, "Import names of installed packages that count as the program's own code in stacks."
+    )
     peer_trust: str = _option("link", TRUST, "How to use the trace context of unknown peers.")
 
     @classmethod

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from contextvars import copy_context
 from functools import wraps
 from types import FrameType
+from typing import Any
 
 from opentelemetry.context import Context, attach
 from opentelemetry.instrumentation.utils import suppress_instrumentation
@@ -75,11 +76,11 @@ def start_without_signals(start: Callable[[], object]) -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
 
 
-def start_unnamed_thread(function: Callable[[], object]) -> None:
-    """Call a function in a background thread that `threading` does not manage."""
+def start_unnamed_thread(function: Callable[[], object], threads: Any = _thread) -> None:
+    """Call a function in a background thread that `threading` does not manage; `threads` replaces `_thread`."""
 
     def run() -> None:
-        ident = _thread.get_ident()
+        ident = threads.get_ident()
         _unnamed_thread_ids.add(ident)
         try:
             function()
@@ -88,7 +89,7 @@ def start_unnamed_thread(function: Callable[[], object]) -> None:
             threading._active.pop(ident, None)  # type: ignore[attr-defined]
             _unnamed_thread_ids.discard(ident)
 
-    start_without_signals(lambda: _thread.start_new_thread(run, ()))
+    start_without_signals(lambda: threads.start_new_thread(run, ()))
 
 
 def run_in_background(function: Callable[[], object]) -> Callable[[float], bool]:

@@ -99,6 +99,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     command = ["-m", *options.module] if options.module is not None else options.command
     if options.logs:
         os.environ["OTEL_LOGS_EXPORTER"] = "otlp"
+    if options.profile and not os.environ.get("SPANHOUSE_OTEL_PROFILE_AFTER", "").strip():
+        os.environ["SPANHOUSE_OTEL_PROFILE_AFTER"] = "100ms"
     try:
         if options.action:
             return _ACTIONS[options.action][0](command)
@@ -151,6 +153,7 @@ def _create_parser() -> ArgumentParser:
     parser.add_argument("command", nargs=REMAINDER, help="the usual command of the program, or a script")
     parser.add_argument("-m", dest="module", nargs=REMAINDER, help="a module, as in python -m")
     parser.add_argument("--logs", action="store_true", help="also send the records of Python's logging")
+    parser.add_argument("--profile", action="store_true", help="record which functions take the time of slow spans")
     for option, (_, description) in _ACTIONS.items():
         parser.add_argument(option, dest="action", action="store_const", const=option, help=description)
     return parser

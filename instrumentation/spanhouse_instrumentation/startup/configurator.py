@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+import sysconfig
 from typing import Any
 
 from opentelemetry.metrics import NoOpMeterProvider, set_meter_provider
 from opentelemetry.propagate import set_global_textmap
+from opentelemetry.sdk.resources import Resource
 from opentelemetry.trace import get_tracer_provider
 
 from spanhouse_instrumentation.conformance import fix_propagators
@@ -38,12 +40,29 @@ class SpanhouseConfigurator:
             if os.environ.get("SPANHOUSE_OTEL_NOISE", "").strip():
                 warn_once("SPANHOUSE_OTEL_NOISE does not work with OTEL_CONFIG_FILE, so no metrics are sent")
                 set_meter_provider(NoOpMeterProvider())  # it cannot be replaced
+            if os.environ.get("SPANHOUSE_OTEL_PROFILE_AFTER", "").strip():
+                warn_once("profiling is off: it does not work with OTEL_CONFIG_FILE")
             # The SDK reads the file with the package opentelemetry-configuration.
             from opentelemetry.sdk._configuration import _OTelSDKConfigurator
 
             _OTelSDKConfigurator().configure()  # type: ignore[no-untyped-call]
         else:
             settings = Settings.read(os.environ)
-            install_providers(settings, os.environ, build_resource(settings, os.environ))
+            profiling = _start_profiling(settings)
+            install_providers(settings, os.environ, build_resource(settings, os.environ).merge(profiling))
         if resource := getattr(get_tracer_provider(), "resource", None):
             keep_instance_id(resource)
+
+
+@suppress_errors(default=Resource.get_empty())
+def _start_profiling(settings: Settings) -> Resource:
+    """Start profiling if it is on; return the resource by which a reader knows that spans without stacks were fast."""
+    if not settings.profile_after:
+        return Resource.get_empty()
+    if sysconfig.get_config_var("Py_GIL_DISABLED"):
+        warn_once("profiling is off: free-threaded Python cannot safely read the stacks of other threads")
+        return Resource.get_empty()
+    from spanhouse_instrumentation.profiling.sampler import StackSampler
+
+    StackSampler(settings.profile_after, settings.profile_packages).install()
+    return Resource({"spanhouse.profile.after_ms": round(settings.profile_after * 1000)})
