@@ -29,6 +29,7 @@ from tests.support.customers import customer_requests
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.metrics import gauge, number
 from tests.support.spans import CLIENT, MILLISECOND, SECOND, SERVER, request, span
+from tests.support.stacks import BLOCKED, RETRY, sampled_request, sampled_span
 
 FAILURES = "spanhouse_query_requests_failed_total"
 
@@ -322,3 +323,18 @@ def test_analysis_names_its_groups_and_what_is_beyond_the_limit(service, tenant,
         "missing: sum(duration) 40 ms, count 1",
     ]
     assert "most is no measure" in call("analyze", measures="most")
+
+
+@pytest.mark.slow
+def test_trace_and_span_have_their_sampled_stacks(call, service, tenant):
+    slow = sampled_span(f"{RETRY} 600\n{BLOCKED} 200", seconds_ago=7200)
+    service.feed([sampled_request([slow, sampled_span("unrelated (a.py:1) 900", seconds_ago=7200)])], tenant=tenant)
+
+    trace_text = call("get_trace", trace_id=slow.trace_id.hex())
+    span_text = call("get_trace", trace_id=slow.trace_id.hex(), span_id=slow.span_id.hex())
+
+    row = '600 ms "~Event.wait (threading.py:629) < retry_payment (shop.py:46) < order (app.py:9)"'
+    assert f"{row} span_id={slow.span_id.hex()}" in trace_text
+    assert "unrelated" not in trace_text
+    assert f'{row}\n200 ms "[event loop blocked by] ask_legacy_host (shop.py:51)' in span_text
+    assert "spanhouse.profile.stacks" not in span_text

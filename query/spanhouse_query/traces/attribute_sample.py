@@ -99,7 +99,7 @@ def _expand_nested(rows: Sequence[Mapping[str, Any]], prefix: str) -> list[dict[
 
 
 async def query_sample(
-    reader: Reader, time_range: TimeRange, sql: str, parameters: Mapping[str, Any]
+    reader: Reader, time_range: TimeRange, sql: str, parameters: Mapping[str, Any], *, min_size: int = MIN_SAMPLE
 ) -> list[dict[str, Any]]:
     """Run a query on growing time windows at the end of a range, until the sample of spans is large enough.
 
@@ -109,6 +109,6 @@ async def query_sample(
     while True:
         start = max(time_range.start, time_range.end - length)
         rows = await reader.rows(sql, {**parameters, "from": start})
-        if start == time_range.start or (rows and rows[0]["looked_at"] >= MIN_SAMPLE):
+        if start == time_range.start or (rows and rows[0]["looked_at"] >= min_size):
             return rows
         length *= _GROWTH

@@ -8,6 +8,7 @@ from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.traces.analysis.comparison import trace_comparison
 from spanhouse_query.traces.analysis.path_analysis import critical_paths
 from spanhouse_query.traces.analysis.selection import selection_comparison
+from spanhouse_query.traces.analysis.slow_code import slow_code
 from spanhouse_query.traces.analysis.trace_analysis import trace_analysis
 from spanhouse_query.traces.attributes import attribute_values, span_attributes
 from spanhouse_query.traces.search import search
@@ -49,4 +50,5 @@ ENDPOINTS = [
         "GET /select/critical-path", critical_paths, "Services and operations on the critical paths of matching traces"
     ),
     _read("GET /select/compare", selection_comparison, "Attributes in which selected spans differ from the rest"),
+    _read("GET /select/stacks", slow_code, "Sampled stacks of the latest slow spans, added up"),
 ]

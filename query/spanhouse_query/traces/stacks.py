@@ -47,6 +47,9 @@ class StackFrame:
     def location(self) -> str:
         return f"{self.file}:{self.line}"
 
+    def __str__(self) -> str:
+        return f"{'~' if self.is_library else ''}{self.function} ({self.location})"
+
 
 @dataclass(frozen=True)
 class Stack:
@@ -60,7 +63,9 @@ class Stack:
         """The innermost frame of the program's own code, or else of a library."""
         if not self.frames or _STALLED in self.markers:  # a stalled process stops at an arbitrary line
             return None
-        return next((frame for frame in reversed(self.frames) if not frame.is_library), self.frames[-1])
+        candidates = [frame for frame in self.frames if not frame.is_library] or self.frames
+        # Python 3.10 has names such as `<genexpr>`, without the function around them.
+        return next((frame for frame in reversed(candidates) if not frame.function.startswith("<")), candidates[-1])
 
 
 def parse_stacks(text: str) -> Counter[Stack]:

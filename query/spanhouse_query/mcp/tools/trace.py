@@ -25,9 +25,11 @@ from spanhouse_query.mcp.text import (
     quote,
 )
 from spanhouse_query.mcp.tools.outline import outline
+from spanhouse_query.mcp.tools.stacks import add_span_stacks, add_trace_stacks
 from spanhouse_query.traces.analysis.calls import NO_CALL, Call, Calls
 from spanhouse_query.traces.analysis.trace_analysis import MAX_ITEMS
 from spanhouse_query.traces.analysis.tree import MAX_SPANS
+from spanhouse_query.traces.stacks import STACKS_ATTRIBUTE
 
 _PART_LENGTH = 1000
 _MAX_LOGS = 200
@@ -63,6 +65,7 @@ async def get_trace(source: Source, arguments: TraceArguments) -> Report:
     report.add(f"Origins of failures{_limit_note(analysis, 'failures')}", failures)
     note = _limit_note(analysis, "repeated", "retries", "queued", "missing_parents")
     report.add(f"Findings{note}", _findings(analysis))
+    await add_trace_stacks(report, source, trace_id, int(columns["start"][0]), analysis["duration_ns"])
     critical_ids = {segment["span_id"] for segment in analysis["critical_path"]}
     rows, ranks = await to_thread.run_sync(lambda: outline(Trace.of(trace_id, columns), critical_ids, calls))
     report.add(
@@ -95,7 +98,10 @@ async def _get_span(source: Source, trace_id: str, span_id: str) -> Report:
     events = sorted(span.get("events", ()), key=lambda event: event.get("name") != "exception")
     rows = [(number + rank, row) for number, event in enumerate(events) for rank, row in _event_rows(event)]
     report.add("Events", (row for _, row in rows), ranks=[rank for rank, _ in rows])
-    _add_attributes(report, "Attributes", _attributes(span))
+    attributes = _attributes(span)
+    if add_span_stacks(report, str(attributes.get(STACKS_ATTRIBUTE, ""))):
+        del attributes[STACKS_ATTRIBUTE]
+    _add_attributes(report, "Attributes", attributes)
     links = span.get("links", ())
     report.add("Links", (f"trace_id={link.get('traceId')} span_id={link.get('spanId')}" for link in links))
     records = await _add_logs(report, source, "Logs of it and below it", trace_id=span["traceId"], span=span["spanId"])
