@@ -23,6 +23,7 @@ def page_requests(
     pages = {
         "Overview": [
             *service_list,
+            _last_hour("service-map/incoming"),
             _last_hour("releases"),
             _url("checks", limit=1),
             _url("nodes", full_within="7d", limit=3),
@@ -61,7 +62,7 @@ def page_requests(
             _last_hour("logs/counts", group_by="service", limit=100),
             _last_hour("attributes", signal="logs", limit=500),
         ],
-        "Errors": [_last_hour("errors", state="open", limit=200)],
+        "Errors": [_last_hour("errors", state="open", limit=200, causes="true")],
         "Explain": [_url("explain", onset="auto"), _last_hour("latency", to="now", percentiles=95)],
         "Databases": [_last_hour("databases")],
         "Database": [

@@ -66,7 +66,7 @@ async def error_group(context: RequestContext, parameters: ErrorParameters) -> E
     has_latest = row is None or parameters.range.end >= context.reader.now
     row = row or await _read_last_hour(context, parameters.id) | {"count": 0, "by_step": {}}
     states = await find_states(context, [row], await read_states(context.reader), has_latest=has_latest)
-    (group,) = await build_groups(context, [row], states)
+    (group,) = await build_groups(context, [row], states, with_causes=True)
     kept = await _find_kept_traces(context, group)
     meta = await context.reader.meta(kept_from=context.spans_missing_before(parameters.range.start))
     return ErrorAnswer(group=group, stacktrace=row["stacktrace"], kept_traces=kept, step_ns=step, meta=meta)

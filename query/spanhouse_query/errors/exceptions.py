@@ -29,7 +29,7 @@ _VARIABLE = "|".join(
 _PYTHON = r"""([^/"\\]+", line [0-9]+, in [^\s]+)"""
 _OTHERS = r"""(?m)^\s+at (?:async |new )*([^\s(]+?)(?::[0-9]+)*(?:[\s(]|$)"""
 
-_COLUMNS = "service, name, ts, trace_id, resource_id, events"
+_COLUMNS = "service, name, ts, trace_id, span_id, resource_id, events"
 GROUP_ID = "lower(hex(sipHash64(service, type, message, frames)))"
 
 
@@ -63,7 +63,7 @@ def exceptions_sql(where: SpanFilter, *, with_callers: bool = False, logged: str
     ) AS callers ON trace_id = of_trace AND parent_span_id = caller"""
     exceptions = f"""
     SELECT
-        service, ts, trace_id, resource_id,
+        service, ts, trace_id, span_id, resource_id,
         event.attributes['exception.type'] AS type,
         if(event.attributes['exception.message'] = '', status_text, event.attributes['exception.message']) AS full_text,
         event.attributes['exception.stacktrace'] AS stack,

@@ -8,8 +8,10 @@ from typing import Any, Literal, get_args
 
 from pydantic import BaseModel, Field
 
+from spanhouse_query.errors.causes import ErrorCause, find_causes
 from spanhouse_query.errors.exceptions import GROUP_ID, MAX_MESSAGE_LENGTH, read_groups
 from spanhouse_query.errors.first_errors import find_last_times
+from spanhouse_query.errors.messages import shorten_message
 from spanhouse_query.errors.states import ErrorState, StateName, StoredState, describe_state, read_states
 from spanhouse_query.filters import LOG
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -18,6 +20,7 @@ from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.resources import StoredResource, read_resources
 
 DEFAULT_POINTS = 60
+_SUMMARY_LENGTH = 120
 
 
 class ErrorsParameters(RangeParameters):
@@ -28,6 +31,7 @@ class ErrorsParameters(RangeParameters):
         None, examples=["1m"], description="Length of a step of `counts`. The default makes at most 60 steps."
     )
     limit: int = Field(50, ge=1, le=500, description="Maximum number of groups. The largest are returned.")
+    causes: Literal["true", "false"] = Field("false", description="true: add the `cause` of each group.")
 
 
 class ErrorCount(BaseModel):
@@ -48,6 +52,10 @@ class ErrorGroup(ErrorState):
         "of its span's status, or else of the caller's status."
     )
     example: str = Field(description="Original message of the latest exception.")
+    summary: str = Field(description="`example` as a short line that keeps its root cause, or its gRPC status.")
+    cause: ErrorCause | None = Field(
+        description="The group that caused it in its latest traces. A list needs `causes`."
+    )
     frames: list[str] = Field(description="The three innermost stack frames without line numbers, the innermost first.")
     count: int
     first_seen: str = Field(
@@ -119,7 +127,7 @@ async def error_groups(context: RequestContext, parameters: ErrorsParameters) ->
     rows = sorted(rows, key=lambda row: (-row["count"], row["id"]))[: parameters.limit]
     total = sum(sizes[name] for name in names)
     return ErrorsAnswer(
-        groups=await build_groups(context, rows, states),
+        groups=await build_groups(context, rows, states, with_causes=parameters.causes == "true"),
         total=total,
         exceptions=sum(counts[name] for name in names),
         states={name: sizes[name] for name in get_args(StateName)},
@@ -160,15 +168,18 @@ def _count_by_state(
 
 
 async def build_groups(
-    context: RequestContext, rows: Sequence[dict[str, Any]], states: Mapping[str, ErrorState]
+    context: RequestContext, rows: Sequence[dict[str, Any]], states: Mapping[str, ErrorState], *, with_causes: bool
 ) -> list[ErrorGroup]:
     resources = await read_resources(context, {resource_id for row in rows for resource_id in row["resources"]})
     log_ids = {resource_id for row in rows for resource_id in row["log_resources"]}
     resources |= await read_resources(context, log_ids, LOG.resources)
-    return [_group(row, resources, states[row["id"]]) for row in rows]
+    causes = await find_causes(context, [row["traces"] for row in rows]) if with_causes else {}
+    return [_group(row, resources, states[row["id"]], causes.get(row["id"])) for row in rows]
 
 
-def _group(row: dict[str, Any], resources: Mapping[int, StoredResource], state: ErrorState) -> ErrorGroup:
+def _group(
+    row: dict[str, Any], resources: Mapping[int, StoredResource], state: ErrorState, cause: ErrorCause | None
+) -> ErrorGroup:
     versions = {
         version
         for resource_id in (*row["resources"], *row["log_resources"])
@@ -176,4 +187,5 @@ def _group(row: dict[str, Any], resources: Mapping[int, StoredResource], state: 
         if key == "service.version" and version
     }
     counts = [ErrorCount(t=str(start), count=count) for start, count in sorted(row["by_step"].items())]
-    return ErrorGroup(**row, **dict(state), versions=sorted(versions), counts=counts)
+    summary = shorten_message(row["example"], _SUMMARY_LENGTH)
+    return ErrorGroup(**row, **dict(state), summary=summary, cause=cause, versions=sorted(versions), counts=counts)

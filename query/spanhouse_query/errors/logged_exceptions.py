@@ -63,7 +63,7 @@ def logged_exceptions_sql(*, of_service: bool, spans: str | None = None) -> str:
     of_spans = f" AND (trace_id, span_id) IN ({spans})" if spans else ""
     return f"""
     SELECT
-        service, ts, trace_id, resource_id,
+        service, ts, trace_id, span_id, resource_id,
         if(sent_type = '', parsed[1], sent_type) AS type,
         multiIf(sent_text != '', sent_text, parsed[2] != '', parsed[2], line) AS full_text,
         stack
@@ -75,7 +75,7 @@ def logged_exceptions_sql(*, of_service: bool, spans: str | None = None) -> str:
         FROM
         (
             SELECT
-                service, ts, trace_id, resource_id,
+                service, ts, trace_id, span_id, resource_id,
                 attributes['exception.type'] AS sent_type,
                 attributes['exception.message'] AS sent_text,
                 attributes['exception.stacktrace'] AS sent_stack,

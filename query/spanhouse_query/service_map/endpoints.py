@@ -9,6 +9,7 @@ from spanhouse_query.service_map.diff import service_map_diff
 from spanhouse_query.service_map.drawing import MEDIA_TYPES
 from spanhouse_query.service_map.edge_operations import edge_operations
 from spanhouse_query.service_map.edge_series import edge
+from spanhouse_query.service_map.incoming import incoming_requests
 from spanhouse_query.service_map.service_map import service_map
 from spanhouse_query.service_map.slowdowns import slowdowns
 from spanhouse_query.service_map.topology.topology import topology
@@ -25,6 +26,7 @@ ENDPOINTS = [
         narrowing_hint="narrow the time range (from, to), or leave out q and group_by, which the rollup cannot answer",
     ),
     _read("GET /service-map/diff", service_map_diff, "What is new, gone and changed between two windows of time"),
+    _read("GET /service-map/incoming", incoming_requests, "The requests that enter the system"),
     _read("GET /service-map/slowdowns", slowdowns, "Which nodes and edges are failing or slower than usual"),
     _read(
         "GET /service-map/operations",

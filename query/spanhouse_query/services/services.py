@@ -14,6 +14,7 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration, RangeParameters
 from spanhouse_query.services.listing import Entry, Listing
 from spanhouse_query.services.marks import Mark, Observation
+from spanhouse_query.services.minutes import ServiceMinutes
 from spanhouse_query.services.ownership import Ownership
 from spanhouse_query.services.percentiles import SKETCH_ERROR, Latency, build_latency
 from spanhouse_query.services.rates import Rate, compute_rate
@@ -37,12 +38,15 @@ class ListParameters(RangeParameters):
     )
 
 
-class ServicesParameters(ListParameters):
+class ApdexParameters(RangeParameters):
     apdex_t: Duration = Field(
         "500ms",
         validate_default=True,
         description="Apdex threshold: requests up to it are satisfied, those up to four times as long are tolerated.",
     )
+
+
+class ServicesParameters(ApdexParameters, ListParameters):
     trends: Literal["true", "false"] = Field(
         "false", description="true: add errors and latency over time, and the total of all services."
     )
@@ -215,11 +219,18 @@ def _describe_services(
     described = [_service(entry, listing, now, trends.get(entry.key.name)) for entry in entries]
     if rows is None:
         return described, None
+    return described, describe_total(rows, earlier, listing, parameters.apdex_t, now)
+
+
+def describe_total(
+    rows: ServiceMinutes, earlier: ServiceMinutes | None, listing: Listing, apdex_t: int, now: int
+) -> Service:
+    """Describe rows as one service. earlier: those of the previous period."""
     key, rows = Key("", ""), rows.as_one_service()
-    current = add_up_services(rows, listing.steps, parameters.apdex_t)[key]
+    current = add_up_services(rows, listing.steps, apdex_t)[key]
     previous = add_up_services(earlier.as_one_service(), Steps(0, MAX_INT64, 1))[key] if earlier else None
     trend = compute_trends(rows, listing.steps)[key.name]
-    return described, _service(Entry(key, Observation(current, previous)), listing, now, trend)
+    return _service(Entry(key, Observation(current, previous)), listing, now, trend)
 
 
 def _service(entry: Entry, listing: Listing, now: int, trend: ServiceTrend | None) -> Service:

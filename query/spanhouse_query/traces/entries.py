@@ -22,6 +22,20 @@ _NAME_WITHOUT_ROUTE = re.compile(r"(?:HTTP )?(GET|HEAD|POST|PUT|PATCH|DELETE|OPT
 _INTERVAL = 10 * SECOND_NS
 _IN_INTERVALS = "toStartOfInterval(ts, INTERVAL 10 SECOND) IN {intervals:Array(UInt32)}"
 _MAX_INTERVALS = 5_000
+# SDKs export every five seconds. A parent is expected for longer, because it ends after its children.
+_CALLEE_DELAY, _PARENT_DELAY = 10 * SECOND_NS, MINUTE_NS
+_GAPS_SQL = """
+WITH
+    groupUniqArrayIf(parent_span_id, notEmpty(parent_span_id)) AS parents,
+    groupUniqArrayIf(span_id, kind = 'client' AND NOT hasAny(attributes.keys, ['db.system', 'db.system.name'])) AS calls
+SELECT
+    lower(hex(trace_id)) AS id,
+    length(arrayIntersect(parents, groupArray(span_id))) < length(parents) AS lacks_parent,
+    length(arrayIntersect(calls, parents)) < length(calls) AS lacks_callee
+FROM all_spans
+PREWHERE %s
+GROUP BY trace_id
+"""
 
 
 class TraceEntry(BaseModel):
@@ -59,6 +73,19 @@ async def read_entries(reader: Reader, traces: Sequence[TraceSummary]) -> dict[s
         entries[trace_id] = _entry(row)
         cache.put(("entry", trace_id), entries[trace_id], (extent.sizes[trace_id], minute))
     return entries
+
+
+async def find_arriving(reader: Reader, traces: Sequence[TraceSummary]) -> set[str]:
+    """Return the ids of the recent traces that lack a span which another service may still export."""
+    ages = {trace.trace_id: abs(reader.now - int(trace.start) - trace.duration_ns) for trace in traces}
+    recent = [trace for trace in traces if ages[trace.trace_id] < _PARENT_DELAY]
+    if not recent:
+        return set()
+    extent = extent_of(recent)
+    rows = await reader.rows(_GAPS_SQL % extent.where, extent.parameters)
+    return {
+        row["id"] for row in rows if row["lacks_parent"] or (row["lacks_callee"] and ages[row["id"]] < _CALLEE_DELAY)
+    }
 
 
 def _intervals(traces: Sequence[TraceSummary]) -> list[int]:

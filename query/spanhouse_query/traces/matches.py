@@ -29,6 +29,7 @@ class MatchingTrace(TraceSummary):
         description=f"The first {MAX_VALUE_LENGTH} characters of each of `columns`, from the first matching span that "
         "has it, or else from the first other span. null if no span has it.",
     )
+    arriving: bool | None = Field(default=None, description="With `entry`: whether spans are still expected.")
     entry: TraceEntry | None = Field(None, description="Null without the parameter entry, or without a server span.")
 
 

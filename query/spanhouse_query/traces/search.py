@@ -26,7 +26,7 @@ from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.reader import Meta, Reader
 from spanhouse_query.store_access.time_range import MAX_INT64, TimeRange
 from spanhouse_query.traces.empty_results import explain_result
-from spanhouse_query.traces.entries import read_entries
+from spanhouse_query.traces.entries import find_arriving, read_entries
 from spanhouse_query.traces.extent import TraceExtent, locate_traces, read_extents
 from spanhouse_query.traces.matches import MatchingTrace, add_matches
 from spanhouse_query.traces.recent_traces import TraceLookup, find_newest_traces
@@ -150,7 +150,10 @@ async def search(context: RequestContext, parameters: ListParameters) -> TracesA
         traces = await add_matches(context.reader, traces, where, columns)
     if parameters.entry == "true":
         entries = await read_entries(context.reader, traces)
-        traces = [trace.model_copy(update={"entry": entries[trace.trace_id]}) for trace in traces]
+        arriving = await find_arriving(context.reader, traces)
+        for trace in traces:
+            trace.entry = entries[trace.trace_id]
+            trace.arriving = trace.trace_id in arriving
     filter_search = read_traces(parameters.q) if parameters.q and parameters.q.strip() else Search("", SPAN)
     report_readings(context.reader, filter_search)
     if parameters.cursor is None:

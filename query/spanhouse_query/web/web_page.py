@@ -49,6 +49,9 @@ PAGE_PATHS = (
     "/status",
     "/access",
     "/sign-in",
+    # Titles in the menu, which lead to their pages. /metrics belongs to Prometheus.
+    *("/overview", "/hosts", "/alert-rules", "/add-data"),
+    *("/settings", "/users", "/tokens", "/audit-log", "/system-status"),
 )
 _API_PREFIXES = ("/api/", "/v1/")
 

@@ -179,3 +179,22 @@ def test_first_occurrence_reads_old_hours_once_and_notices_late_spans(service, t
 
     assert (cold, warm, first()[0]) == (day, day, 2 * day)
     assert warm_rows <= cold_rows - len(others)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_passed_on", [True, False])
+def test_cause_is_the_deepest_exception_below_failed_spans(service, tenant, is_passed_on):
+    web, cart, bank = (failed_span(0, "Error", "rpc error: code = Aborted desc = closed", "") for _ in range(3))
+    call = span(start=START, error=is_passed_on)
+    for parent, child in ((web, call), (call, cart), (cart, bank)):
+        child.trace_id, child.parent_span_id = parent.trace_id, parent.span_id
+    service.feed([request({"web": [web, call], "cart": [cart], "bank": [bank]})], tenant=tenant)
+
+    answer = service.get("/api/v1/errors", {**SINCE, "causes": "true"}, tenant=tenant)
+
+    groups = {group["service"]: group for group in answer["groups"]}
+    origin = {"id": groups["bank"]["id"], "service": "bank", "type": "Error"}
+    causes = {name: group["cause"] for name, group in groups.items()}
+    assert causes == {"web": origin if is_passed_on else None, "cart": origin, "bank": None}
+    details = service.get(f"/api/v1/errors/{groups['cart']['id']}", SINCE, tenant=tenant)["group"]
+    assert (details["cause"], details["summary"]) == (origin, "Aborted: closed")

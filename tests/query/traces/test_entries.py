@@ -48,3 +48,18 @@ def test_entry_changes_when_the_root_arrives_even_if_its_clock_is_ahead(service,
     service.feed([request({"web": [root]})], tenant=tenant)
 
     assert entries(service, tenant)[0] == {"service": "web", "route": "GET /", "status_code": "", "is_root": True}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("age", "expected"), [(2, {"gap", "unanswered"}), (30, {"gap"}), (90, set())])
+def test_recent_trace_that_lacks_a_span_is_arriving(service, tenant, age, expected):
+    start = NOW - age * SECOND
+    gap, unanswered, whole = (span(name, kind=CLIENT, start=start) for name in ("gap", "unanswered", "whole"))
+    orphan = span(kind=SERVER, parent=span(parent=gap), start=start)
+    server = span(kind=SERVER, parent=whole, start=start)
+    query = span(kind=CLIENT, parent=server, start=start, attributes={"db.system.name": "sqlite"})
+    service.feed([request({"app": [gap, unanswered, whole], "web": [orphan, server, query]})], tenant=tenant)
+
+    traces = service.get("/api/v1/traces", {"entry": "true"}, tenant=tenant)["traces"]
+
+    assert {trace["root_operation"] for trace in traces if trace["arriving"]} == expected

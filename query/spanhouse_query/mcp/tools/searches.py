@@ -65,7 +65,7 @@ async def search_traces(source: Source, arguments: TracesArguments) -> Report:
 
 async def list_errors(source: Source, arguments: ErrorsArguments) -> Report:
     selection = {**arguments.bounds, "service": arguments.service}
-    answer = await source.get("error_groups", limit=_MAX_GROUPS, **selection)
+    answer = await source.get("error_groups", limit=_MAX_GROUPS, causes="true", **selection)
     groups = [group for group in answer["groups"] if _has_frame(group, arguments.file)]
     total = len(groups) if arguments.file else answer["total"]
     finding = f"Groups of exceptions {arguments.describe(answer)}: {total:,}."
@@ -115,8 +115,11 @@ async def search_logs(source: Source, arguments: LogsArguments) -> Report:
 
 def error_row(group: Json) -> str:
     state = "regression" if group["is_regression"] else group["state"]
-    text = f"{group['count']:,}x [{state}] {quote(group['service'])} {quote(group['type'])} {quote(group['example'])}"
+    message = group.get("summary", group["example"])  # an older server has no summary
+    text = f"{group['count']:,}x [{state}] {quote(group['service'])} {quote(group['type'])} {quote(message)}"
     text += "".join(f"; {key} {quote_all(group[key])}" for key in ("frames", "versions") if any(group[key]))
+    if cause := group.get("cause"):
+        text += f"; caused by {quote(cause['type'])} in {quote(cause['service'])}"
     text += f"; from {instant(group['first_seen'])} to {instant(group['last_seen'])}"
     return text + "".join(f" trace_id={trace_id}" for trace_id in group["traces"][:1])
 

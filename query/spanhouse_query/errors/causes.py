@@ -1,0 +1,71 @@
+"""The group of exceptions that caused another one, found in the latest traces of that one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from pydantic import BaseModel
+from spanhouse_runtime.units import MINUTE_NS
+
+from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.store_access.time_range import TimeRange
+from spanhouse_query.traces.extent import NO_TRACES, TRACE_ID_IN, read_extents
+
+# The latest trace may still lack the spans of the cause.
+_TRACES_PER_GROUP = 2
+_MAX_DEPTH = 100  # parents can form a cycle
+_EXCEPTIONS_SQL = f"""
+SELECT hex(concat(trace_id, span_id)) AS span, {GROUP_ID} AS id, service::String AS service, type, message
+FROM (%s
+)
+WHERE {TRACE_ID_IN}
+ORDER BY ts
+"""
+_FAILED_SPANS_SQL = """
+SELECT hex(concat(trace_id, span_id)) AS span, hex(concat(trace_id, parent_span_id)) AS parent
+FROM all_spans
+PREWHERE %s
+WHERE status = 'error' OR has(events.name, 'exception')
+"""
+
+
+class ErrorCause(BaseModel):
+    """A group of exceptions with which a failure began."""
+
+    id: str
+    service: str
+    type: str
+
+
+async def find_causes(context: RequestContext, traces: Iterable[Sequence[str]]) -> dict[str, ErrorCause]:
+    """Return for each group the deepest exception from which only failed spans lead up to it.
+
+    traces: the ids of the latest traces of each group.
+    """
+    trace_ids = {trace_id for latest in traces for trace_id in latest[:_TRACES_PER_GROUP]}
+    extent = sum((await read_extents(context.reader, sorted(trace_ids))).values(), NO_TRACES)
+    if not extent.spans:
+        return {}
+    failed = await context.reader.rows(_FAILED_SPANS_SQL % extent.where, extent.parameters)
+    parents = {row["span"]: row["parent"] for row in failed}
+    # A log record is written after the start of its span.
+    period = TimeRange(extent.first, extent.last + MINUTE_NS)
+    exceptions = await read_groups(context, _EXCEPTIONS_SQL, period, trace_ids=extent.parameters["trace_ids"])
+
+    deepest: dict[str, tuple[int, str]] = {}
+    for exception in exceptions:
+        span = exception["span"]
+        for depth in range(1, _MAX_DEPTH):
+            if span not in parents:
+                break
+            span = parents[span]
+            deepest[span] = max(deepest.get(span, (0, "")), (depth, exception["id"]))
+
+    groups = {exception["id"]: ErrorCause(**exception) for exception in exceptions}
+    causes = {}
+    for exception in exceptions:
+        _, cause = deepest.get(exception["span"], (0, exception["id"]))
+        if cause != exception["id"]:
+            causes[exception["id"]] = groups[cause]  # the latest stays, as the group's example does
+    return causes
