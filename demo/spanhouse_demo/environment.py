@@ -5,6 +5,7 @@ from importlib.metadata import version
 from importlib.util import find_spec
 
 from spanhouse_demo.extra import installed_instrumentations
+from spanhouse_demo.fault import SLOW_CODE
 from spanhouse_demo.options import DemoOptions
 from spanhouse_demo.plan import JOURNEYS_VARIABLE, RATE_VARIABLE, SEED_VARIABLE
 from spanhouse_demo.rundir import DIRECTORY_VARIABLE, INSTANCE_VARIABLE, RunDirectory
@@ -32,6 +33,9 @@ def service_environment(instance: Instance, directory: RunDirectory, options: De
     }
     if options.journeys is not None:
         environment[JOURNEYS_VARIABLE] = str(options.journeys)
+    if SLOW_CODE in options.faults and service.name == SLOW_CODE.service:
+        # As with `spanhouse-run --profile`. An installed package would otherwise count as a library.
+        environment |= {"SPANHOUSE_OTEL_PROFILE_AFTER": "100ms", "SPANHOUSE_OTEL_PROFILE_PACKAGES": "spanhouse_demo"}
     return environment
 
 

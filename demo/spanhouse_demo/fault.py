@@ -46,6 +46,7 @@ BAD_RELEASE = Fault(
     extra_instance=CANARY,
 )
 SLOW_STATEMENT = Fault("slow-statement", "catalog", "one SQL statement of catalog takes 200 ms longer")
+SLOW_CODE = Fault("slow-code", "checkout", "one function of checkout takes 600 ms longer")
 LAGGING_QUEUE = Fault("lagging-queue", "shipping", "shipping receives its messages 2 s late")
 _OUTAGES = [
     Fault(service.name, service.name, f"{service.name} fails all its requests", causes_errors=True)
@@ -53,7 +54,8 @@ _OUTAGES = [
     if service.name != SHOPPER
 ]
 FAULTS: Mapping[str, Fault] = {
-    fault.name: fault for fault in (*_OUTAGES, NETWORK_DELAY, SLOW_INSTANCE, BAD_RELEASE, SLOW_STATEMENT, LAGGING_QUEUE)
+    fault.name: fault
+    for fault in (*_OUTAGES, NETWORK_DELAY, SLOW_INSTANCE, BAD_RELEASE, SLOW_CODE, SLOW_STATEMENT, LAGGING_QUEUE)
 }
 
 

@@ -1,6 +1,7 @@
 """The checkout service of the demo shop, which charges the card for a basket and queues the shipment."""
 
 import logging
+import time
 import uuid
 from functools import cache
 from typing import Any
@@ -12,13 +13,14 @@ from google.protobuf.struct_pb2 import Struct
 from requests.adapters import HTTPAdapter
 
 from spanhouse_demo.balancer import peer
-from spanhouse_demo.fault import fail_if_faulty
+from spanhouse_demo.fault import DELAY_SECONDS, SLOW_CODE, fail_if_faulty
 from spanhouse_demo.services.payment import CHARGE_METHOD
 from spanhouse_demo.services.shipping import ship
 from spanhouse_demo.serving import serve_asgi
 from spanhouse_demo.third_party import FRAUD_HOST
 
 TIMEOUT_SECONDS = 10
+RESERVATION_ATTEMPTS = 3
 REFUSALS = {grpc.StatusCode.FAILED_PRECONDITION: 402, grpc.StatusCode.UNAVAILABLE: 503}
 logger = logging.getLogger("shop.checkout")
 app = FastAPI(title="checkout")
@@ -57,6 +59,7 @@ def order(visitor: str = Body(), card: str = Body()) -> dict[str, str]:
     fail_if_faulty("checkout")
     basket_url = f"http://{peer('cart')}/carts/{visitor}"
     basket: list[dict[str, Any]] = requests.get(basket_url, timeout=TIMEOUT_SECONDS).json()
+    reserve_stock()
     check_for_fraud(visitor)
     charge(card, sum(item["price_cents"] for item in basket))
     requests.delete(basket_url, timeout=TIMEOUT_SECONDS)
@@ -64,6 +67,14 @@ def order(visitor: str = Body(), card: str = Body()) -> dict[str, str]:
     ship.delay(order_id, basket[0]["product"], len(basket))
     logger.info("placed order %s with %d items", order_id, len(basket), extra={"order.id": order_id})
     return {"order_id": order_id}
+
+
+def reserve_stock() -> None:
+    """Pretend to reserve the products. The retries have no span and no log record, so only stack samples show them."""
+    for _ in range(RESERVATION_ATTEMPTS):
+        if not SLOW_CODE.is_active:
+            return
+        time.sleep(DELAY_SECONDS)
 
 
 def check_for_fraud(visitor: str) -> None:

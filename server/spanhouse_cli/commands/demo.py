@@ -57,6 +57,7 @@ def demo(configuration: Configuration, up: bool, **options: Any) -> None:
       network-delay   requests to cart arrive 200 ms late
       slow-instance   one of two instances of catalog takes 200 ms longer
       bad-release     a new version of checkout gets half of the orders, and fails
+      slow-code       one function of checkout takes 600 ms longer
       slow-statement  one SQL statement of catalog takes 200 ms longer
       lagging-queue   shipping receives its messages 2 s late
       storefront, catalog, cart, checkout, payment, shipping
