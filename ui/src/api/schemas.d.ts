@@ -1109,6 +1109,12 @@ export type ErrorAnswer = {
     meta: Meta;
 };
 
+export type ErrorCause = {
+    id: string;
+    service: string;
+    type: string;
+};
+
 export type ErrorChange = {
     before: number;
     after: number;
@@ -1138,6 +1144,10 @@ export type ErrorGroup = {
     message: string;
     /** Original message of the latest exception. */
     example: string;
+    /** `example` as a short line that keeps its root cause, or its gRPC status. */
+    summary: string;
+    /** The group that caused it in its latest traces. A list needs `causes`. */
+    cause: ErrorCause | null;
     /** The three innermost stack frames without line numbers, the innermost first. */
     frames: string[];
     count: number;
@@ -1706,6 +1716,12 @@ export type IncidentsAnswer = {
     meta: ListMeta;
 };
 
+export type IncomingAnswer = {
+    /** These requests as one service with an empty name. Null without any. */
+    total: Service | null;
+    meta: Meta;
+};
+
 export type InsightAnswer = {
     analysis: string;
     type: string;
@@ -2162,6 +2178,8 @@ export type MatchingTrace = {
     matching_span: string | null;
     /** The first 256 characters of each of `columns`, from the first matching span that has it, or else from the first other span. null if no span has it. */
     values: (string | null)[];
+    /** With `entry`: whether spans are still expected. */
+    arriving: boolean | null;
     /** Null without the parameter entry, or without a server span. */
     entry: TraceEntry | null;
 };
@@ -3662,6 +3680,16 @@ export type SlosAnswer = {
     slos: SloAnswer[];
 };
 
+export type SlowCode = {
+    /** Number of added spans: the latest 200 that have stacks. */
+    spans: number;
+    /** Their sampled time, with that of stacks that are not listed. */
+    duration_ns: number;
+    /** The 10 with the most time, sorted. */
+    stacks: StackTotal[];
+    meta: Meta;
+};
+
 export type SlowEdge = {
     before_ns: number;
     after_ns: number;
@@ -3715,6 +3743,27 @@ export type Sparkline = {
 export type SplitBody = {
     /** Their fingerprints. */
     alerts: string[];
+};
+
+export type StackFrame = {
+    function: string;
+    file: string;
+    line: number;
+    is_library: boolean;
+};
+
+export type StackTotal = {
+    /** From the outermost to the innermost. */
+    frames: StackFrame[];
+    /** Remarks of the sampler, such as `event loop blocked by`. */
+    markers: string[];
+    duration_ns: number;
+    trace_id: string;
+    span_id: string;
+    /** Resource attributes of that span. */
+    resource: {
+        [key: string]: string;
+    };
 };
 
 export type StateShares = {
