@@ -17,6 +17,7 @@ import { ErrorNotice, Loading } from "../../components/query-content";
 import { Tabs } from "../../components/tabs";
 import { FacetLayout, FacetMenu } from "../../facets/facets";
 import { PageActions } from "../../shell/slots";
+import { SlowCodeCard } from "../../stacks/slow-code";
 import { link, linkHere, parameter, setParameters } from "../../state/location";
 import { range } from "../../state/range";
 import { isTraceFilter, serviceInFilter } from "../../filter/conditions";
@@ -129,6 +130,7 @@ function Latency({ filter }: { filter: string }) {
           <HeatMapView map={heatMap.data} filter={heatMap.filter} releases={releases} />
         </Card>
       )}
+      {service && !isTraceFilter(filter) && <SlowCodeCard key={filter} service={service} filter={filter} />}
       {!isTraceFilter(filter) && (
         <SpanDifferences filter={filter} heatMap={heatMap.isLoading ? undefined : heatMap.data} />
       )}
