@@ -41,7 +41,7 @@ def _fold(samples: Counter[Stack], max_length: int) -> str:
     free_length = max_length - len(f"[other] {remaining_ms:.0f}")
     lines = []
     for stack, milliseconds in samples.most_common(_MAX_STACKS):
-        line = f"{';'.join(map(str, stack))} {milliseconds:.0f}"
+        line = _format_line(stack, milliseconds, free_length)
         if stack and len(line) < free_length:
             lines.append(line)
             free_length -= len(line) + 1
@@ -49,6 +49,17 @@ def _fold(samples: Counter[Stack], max_length: int) -> str:
     if remaining_ms >= 1:
         lines.append(f"[other] {remaining_ms:.0f}")
     return "\n".join(lines)
+
+
+def _format_line(stack: Stack, milliseconds: int, free_length: int) -> str:
+    """Format a stack, without the callers of its innermost own function as far as they do not fit."""
+    frames = list(stack)
+    callers = [frame for frame in stack if frame.is_own][:-1]
+    while True:
+        line = f"{';'.join(map(str, frames))} {milliseconds:.0f}"
+        if len(line) < free_length or not callers:
+            return line
+        frames.remove(callers.pop(0))
 
 
 def _merge_library_calls(samples: Counter[Stack]) -> Counter[Stack]:

@@ -3,6 +3,9 @@
 Python can switch threads between any two lines. If the sampler held a frame at that moment, the variables of a function
 would outlive its return: a file would be closed late, and by the wrong thread. So frames only pass through lazy
 iterators that are written in C, and one call consumes them without running any Python code. Do not use loops instead.
+
+The same holds for greenlets. When a thread ends, the package `greenlet` frees its main greenlet even if a local
+variable of another thread still refers to it.
 """
 
 from __future__ import annotations
@@ -15,6 +18,7 @@ from itertools import accumulate, chain, compress, repeat, starmap, takewhile, t
 from operator import attrgetter, methodcaller, not_
 from types import AsyncGeneratorType, CodeType, CoroutineType, GeneratorType
 from typing import Any
+from weakref import ref
 
 Position = tuple[CodeType, int | None]  # a function and its current line
 
@@ -34,9 +38,18 @@ def read_thread(thread_id: int) -> list[Position]:
     return _read_callers(map(methodcaller("get", thread_id), starmap(_current_frames, _ONE_CALL)))
 
 
-def read_greenlet(greenlet: Any) -> list[Position]:
+def read_greenlet(greenlet: ref[Any]) -> list[Position]:
     """Return the stack of a waiting greenlet, or an empty list if it runs or has ended."""
-    return _read_callers(map(attrgetter("gr_frame"), [greenlet]))
+    return _read_callers(map(attrgetter("gr_frame"), _if_alive(greenlet)))
+
+
+def is_running(greenlet: ref[Any]) -> bool:
+    return None in map(attrgetter("gr_frame"), _if_alive(greenlet))
+
+
+def has_waiting_parent(greenlet: ref[Any]) -> bool:
+    parent = filter(None, map(attrgetter("parent"), _if_alive(greenlet)))
+    return any(map(attrgetter("gr_frame"), parent))
 
 
 def read_coroutine(coroutine: object) -> list[Position]:
@@ -61,6 +74,10 @@ def read_coroutine(coroutine: object) -> list[Position]:
 def restore_collector() -> None:
     """Enable the garbage collector if a read has disabled it and was interrupted, which an audit hook can do."""
     next(_enable_collector, None)
+
+
+def _if_alive(greenlet: ref[Any]) -> Iterator[Any]:
+    return filter(None, starmap(greenlet, _ONE_CALL))  # a greenlet is false after its end
 
 
 def _read_callers(innermost_frame: Iterator[Any]) -> list[Position]:

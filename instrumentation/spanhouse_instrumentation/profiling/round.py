@@ -5,8 +5,9 @@ from __future__ import annotations
 import sys
 from collections import defaultdict
 from typing import Any, NamedTuple
+from weakref import ref
 
-from spanhouse_instrumentation.profiling.frames import read_coroutine, read_greenlet, read_thread
+from spanhouse_instrumentation.profiling import frames
 from spanhouse_instrumentation.profiling.interpreter import Delay
 from spanhouse_instrumentation.profiling.stacks import Frame, Stack, shorten
 from spanhouse_instrumentation.profiling.tracker import Profile, Tracker
@@ -49,24 +50,22 @@ class Round:
 
     def _read_workers(self, tracker: Tracker) -> None:
         waiting_greenlets = []
-        for key, (profile, thread_id, reference) in tracker.workers.copy().items():
-            greenlet = reference() if reference else None
-            if greenlet is not None and greenlet.gr_frame is not None:
-                waiting_greenlets.append((profile, thread_id, greenlet))
-            elif reference is None or greenlet:  # a greenlet is false after its end
-                self.runners[thread_id] = key
+        for profile, thread_id, greenlet in tracker.workers.copy().values():
+            if greenlet is None or frames.is_running(greenlet):
+                self.runners[thread_id] = greenlet
                 self._add(profile, thread_id, waits_for_tasks=thread_id in tracker.loops)
+            elif self._find_slow(profile):
+                waiting_greenlets.append((profile, thread_id, greenlet))
         for profile, thread_id, greenlet in waiting_greenlets:
-            # The parent is gevent's event loop. It has a frame while another greenlet runs, here one without a span.
-            if thread_id not in self.runners and greenlet.parent and greenlet.parent.gr_frame is not None:
+            # The parent is gevent's event loop. It waits while another greenlet runs, here one without a span.
+            if thread_id not in self.runners and frames.has_waiting_parent(greenlet):
                 self.runners[thread_id] = [frame.function for frame in self._read_thread(thread_id)[:1]]
-            if self._find_slow(profile):
-                self._add(profile, thread_id, shorten(read_greenlet(greenlet), self._own_packages))
+            self._add(profile, thread_id, shorten(frames.read_greenlet(greenlet), self._own_packages))
 
     def _read_tasks(self, tracker: Tracker, thread_id: int, loop: Any) -> None:
         asyncio = sys.modules["asyncio"]
         running_task = asyncio.current_task(loop)
-        self.runners[thread_id] = running_task and id(running_task)
+        self.runners[thread_id] = running_task and ref(running_task)
         if running_task and (profile := tracker.find_for_task(running_task)):
             self._add(profile, thread_id)
         for task in asyncio.all_tasks(loop) - {running_task}:
@@ -74,12 +73,12 @@ class Round:
             if profile and self._find_slow(profile):
                 future = getattr(task, "_fut_waiter", None)
                 waits_for_tasks = isinstance(future, asyncio.Task) or hasattr(future, "_children")  # of `gather`
-                stack = shorten(read_coroutine(task.get_coro()), self._own_packages)
+                stack = shorten(frames.read_coroutine(task.get_coro()), self._own_packages)
                 self._add(profile, thread_id, stack, waits_for_tasks=waits_for_tasks)
 
     def _read_thread(self, thread_id: int) -> Stack:
         if thread_id not in self._thread_stacks:
-            positions = read_thread(thread_id)
+            positions = frames.read_thread(thread_id)
             markers = self._markers if self._holder in (None, thread_id) else ()
             if markers and positions:
                 code, line = positions[-1]

@@ -65,7 +65,7 @@ class Tracker:
         if thread_id in self.loops:
             return  # tasks inherit their span without a call, so each round asks them for it
         reference = None
-        if get_greenlet := getattr(sys.modules.get("greenlet"), "getcurrent", None):
+        if get_greenlet := getattr(sys.modules.get("gevent"), "getcurrent", None):
             greenlet = get_greenlet()
             reference = ref(greenlet)
             if greenlet.parent is not None:

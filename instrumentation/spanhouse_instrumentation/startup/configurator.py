@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import sysconfig
 from typing import Any
 
@@ -61,6 +62,9 @@ def _start_profiling(settings: Settings) -> Resource:
         return Resource.get_empty()
     if sysconfig.get_config_var("Py_GIL_DISABLED"):
         warn_once("profiling is off: free-threaded Python cannot safely read the stacks of other threads")
+        return Resource.get_empty()
+    if (3, 11, 0) <= sys.version_info[:3] < (3, 11, 2):
+        warn_once("profiling is off: Python 3.11.0 and 3.11.1 can crash when they read stacks; use a newer version")
         return Resource.get_empty()
     from spanhouse_instrumentation.profiling.sampler import StackSampler
 

@@ -1,0 +1,1 @@
+"""The cost and the stability of `spanhouse-run --profile`."""
