@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from spanhouse_query.interface.explanations import MIN_TRACES, Evidence, EvidenceType, ExplainedCause, Explanation
+from spanhouse_query.interface.explanations import (
+    MIN_TRACES,
+    Evidence,
+    EvidenceType,
+    ExplainedCause,
+    Explanation,
+    SummaryLine,
+    select_reasons,
+)
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_alerting.incidents.description import shorten
@@ -44,6 +52,8 @@ def summarize(explanation: Explanation, services: Iterable[str]) -> Cause | None
     examples = [*first.examples, *(trace for item in first.evidence for trace in item.examples)]
     # Releases have a field of their own. A notification must not name a person, because it cannot be deleted.
     triggers = [trigger.text for trigger in explanation.triggers if trigger.type not in ("release", "client")]
+    lines = [line for line in explanation.lines if line.type != "trigger"][:MAX_ITEMS]
+    lines += [SummaryLine(type="trigger", text=text) for text in triggers[:1]]
     window, baseline = explanation.window, explanation.baseline
     comparison = Comparison(
         start=int(window.from_) // MILLISECOND_NS,
@@ -61,9 +71,11 @@ def summarize(explanation: Explanation, services: Iterable[str]) -> Cause | None
         added_ms=round(_added_ns(first.evidence) / MILLISECOND_NS, 3) if basis == "latency" else 0.0,
         traces=tuple(dict.fromkeys(examples))[:MAX_ITEMS],
         candidates=tuple(Candidate(node=node, share=round(share, 3)) for node, share in shares.items()),
+        headline=shorten(explanation.headline, _MAX_TEXT),
+        lines=tuple(SummaryLine(type=line.type, text=shorten(line.text, _MAX_TEXT)) for line in lines),
         text=shorten(" ".join(" ".join([first.text, *triggers[:1]]).split()), _MAX_TEXT),
         q=_limit_filter(first.q),
-        evidence=tuple(map(_limit_evidence, first.evidence[:MAX_ITEMS])),
+        evidence=tuple(map(_limit_evidence, _select_evidence(first.evidence))),
         attributes=tuple(item for item in first.attributes if len(item.attribute) <= _MAX_TEXT)[:MAX_ITEMS],
         comparison=comparison if baseline.traces >= MIN_TRACES else None,  # failures need no baseline
     )
@@ -84,17 +96,23 @@ def _share_out(causes: Sequence[ExplainedCause], basis: Basis, failed_traces: in
 
 def _basis(cause: ExplainedCause) -> Basis:
     """Return the kind of the strongest evidence. Failures and time come first, because they are what alerts report."""
-    bases = [_BASES[item.type] for item in cause.evidence]
+    bases = [_BASES[item.type] for item in cause.evidence if item.type in _BASES]
     return min(bases, key=lambda basis: basis in ("path", "usage"), default="path")
 
 
 def _began_here(cause: ExplainedCause) -> int:
-    return sum(item.traces for item in cause.evidence if _BASES[item.type] == "failures")
+    return sum(item.traces for item in cause.evidence if _BASES.get(item.type) == "failures")
 
 
 def _added_ns(evidence: Iterable[Evidence]) -> int:
     """Return the most that one item adds to a request. Items can concern different requests, so they do not add up."""
     return max([0, *(item.added_ns or 0 for item in evidence)])
+
+
+def _select_evidence(evidence: Sequence[Evidence]) -> list[Evidence]:
+    """Return the strongest item, the reasons, and further items as far as there is room."""
+    ordered = [*evidence[:1], *select_reasons(evidence), *evidence]
+    return list({item.text: item for item in ordered}.values())[:MAX_ITEMS]
 
 
 def _limit_evidence(evidence: Evidence) -> Evidence:
@@ -105,6 +123,7 @@ def _limit_evidence(evidence: Evidence) -> Evidence:
         elif isinstance(value, list):
             fields[name] = [shorten(text, _MAX_TEXT // 4) for text in value[:MAX_ITEMS]]
     filters = {"q": _limit_filter(evidence.q), "logs_q": _limit_filter(evidence.logs_q or "") or None}
+    filters["metrics_q"] = _limit_filter(evidence.metrics_q or "") or None
     return evidence.model_copy(update=fields | filters)
 
 

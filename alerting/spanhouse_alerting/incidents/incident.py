@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import ClassVar, Literal, TypeAlias
 
-from spanhouse_query.interface.explanations import AttributeDifference, Evidence, add_log_evidence
+from spanhouse_query.interface.explanations import AttributeDifference, Evidence, SummaryLine, select_reasons
 from spanhouse_query.interface.metric_sources import AGENT_JOB
 
 from spanhouse_alerting.alert import RESOLVED_RETENTION, Labels, Severity
@@ -78,7 +78,7 @@ class Cause:
     other lines, which pods near their limits, or, without such evidence, which alerting node the others call.
     failed_traces: how many were examined. began_here: in how many of them the failure began at `node`. added_ms:
     additional time per request in `node`. traces: ids of examples. candidates: the most probable first. changes,
-    new_edges: what is new in the 30 minutes before the incident. text, q, evidence, attributes: from the explanation.
+    new_edges: what is new in the 30 minutes before the incident. headline to attributes: from the explanation.
     callers: nodes that call `node`, also indirectly. determined_at: None in records of earlier versions. later_event:
     the first change of the alerts since then, such as "payments began to fail". failure: of the latest analysis.
     """
@@ -93,6 +93,8 @@ class Cause:
     candidates: tuple[Candidate, ...] = ()
     changes: tuple[NewVersion, ...] = ()
     new_edges: tuple[NewEdge, ...] = ()
+    headline: str = ""
+    lines: tuple[SummaryLine, ...] = ()
     text: str = ""
     q: str = ""
     evidence: tuple[Evidence, ...] = ()
@@ -127,7 +129,7 @@ class Cause:
             if new.service in names
         ]
         failure = f" The {'new ' if self.has_evidence else ''}analysis {self.failure}." if self.failure else ""
-        reason = add_log_evidence(self._reason(), self.evidence)
+        reason = " ".join([self._reason(), *(evidence.text for evidence in select_reasons(self.evidence)[:2])])
         return f"{self._opening()}: {' or '.join(names)}{reason}{''.join(releases[:1])}{failure}"
 
     def summary_at(self, now: int) -> str:

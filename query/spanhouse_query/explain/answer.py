@@ -13,8 +13,10 @@ from spanhouse_query.traces.analysis.selection import AttributeDifference
 Verdict: TypeAlias = Literal["likely", "unclear", "no_change", "no_data"]
 EvidenceType: TypeAlias = Literal[
     "self", "gap", "peer", "calls", "errors", "path", "usage", "logs", "status", "timeout", "pool", "workers", "loop",
-    "overlap",
+    "overlap", "clients", "load", "restarts", "metric", "attribute", "duration",
 ]  # fmt: skip
+PlaceType: TypeAlias = Literal["version", "instance", "node", "zone", "region"]
+LineType: TypeAlias = Literal["effect", "place", "reason", "trigger", "improvement", "note"]
 
 
 class Evidence(Answer):
@@ -27,10 +29,12 @@ class Evidence(Answer):
         "out steps or takes new ones. usage: a pod nears its limit of CPU or memory. logs: an operation logs a "
         "pattern more often, or no longer logs a usual one. status: a service rejects more requests, as with 401. "
         "timeout: a caller gives up sooner than before. pool: a service waits for connections. workers: a slow node "
-        "occupies the workers of its caller. loop: an event loop is blocked. overlap: fewer calls run in parallel."
+        "occupies the workers of its caller. loop: an event loop is blocked. overlap: fewer calls run in parallel. "
+        "clients: a slow peer has other work. load: one instance gets more of the calls. restarts: processes started. "
+        "metric, attribute: a metric or a numeric attribute changed. duration: an operation is faster."
     )
     text: str = Field(description="The change in one sentence.")
-    z: float = Field(description="Size of the change in standard deviations.")
+    z: float = Field(description="Size of the change in standard deviations; 0 if it has no such test.")
     traces: int = Field(default=0, description="Stored traces of the window that show the change.")
     operation: str | None = None
     caller: str | None = None
@@ -39,35 +43,49 @@ class Evidence(Answer):
     metric: str | None = None
     detail: str | None = Field(
         default=None,
-        description="For the first two causes: the reason of failures, or the slow statement, as in `text`.",
+        description="For the first two causes: the reason of failures, or the slow statement or code, as in `text`.",
     )
+    location: str | None = Field(default=None, description="The file and line of slow code.")
     before_ns: int | None = Field(default=None, description="Time of each call in the baseline.")
     after_ns: int | None = None
     added_ns: int | None = Field(default=None, description="Additional time of each request that has these calls.")
     before: float | None = Field(
-        default=None, description="In the baseline: repetitions for calls, and otherwise a ratio."
+        default=None, description="In the baseline: repetitions for calls, a metric's value, and otherwise a ratio."
     )
     after: float | None = None
     missing: list[str] | None = Field(default=None, description="Usual steps or log patterns that are left out.")
     new: list[str] | None = Field(default=None, description="Steps or log patterns that are not usual.")
     q: str = Field(default="", description="Filter for the affected spans in the window; empty if there is none.")
     logs_q: str | None = Field(default=None, description="For logs: the filter for the log records with the pattern.")
+    metrics_q: str | None = Field(default=None, description="PromQL for the chart of the metric.")
     examples: list[str] = Field(default=[], description="Ids of up to three affected traces.")
     baseline_examples: list[str] = Field(
         default=[], description="Ids of up to three traces of the baseline, to compare."
     )
 
 
+class SharedPlace(Answer):
+    """A value of a resource attribute to which a change is confined."""
+
+    type: PlaceType
+    attribute: str
+    value: str
+    services: list[str] = Field(description="The services that are affected there, the most affected first.")
+    text: str = Field(description="Its name in sentences.")
+    added_ns: int | None = Field(default=None, description="How much longer the affected requests take there.")
+
+
 class ExplainedCause(Answer):
     """A node of the service map at which something changed."""
 
     service: str = Field(description="A service, database or external host.")
+    shared: SharedPlace | None = Field(default=None, description="The place that is the cause, if there is one.")
     score: float
     share: float = Field(description="Its part of all scores. This is not a probability.")
     text: str = Field(description="The strongest evidence in one sentence.")
     q: str = Field(description="The filter of the strongest evidence that has one.")
     examples: list[str] = Field(description="The example traces of that evidence.")
-    evidence: list[Evidence] = Field(description="At most five items, the strongest first.")
+    evidence: list[Evidence] = Field(description="The strongest item, what else changed, and up to four weaker items.")
     attributes: list[AttributeDifference] = Field(
         default=[],
         description="For the first three causes: values that most affected spans have, and most others lack.",
@@ -83,6 +101,14 @@ class Trigger(Answer):
     )
     text: str = Field(description="The change in one sentence.")
     service: str
+    q: str = Field(default="", description="Filter for the spans that show it.")
+
+
+class SummaryLine(Answer):
+    """A part of the summary."""
+
+    type: LineType
+    text: str
 
 
 class LatencyChange(Answer):
@@ -130,12 +156,15 @@ class Explanation(Answer):
         description="likely: one cause clearly leads. unclear: there are changes, but no such lead. no_change: no "
         "service has changed. no_data: a range has too few requests."
     )
-    summary: str = Field(description="The effect, its start, its place and its trigger, in at most three sentences.")
+    headline: str = Field(default="", description="The answer in a few words.")
+    summary: str = Field(description="The effect, its start, its place, what else changed there, and its trigger.")
+    lines: list[SummaryLine] = Field(default=[], description="The parts of the summary.")
     onset: str | None = Field(
         description="With onset=auto: when the change began, in nanoseconds since 1970. Null if no start stands out."
     )
     causes: list[ExplainedCause] = Field(description="Each node once, the most probable first.")
     triggers: list[Trigger] = Field(description="The most probable first.")
+    improvements: list[Evidence] = Field(default=[], description="Operations that fail less often or are faster.")
     latency: LatencyChange | None = Field(description="Null without enough traces in both ranges.")
     mix: MixChange | None = Field(description="Set if the mix of traffic explains much of the latency's change.")
     errors: ErrorChange | None = Field(description="Null without enough traces in both ranges.")

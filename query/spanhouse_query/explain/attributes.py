@@ -10,6 +10,7 @@ import numpy as np
 
 from spanhouse_query.explain.finding import Finding, shown
 from spanhouse_query.explain.forest import Forest
+from spanhouse_query.explain.senders import PLACE_KEYS
 from spanhouse_query.explain.span_choice import KEY, choose_spans, select_spans, stored_keys
 from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -25,12 +26,9 @@ _MIN_SHARE_IN_SENTENCE = 0.75
 _MAX_ATTRIBUTES = 5
 _FIELDS = {"service", "operation", "kind", "status"}
 # These describe the result of a span, so they differ by definition.
-_RESULT = re.compile(r"(^|\.)(error|exception|otel|response)\.|(status|state|code|result|outcome)$|^error$")
+_RESULT = re.compile(r"(^|\.)(error|exception|otel|profile|response)\.|(status|state|code|result|outcome)$|^error$")
 # Where several separate equally well, the first is the most probable reason.
-_PREFERRED = [
-    f'resource."{key}"'
-    for key in ("service.version", "service.instance.id", "k8s.pod.name", "host.name", "cloud.availability_zone")
-]
+_PREFERRED = [f'resource."{key}"' for keys in PLACE_KEYS.values() for key in keys]
 # The sentence already names the call, and triggers name the client.
 _SAID_ELSEWHERE = re.compile(
     rf"^(db|url|server|net|network|http|rpc)\.|^(?!resource\.).*({CLIENT_KEYS})", re.IGNORECASE

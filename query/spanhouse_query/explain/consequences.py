@@ -74,9 +74,9 @@ def _blame_occupied_workers(forest: Forest, findings: Sequence[Finding], seconds
             f"On average {format_number(after)} requests of {shown(caller)} wait for {shown(cause.node)} "
             f"instead of {format_number(before)}, so other requests queue."
         )
-        ends = {"caller": caller, "peer" if cause.evidence.caller else "callee": cause.node}
+        fields = {"caller": caller, "peer" if cause.evidence.caller else "callee": cause.node, "q": cause.evidence.q}
         evidence = Evidence.model_validate(
-            {"type": "workers", "text": text, "z": cause.evidence.z, "before": before, "after": after, **ends}
+            {"type": "workers", "text": text, "z": cause.evidence.z, "before": before, "after": after, **fields}
         )
         # The slow node stays the first evidence.
         score = sum(finding.score for finding in queued) / 2
@@ -160,8 +160,6 @@ def _is_slow_node(finding: Finding) -> bool:
 def _is_queueing(finding: Finding, cause: Finding) -> bool:
     """Return whether a finding shows a wait for a worker or a connection, or a call that ended during this wait."""
     evidence = finding.evidence
-    if evidence.type == "self":
-        return bool(evidence.peer) and finding.node == cause.evidence.caller
     if evidence.type == "gap":
         return finding.node == evidence.callee and not evidence.peer
     return evidence.type == "pool" or (evidence.type == "errors" and bool(evidence.caller))

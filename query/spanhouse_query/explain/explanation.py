@@ -9,8 +9,9 @@ from itertools import chain
 from anyio import to_thread
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
-from spanhouse_query.explain.answer import ExaminedRange, ExplainedCause, Explanation, Trigger, Verdict
+from spanhouse_query.explain.answer import ExaminedRange, ExplainedCause, Explanation, SummaryLine, Trigger, Verdict
 from spanhouse_query.explain.attributes import Separation, separate
+from spanhouse_query.explain.circumstances.collection import find_circumstances
 from spanhouse_query.explain.consequences import weigh_findings
 from spanhouse_query.explain.details import add_details
 from spanhouse_query.explain.edge_changes import find_edge_changes, select_below
@@ -18,13 +19,17 @@ from spanhouse_query.explain.edge_totals import Edges, summarize_edges
 from spanhouse_query.explain.failures import select_causes_of_failures
 from spanhouse_query.explain.finding import CONSEQUENCE, Finding
 from spanhouse_query.explain.forest import Forest
+from spanhouse_query.explain.improvements import find_improvements
 from spanhouse_query.explain.log_changes import find_log_changes
 from spanhouse_query.explain.log_sample import read_logged_spans
+from spanhouse_query.explain.other_clients import blame_other_client
+from spanhouse_query.explain.places import blame_shared_place
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.queues import find_lagging_queues
 from spanhouse_query.explain.ranking import Suspect, describe_causes, has_two_faults, judge, rank
 from spanhouse_query.explain.releases import find_releases
-from spanhouse_query.explain.summary import describe_lack, summarize, summarize_rollups
+from spanhouse_query.explain.senders import read_senders
+from spanhouse_query.explain.summary import describe_lack, summarize, summarize_rollups, write_headline
 from spanhouse_query.explain.trace_comparison import Changes, Examined, compare_traces
 from spanhouse_query.explain.triggers import list_triggers
 from spanhouse_query.explain.usage import find_usage
@@ -48,11 +53,19 @@ _MAX_LIVE_SPANS_PER_SECOND = 2000
 
 async def explain(context: RequestContext, question: Question) -> Explanation:
     """Compare the traces of both ranges, or their rollups if the spans of one are deleted."""
-    reader = context.reader
-    settled = reader.now - _SPAN_DELAY
     kept_from = context.spans_missing_before(min(question.baseline.start, question.window.start))
     if kept_from and min(question.baseline.end, question.window.end) <= kept_from:
-        return await _explain_rollups(context, question, kept_from)
+        explanation = await _explain_rollups(context, question, kept_from)
+    else:
+        explanation = await _explain_traces(context, question, kept_from)
+    explanation.headline = write_headline(explanation)
+    explanation.lines = explanation.lines or [SummaryLine(type="note", text=explanation.summary)]
+    return explanation
+
+
+async def _explain_traces(context: RequestContext, question: Question, kept_from: int | None) -> Explanation:
+    reader = context.reader
+    settled = reader.now - _SPAN_DELAY
     baseline = _clip(question.baseline, kept_from or 0, settled)
     window = _clip(question.window, kept_from or 0, settled)
     question = replace(question, baseline=baseline, window=window)
@@ -63,11 +76,17 @@ async def explain(context: RequestContext, question: Question) -> Explanation:
     verdict: Verdict = "no_data"
     if changes:
         forest, plans = changes.forest, [before.plan, after.plan]
-        releases = await find_releases(context, forest)
+        senders = await read_senders(context, forest)
+        releases = find_releases(forest, senders)
         findings = await _collect_findings(context, question, changes, before, after)
+        findings = await to_thread.run_sync(blame_shared_place, forest, senders, findings)
         findings = await to_thread.run_sync(weigh_findings, changes, findings, releases)
+        findings = await blame_other_client(reader, forest, findings, plans)
         suspects = rank(select_causes_of_failures(forest, findings) if question.only_failures else findings)
-        await add_details(context.reader, forest, suspects, plans)
+        if suspects:
+            await add_details(reader, forest, senders, suspects, plans)
+        if suspects and changes.latency:  # without it, there is no baseline
+            suspects[0].circumstances = await find_circumstances(reader, forest, senders, suspects[0], plans)
         causes = describe_causes(suspects, question.limit)
         await _add_attributes(context, forest, suspects, causes, plans)
         triggers = await list_triggers(context, changes, suspects, releases, plans)
@@ -87,7 +106,9 @@ async def explain(context: RequestContext, question: Question) -> Explanation:
         meta=await reader.meta(truncated=len(suspects) > question.limit, kept_from=kept_from),
     )
     if changes and verdict != "no_data":
-        explanation.summary = summarize(explanation, changes, has_two_faults=has_two_faults(changes.forest, suspects))
+        explanation.improvements = await to_thread.run_sync(find_improvements, changes.forest)
+        explanation.lines = summarize(explanation, changes, has_two_faults=has_two_faults(changes.forest, suspects))
+        explanation.summary = " ".join(line.text for line in explanation.lines)
     return explanation
 
 
@@ -181,7 +202,7 @@ async def _add_attributes(
         finding = next(with_spans, None)
         separation = await separate(context, forest, finding, plans) if finding else Separation([])
         cause.attributes = separation.attributes
-        if finding is suspect.findings[0]:
+        if finding is suspect.findings[0] and not cause.shared:
             cause.text = f"{cause.text[:-1]}{separation.phrase}."
 
 

@@ -13,7 +13,7 @@ from spanhouse_storage.columns import Flags
 from spanhouse_query.explain.answer import Evidence
 from spanhouse_query.explain.finding import Finding, filter_of, format_share, most_frequent, shown
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.explain.statistics import LIKELY_Z, MIN_Z, Members, has_doubled, share_z
+from spanhouse_query.explain.statistics import LIKELY_Z, MIN_Z, Members, count_z, has_doubled, share_z
 
 FAILURE_TYPES = ("errors", "status", "timeout")
 
@@ -81,6 +81,22 @@ def find_failures(forest: Forest, is_origin: Flags, *, has_baseline: bool = True
         if evidence.callee:
             affected, unaffected = forest.step[affected], forest.step[unaffected]
         yield Finding(name, evidence, rise.score, rise.z >= LIKELY_Z, "", affected, unaffected, calls=rise.origins)
+
+
+def find_repeated_failures(forest: Forest, is_origin: Flags) -> Iterator[Finding]:
+    """Yield the operation that fails most often within one trace. The tests of shares count such a trace once."""
+    origins = np.flatnonzero(is_origin)
+    group, first = group_rows(forest.operation[origins], forest.trace[origins])
+    counts, in_window = np.bincount(group), forest.in_window[origins[first]]
+    usual, most = (int(counts[flags].max(initial=0)) for flags in (~in_window, in_window))
+    if count_z(usual, most, scale=1) < LIKELY_Z:
+        return
+    failed = origins[group == np.argmax(counts * in_window)]
+    service, operation = forest.service_of(failed[0]), forest.name_of(failed[0])
+    text = f"{shown(operation)} in {shown(service)} fails again and again, {most} times in one trace."
+    q, examples = filter_of(forest, failed, "status = error"), forest.trace_ids(failed)
+    evidence = Evidence(type="errors", text=text, z=MIN_Z, traces=1, operation=operation, q=q, examples=examples)
+    yield Finding(service, evidence, MIN_Z, is_strong=False, affected=failed, calls=failed)
 
 
 def find_rejections(forest: Forest, *, has_baseline: bool = True) -> Iterator[Finding]:

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from spanhouse_calls.groups import Integers
 from spanhouse_runtime.units import SECOND_NS, humanize_duration
 
-from spanhouse_query.explain.answer import Evidence
+from spanhouse_query.explain.answer import Evidence, SharedPlace
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.statistics import LIKELY_Z
 from spanhouse_query.filters.formatting import format_value
@@ -52,6 +52,7 @@ class Finding:
     unaffected: Integers = field(default_factory=no_spans)
     subject: Hashable = None
     calls: Integers = field(default_factory=no_spans)
+    shared: SharedPlace | None = None
 
     def weakened(self) -> Finding:
         """Return this finding as the consequence of another change."""
@@ -69,12 +70,24 @@ def shown(name: str) -> str:
     return text if len(text) <= _MAX_NAME_LENGTH else f"{text[: _MAX_NAME_LENGTH - 1]}…"
 
 
+def quoted(text: str) -> str:
+    return f'"{label(text)}"'
+
+
+def add_detail(evidence: Evidence, opening: str, detail: str) -> None:
+    evidence.text, evidence.detail = f"{evidence.text[:-1]}{opening} {detail}.", detail
+
+
+def format_times(count: int) -> str:
+    return "once" if count == 1 else f"{count:,} times"
+
+
 def format_share(share: float) -> str:
     return f"{100 * share:.0f} %" if share >= 0.0995 or not share else f"{100 * share:.2g} %"
 
 
 def format_number(number: float) -> str:
-    return f"{number:,.0f}" if number >= 10 else f"{number:.2g}"
+    return f"{number:,.0f}" if abs(number) >= 10 else f"{number:.2g}"
 
 
 def describe_change(before_ns: float, after_ns: float) -> str:

@@ -16,7 +16,6 @@ from spanhouse_query.explain.finding import Finding, filter_of, format_share, sh
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.log_sample import LoggedSpans, Message
 from spanhouse_query.explain.statistics import LIKELY_Z, Members, select_significant, share_z
-from spanhouse_query.filters.formatting import format_value
 from spanhouse_query.store_access.compute_budget import check_deadline
 
 _MIN_TRACES = 5
@@ -24,7 +23,6 @@ _MIN_FACTOR = 2
 _MOST = 0.5
 _MAX_CHANGES = 100
 _MIN_ORDINARY_SPANS = 20
-_WARNINGS = ("warn", "error", "fatal")
 # A release or a new log level changes ordinary lines too, so they must not outweigh time or failures.
 _MAX_ORDINARY_SCORE = 2 * LIKELY_Z
 
@@ -42,7 +40,7 @@ class _Change(NamedTuple):
 
     @property
     def is_warning(self) -> bool:
-        return self.message.severity in _WARNINGS
+        return self.message.is_warning
 
     @property
     def score(self) -> float:
@@ -107,7 +105,7 @@ def _find_changes(forest: Forest, logged: LoggedSpans) -> Iterator[_Change]:
 
     Only warnings and errors are compared in spans with a failure, because it explains why other lines are missing.
     """
-    is_warning = np.array([message.severity in _WARNINGS for message in logged.messages])
+    is_warning = np.array([message.is_warning for message in logged.messages])
     is_covered = _is_covered(forest, logged.span)
     service = forest.spans.service
     # A service that logs little but warnings can be silent for a whole range.
@@ -165,12 +163,9 @@ def _is_covered(forest: Forest, logged: Integers) -> Flags:
 def _describe(forest: Forest, change: _Change) -> Evidence:
     message, affected, unaffected = change.message, change.affected, change.unaffected
     operation, has_risen = forest.name_of(affected[0]), change.after > change.before
-    noun = {"warn": "the warning ", "error": "the error ", "fatal": "the fatal error "}.get(message.severity, "")
-    fields = {"service": message.service, "pattern": message.pattern}
-    conditions = [f"{name} = {format_value(value, 'string')}" for name, value in fields.items()]
     return Evidence(
         type="logs",
-        text=f'{shown(operation)} in {shown(change.node)} logs {noun}"{shown(message.pattern)}" '
+        text=f"{shown(operation)} in {shown(change.node)} logs {message.quotation} "
         f"in {format_share(change.after)} of its traces instead of {format_share(change.before)}.",
         z=change.z,
         traces=forest.count_traces(affected),
@@ -180,7 +175,7 @@ def _describe(forest: Forest, change: _Change) -> Evidence:
         missing=[] if has_risen else [message.pattern],
         new=[message.pattern] if has_risen else [],
         q=filter_of(forest, affected),
-        logs_q=" and ".join([*conditions, f"severity = {message.severity}"]),
+        logs_q=message.filter,
         examples=forest.trace_ids(affected),
         baseline_examples=forest.trace_ids(unaffected[~forest.in_window[unaffected]]),
     )

@@ -10,6 +10,7 @@ from anyio import to_thread
 from spanhouse_calls.groups import Integers, group_rows
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
+from spanhouse_query.explain.finding import is_among, quoted
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.filters.log_filter import LOG_MINUTES
 from spanhouse_query.filters.values import Bindings
@@ -27,12 +28,28 @@ SELECT toUnixTimestamp(ts) AS start, sum(records) AS stored FROM {LOG_MINUTES}
 WHERE {SPANS_IN_RANGE} GROUP BY start ORDER BY start DESC
 """
 _SORTED_BY = 300  # seconds
+_WARNINGS = {"warn": "the warning ", "error": "the error ", "fatal": "the fatal error "}
 
 
 class Message(NamedTuple):
     service: str
     severity: str
     pattern: str
+
+    @property
+    def is_warning(self) -> bool:
+        return self.severity in _WARNINGS
+
+    @property
+    def quotation(self) -> str:
+        # The end of a long message often has its cause.
+        text = self.pattern if len(self.pattern) <= 120 else f"{self.pattern[:50]}…{self.pattern[-70:]}"
+        return _WARNINGS.get(self.severity, "") + quoted(text)
+
+    @property
+    def filter(self) -> str:
+        conditions = is_among("service", [self.service]), is_among("pattern", [self.pattern])
+        return " and ".join([*conditions, f"severity = {self.severity}"])
 
 
 class LoggedSpans(NamedTuple):

@@ -24,6 +24,7 @@ _MIN_FACTOR = 2
 _MAX_CHANGES = 100
 _MAX_USUAL_SHAPES = 20
 _MAX_STEPS = 10
+_MIN_SAVED_SHARE = 0.1
 
 
 class _Change(NamedTuple):
@@ -89,13 +90,14 @@ def find_paths(forest: Forest) -> Iterator[Finding]:
         is_origin = 2 * np.isin(affected, first_origins).sum() >= shapes.traces[change.shape, 1]
         unaffected = shapes.spans[change.replaced]
         evidence = _describe(forest, shapes, change, affected, unaffected)
-        steps = np.flatnonzero(np.isin(forest.parent, affected) & ~forest.takes_connection)
-        usual_steps = forest.kind_of_step[np.isin(forest.parent, unaffected)]
-        new_steps = steps[~np.isin(forest.kind_of_step[steps], usual_steps)]
-        added = round((forest.weight * forest.spans.duration)[new_steps].sum() / len(affected))
-        if added > MIN_ADDED_SHARE * forest.spans.duration[forest.request[unaffected]].mean():
+        new_steps, added = _find_own_steps(forest, affected, unaffected)
+        _, saved = _find_own_steps(forest, unaffected, affected)
+        usual_duration = forest.spans.duration[forest.request[unaffected]].mean()
+        if added > MIN_ADDED_SHARE * usual_duration:
             evidence.text = f"{evidence.text[:-1]}, which adds {humanize_duration(added)}."
             evidence.added_ns = added
+        elif 0 < added + saved < _MIN_SAVED_SHARE * usual_duration:
+            continue  # Short steps come and go without an effect, as when a pool checks its idle connections.
         yield Finding(
             forest.service_of(affected[0]),
             evidence,
@@ -107,6 +109,13 @@ def find_paths(forest: Forest) -> Iterator[Finding]:
             unaffected,
             calls=new_steps,
         )
+
+
+def _find_own_steps(forest: Forest, spans: Integers, others: Integers) -> tuple[Integers, int]:
+    """Return the steps of some spans that the others do not take, and their time in each of these spans."""
+    steps = np.flatnonzero(np.isin(forest.parent, spans) & ~forest.takes_connection)
+    steps = steps[~np.isin(forest.kind_of_step[steps], forest.kind_of_step[np.isin(forest.parent, others)])]
+    return steps, round((forest.weight * forest.spans.duration)[steps].sum() / len(spans))
 
 
 def _find_changes(shapes: _Shapes) -> Iterator[_Change]:

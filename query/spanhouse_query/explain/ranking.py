@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from spanhouse_query.explain.answer import ExplainedCause, Verdict
+from spanhouse_query.explain.answer import Evidence, ExplainedCause, Verdict
 from spanhouse_query.explain.finding import Finding, shown
 from spanhouse_query.explain.forest import Forest
 
@@ -20,11 +20,12 @@ _OTHER_END = 1 / 3
 
 @dataclass(slots=True)
 class Suspect:
-    """A node with its findings, the strongest first."""
+    """A node with its findings, the strongest first, and what else changed in it."""
 
     node: str = ""
     score: float = 0.0
     findings: list[Finding] = field(default_factory=list)
+    circumstances: list[Evidence] = field(default_factory=list)
 
 
 def rank(findings: Iterable[Finding]) -> list[Suspect]:
@@ -72,14 +73,20 @@ def describe_causes(suspects: Sequence[Suspect], limit: int) -> list[ExplainedCa
 
 
 def _describe(suspect: Suspect, total_score: float) -> ExplainedCause:
-    evidence = [finding.evidence for finding in suspect.findings[:_MAX_EVIDENCE]]
+    first, *others = suspect.findings
+    # Findings without a score describe the change, as circumstances do.
+    weaker = sorted(others, key=lambda finding: finding.score > 0)[: _MAX_EVIDENCE - 1]
+    evidence = [first.evidence, *suspect.circumstances, *(finding.evidence for finding in weaker)]
     of_spans = next((change for change in evidence if change.q), evidence[0])
-    is_other_end = suspect.findings[0].node != suspect.node
+    opening = f"{shown(suspect.node)} is the other end of a call: " if first.node != suspect.node else ""
+    if first.shared:
+        opening = f"The change is in {first.shared.text}: "
     return ExplainedCause(
         service=suspect.node,
+        shared=first.shared,
         score=round(suspect.score, 2),
         share=round(suspect.score / total_score, 3),
-        text=(f"{shown(suspect.node)} is the other end of a call: " if is_other_end else "") + evidence[0].text,
+        text=opening + first.evidence.text,
         q=of_spans.q,
         examples=of_spans.examples,
         evidence=[change.model_copy(update={"z": round(change.z, 2)}) for change in evidence],

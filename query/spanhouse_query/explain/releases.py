@@ -8,13 +8,11 @@ import numpy as np
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.explain.answer import Trigger
-from spanhouse_query.explain.finding import format_clock, shown
+from spanhouse_query.explain.finding import format_clock, is_among, shown
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.explain.senders import Senders
 from spanhouse_query.services.ownership import find_environment
-from spanhouse_query.traces.resources import read_resources
 
-_MAX_RESOURCES = 2000
 _MIN_SPANS = 5
 # The baseline may end after the first instances were replaced.
 _MAX_SHARE_OF_BASELINE = 0.25
@@ -22,19 +20,14 @@ _MIN_FACTOR = 3
 _MAX_PAUSE = 30 * SECOND_NS
 
 
-async def find_releases(context: RequestContext, forest: Forest) -> list[Trigger]:
+def find_releases(forest: Forest, senders: Senders) -> list[Trigger]:
     """Return a release for each service and environment with a version that was missing or rare in the baseline."""
-    spans = forest.spans
-    ids, resource, counts = np.unique(spans.resource_id, return_inverse=True, return_counts=True)
-    busiest = np.argsort(-counts)[:_MAX_RESOURCES]
-    resources = await read_resources(context, ids[busiest].tolist())
+    spans, resource = forest.spans, senders.of_span
     by_version: defaultdict[tuple[str, str], defaultdict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
-    for index in busiest.tolist():
-        stored = resources[int(ids[index])]
-        attributes = dict(stored.attributes.pairs)
+    for index, (service, attributes) in enumerate(senders.all):
         if version := attributes.get("service.version"):
-            by_version[stored.service, find_environment(attributes)][version].append(index)
-    totals = np.bincount(2 * resource + forest.in_window, minlength=2 * len(ids)).reshape(-1, 2)
+            by_version[service, find_environment(attributes)][version].append(index)
+    totals = np.bincount(2 * resource + forest.in_window, minlength=2 * len(senders.all)).reshape(-1, 2)
     releases = []
     for (service, environment), versions in sorted(by_version.items()):
         stored_spans = np.array([totals[indexes].sum(axis=0) for indexes in versions.values()])
@@ -49,5 +42,6 @@ async def find_releases(context: RequestContext, forest: Forest) -> list[Trigger
             since = f" since {format_clock(first)}" if is_known else ""
             place = f" in {shown(environment)}" if environment else ""
             text = f"{shown(service)} runs the new version {shown(version)}{place}{since}."
-            releases.append(Trigger(type="release", text=text, service=service))
+            q = f"{is_among('service', [service])} and {is_among('service.version', [version])}"
+            releases.append(Trigger(type="release", text=text, service=service, q=q))
     return releases

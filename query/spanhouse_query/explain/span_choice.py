@@ -1,4 +1,4 @@
-"""The choice of a few spans of the sample whose attributes are read."""
+"""The choice of a few spans of the sample, and of short periods, which are read in more detail."""
 
 from __future__ import annotations
 
@@ -6,9 +6,11 @@ from collections.abc import Sequence
 
 import numpy as np
 from spanhouse_calls.groups import Integers
+from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.filters.span_filter import SpanFilter
+from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.extent import TRACE_ID_IN
 from spanhouse_query.traces.sample_plan import Plan
 
@@ -23,6 +25,15 @@ def choose_spans(forest: Forest, spans: Integers, plans: Sequence[Plan]) -> Inte
     """Return random spans: the first of the given ones in each trace."""
     limit = _SPANS_IN_SMALL_STORE if sum(plan.rows for plan in plans) <= _SMALL_STORE else _SPANS
     return spans[np.unique(forest.trace[spans], return_index=True)[1]][:limit]
+
+
+def choose_periods(forest: Forest, affected: Integers, length: int) -> list[TimeRange]:
+    """Return the last part of the baseline that has spans, and a part of the window with the last affected one."""
+    start = forest.spans.start
+    before, after = start[~forest.in_window], start[forest.in_window]
+    last_affected = start[affected].max() if len(affected) else after.max()
+    extents = (before.min(), before.max()), (after.min(), min(after.max(), last_affected + length // 4))
+    return [TimeRange(max(int(first), int(last) - length), int(last) + SECOND_NS) for first, last in extents]
 
 
 def stored_keys(forest: Forest, spans: Integers) -> list[int]:

@@ -32,6 +32,11 @@ def share_z(hits_before: float, before: float, hits_after: float, after: float) 
     return math.copysign(math.sqrt(max(g, 0)), hits_after / after - hits_before / before)
 
 
+def count_z(before: int, after: int, scale: float) -> float:
+    """Return the size of a rise of random events. The second period is `scale` times as long as the first."""
+    return 2 * (math.sqrt(after) - math.sqrt(scale * before)) / math.sqrt(1 + scale)
+
+
 def select_significant(z_scores: Mapping[int, float], limit: int) -> list[int]:
     """Return the groups whose change is more than chance, the clearest first."""
     groups = [group for group, z in z_scores.items() if z >= MIN_Z]
@@ -90,9 +95,10 @@ class TraceMeans:
         self.traces = sizes.reshape(-1, 2)
         self.means = (sums / np.maximum(np.bincount(cell, weights, 2 * groups), 1e-9)).reshape(-1, 2)
 
-    def z(self, group: int) -> float:
+    def z(self, group: int, *, of_fall: bool = False) -> float:
         start, middle, end = self._starts[2 * group : 2 * group + 3]
-        return rise_z(self._values[start:middle], self._values[middle:end])
+        before, after = self._values[start:middle], self._values[middle:end]
+        return rise_z(after, before) if of_fall else rise_z(before, after)
 
 
 class Members:

@@ -4,46 +4,77 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from spanhouse_query.explain.answer import Evidence, ExplainedCause, Explanation, Verdict
+from spanhouse_runtime.units import humanize_duration
+
+from spanhouse_query.explain.answer import Evidence, ExplainedCause, Explanation, LineType, SummaryLine, Verdict
 from spanhouse_query.explain.failures import FAILURE_TYPES
 from spanhouse_query.explain.finding import format_clock, shown
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.trace_comparison import Changes
 
 _NO_CHANGE = "No service has made requests slower or less reliable."
-_MECHANISMS = ("workers", "loop", "pool")
-_MAX_SENTENCES = 3
+# The types that can say why something changed, with the most specific first.
+_REASONS = ("clients", "workers", "loop", "pool", "load", "errors", "logs", "restarts", "attribute", "usage", "metric")
+_MECHANISMS = ("calls", "overlap", "loop", "timeout", "status")
+_MAX_REASONS = 3
 _MAX_TRIGGERS = 2
+_PREDICATES = {
+    "errors": "fails more often",
+    "status": "rejects more requests",
+    "timeout": "gives up on its calls sooner",
+    "usage": "nears its limit",
+    "loop": "has a blocked event loop",
+}
 
 
-def summarize(explanation: Explanation, changes: Changes, *, has_two_faults: bool) -> str:
-    """Return the effect with its start, the place, and the trigger or a second fault."""
+def write_headline(explanation: Explanation) -> str:
+    if explanation.verdict == "no_data":
+        return "Too few traces to compare"
+    if explanation.verdict == "no_change":
+        return "Requests have improved" if explanation.improvements else "Nothing has become worse"
+    if explanation.verdict == "unclear":
+        return "No single cause stands out"
+    cause = explanation.causes[0]
+    evidence = cause.evidence[0]
+    subject = cause.shared.text[0].upper() + cause.shared.text[1:] if cause.shared else shown(cause.service)
+    if evidence.type == "errors" and evidence.caller and not cause.shared:
+        return f"Calls to {subject} fail"
+    if evidence.type == "gap" and evidence.peer:
+        return f"{subject} falls behind its queue"
+    if added_ns := (cause.shared or evidence).added_ns:
+        return f"{subject} takes {humanize_duration(added_ns)} longer"
+    return f"{subject} {_PREDICATES.get(evidence.type, 'behaves differently')}"
+
+
+def summarize(explanation: Explanation, changes: Changes, *, has_two_faults: bool) -> list[SummaryLine]:
+    """Return the effect with its start, the place, what else changed there, and the trigger."""
     causes = explanation.causes
-    circumstances = [_join_triggers(explanation), changes.mix.text if changes.mix else ""]
-    if not causes and not changes.is_worse:
-        sentences = [_NO_CHANGE, *circumstances]
-    elif not causes:
-        effect = _describe_effect(changes.effect or "Requests have become slower or fail more often", explanation.onset)
-        sentences = [effect, "No single part of them stands out.", *circumstances]
-    else:
-        first = causes[0]
-        sentences = [_describe_effect(changes.effect, explanation.onset)]
-        if (
-            explanation.verdict != "likely"
-            and changes.common_factor > 1
-            and first.evidence[0].type not in FAILURE_TYPES
-        ):
-            factor = f"{changes.common_factor:.1f}"
-            sentences += [f"Most services take at least {factor} times as long, as on an overloaded machine."]
-            sentences += [*circumstances, f"The greatest change: {first.text}"]
-        elif has_two_faults and causes[1:]:
-            sentences += [f"One change: {first.text}", f"Another change: {causes[1].text}"]
-        elif explanation.verdict == "likely":
-            sentences += [first.text]
-        else:
-            sentences += [f"No cause stands out; the greatest change: {first.text}"]
-        sentences += [*circumstances, *_list_further_evidence(first)]
-    return " ".join([sentence for sentence in dict.fromkeys(sentences) if sentence][:_MAX_SENTENCES])
+    parts: dict[LineType, list[str]] = {"effect": [_NO_CHANGE]}
+    if causes:
+        parts["effect"] = [_describe_effect(changes.effect, explanation.onset)]
+        parts["place"] = _describe_place(explanation, changes, has_two_faults=has_two_faults)
+        parts["reason"] = [evidence.text for evidence in select_reasons(causes[0].evidence)]
+    elif changes.is_worse:
+        effect = changes.effect or "Requests have become slower or fail more often"
+        parts["effect"] = [_describe_effect(effect, explanation.onset)]
+        parts["place"] = ["No single part of them stands out."]
+    if explanation.verdict != "likely" and not changes.is_worse:
+        clearest = {evidence.type: evidence.text for evidence in reversed(explanation.improvements)}
+        parts["improvement"] = list(reversed(clearest.values()))
+    parts["trigger"] = [_join_triggers(explanation)]
+    parts["note"] = [changes.mix.text] if changes.mix else []
+    return [SummaryLine(type=type_, text=text) for type_, texts in parts.items() for text in texts if text]
+
+
+def _describe_place(explanation: Explanation, changes: Changes, *, has_two_faults: bool) -> list[str]:
+    first, *others = explanation.causes
+    is_likely = explanation.verdict == "likely"
+    if not is_likely and changes.common_factor > 1 and first.evidence[0].type not in FAILURE_TYPES:
+        factor = f"{changes.common_factor:.1f}"
+        return [f"Most services take at least {factor} times as long.", f"The greatest change: {first.text}"]
+    if has_two_faults and others:
+        return [f"One change: {first.text}", f"Another change: {others[0].text}"]
+    return [first.text if is_likely else f"No cause stands out; the greatest change: {first.text}"]
 
 
 def _describe_effect(effect: str, onset: str | None) -> str:
@@ -55,27 +86,27 @@ def _describe_effect(effect: str, onset: str | None) -> str:
 
 def _join_triggers(explanation: Explanation) -> str:
     """Return one sentence. It leaves out a release that the first cause names."""
-    named = [("release", cause.service) for cause in explanation.causes[:1] if "service.version = " in cause.text]
+    named = [("release", own.service) for own in explanation.causes[:1] if own.shared and own.shared.type == "version"]
     clauses = [trigger.text[:-1] for trigger in explanation.triggers if (trigger.type, trigger.service) not in named]
     return f"{'; '.join(clauses[:_MAX_TRIGGERS])}." if clauses else ""
 
 
-def _list_further_evidence(cause: ExplainedCause) -> list[str]:
-    """Return the sentences about mechanisms, and about logs unless the reason of failures is known."""
-    first, *others = cause.evidence
-    has_reason = first.type == "errors" and first.detail
-    logs = "" if has_reason else _find_log_evidence(cause.text, cause.evidence)
-    return [*(evidence.text for evidence in others if evidence.type in _MECHANISMS), logs]
-
-
-def add_log_evidence(text: str, evidence: Sequence[Evidence]) -> str:
-    """Append the first sentence about logs, unless the text has it. It often says why something fails."""
-    return f"{text} {_find_log_evidence(text, evidence)}".rstrip()
-
-
-def _find_log_evidence(text: str, evidence: Sequence[Evidence]) -> str:
-    sentence = next((change.text for change in evidence if change.type == "logs"), "")
-    return "" if sentence[:-1] in text else sentence
+def select_reasons(evidence: Sequence[Evidence]) -> list[Evidence]:
+    """Return the further items of a cause that say most about why it changed."""
+    if not evidence:
+        return []
+    first, *others = evidence
+    failures = {own.detail for own in evidence if own.type == "errors" and own.detail}
+    reasons = []
+    for own in others:
+        is_symptom = own.type == "errors" and (own.caller or not own.detail)
+        repeats_failure = (
+            own.type == "logs" and failures and (own.detail in failures or (own.operation and not own.detail))
+        )
+        is_side_effect = own.type in ("metric", "restarts") and first.type in _MECHANISMS
+        if own.type in _REASONS and not (is_symptom or repeats_failure or is_side_effect):
+            reasons.append(own)
+    return sorted(reasons, key=lambda own: _REASONS.index(own.type))[:_MAX_REASONS]
 
 
 def summarize_rollups(verdict: Verdict, causes: Sequence[ExplainedCause]) -> str:

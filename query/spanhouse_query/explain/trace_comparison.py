@@ -19,7 +19,13 @@ from spanhouse_query.explain.breakdown import (
     select_tails,
 )
 from spanhouse_query.explain.effect import describe_effect
-from spanhouse_query.explain.failures import FAILURE_TYPES, find_failures, find_rejections, select_origins
+from spanhouse_query.explain.failures import (
+    FAILURE_TYPES,
+    find_failures,
+    find_rejections,
+    find_repeated_failures,
+    select_origins,
+)
 from spanhouse_query.explain.finding import Finding
 from spanhouse_query.explain.forest import Forest, build_forest
 from spanhouse_query.explain.operations import OperationTotals, choose_boosts, read_totals
@@ -30,7 +36,7 @@ from spanhouse_query.explain.sample import Sample, read_sample
 from spanhouse_query.explain.slow_parts import find_repeated_steps, find_slow_parts, measure_common_slowdown
 from spanhouse_query.explain.timeouts import find_shorter_timeouts
 from spanhouse_query.explain.traffic import Surge, find_surge, measure_seconds
-from spanhouse_query.explain.waits import find_lost_parallelism, find_pool_waits, locate_own_time
+from spanhouse_query.explain.waits import find_lost_parallelism, find_pool_waits
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.compute_budget import charge, check_deadline
 from spanhouse_query.traces.sample_plan import Plan, plan_reading
@@ -117,7 +123,6 @@ def _compare(
             *find_lost_parallelism(forest, scope),
         )
     )
-    locate_own_time(forest, findings)
     check_deadline()
     findings += [*_find_new_failures(forest), *find_paths(forest)]
     findings = [_doubt_if_spans_are_lost(forest, finding) for finding in findings]
@@ -138,7 +143,8 @@ def _find_new_failures(forest: Forest) -> list[Finding]:
     timeouts = list(find_shorter_timeouts(forest, is_origin))
     for finding in timeouts:
         is_origin[finding.affected] = False
-    return [*timeouts, *find_failures(forest, is_origin), *find_rejections(forest)]
+    failures = [*timeouts, *find_failures(forest, is_origin)]
+    return [*(failures or find_repeated_failures(forest, is_origin)), *find_rejections(forest)]
 
 
 def _doubt_if_spans_are_lost(forest: Forest, finding: Finding) -> Finding:

@@ -11,7 +11,7 @@ from spanhouse_calls.groups import Integers
 from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.explain.answer import Trigger
-from spanhouse_query.explain.finding import format_number, shown
+from spanhouse_query.explain.finding import filter_of, format_number, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.statistics import LIKELY_Z
 from spanhouse_query.traces.sample_plan import Plan
@@ -69,4 +69,4 @@ def find_surge(
         rates, (usual, now) = (before.sum(), after.sum()), requests
         subject = shown(service) if len(np.unique(forest.spans.service[now])) == 1 else "The system"
     text = f"{subject} has {format_number(rates[1])} requests per second instead of {format_number(rates[0])}."
-    return Surge(Trigger(type="traffic", text=text, service=service), now, usual)
+    return Surge(Trigger(type="traffic", text=text, service=service, q=filter_of(forest, now)), now, usual)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Literal
 
 import numpy as np
@@ -11,12 +11,13 @@ from spanhouse_calls.groups import Integers
 
 from spanhouse_query.explain.answer import Trigger
 from spanhouse_query.explain.attributes import CLIENT_KEYS
-from spanhouse_query.explain.finding import format_share, most_frequent, shown
+from spanhouse_query.explain.finding import format_share, is_among, most_frequent, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.ranking import Suspect
 from spanhouse_query.explain.span_choice import choose_spans, select_traces
 from spanhouse_query.explain.statistics import LIKELY_Z, share_z
 from spanhouse_query.explain.trace_comparison import Changes
+from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.traces.sample_plan import Plan
 
@@ -110,8 +111,14 @@ async def _find_shared(
                     f"{format_share(share)} of {which} traces have {shown(row['name'])} = {shown(row['value'])}, "
                     f"against {format_share(usual)} {label}."
                 )
-                best, trigger = z, Trigger(type=type_, text=text, service=row["sender"])
+                best, trigger = z, Trigger(type=type_, text=text, service=row["sender"], q=_write_filter(row))
     return trigger
+
+
+def _write_filter(row: Mapping[str, str]) -> str:
+    if row["name"].startswith(_FLAG):
+        return is_among("event.feature_flag.key", [row["name"].removeprefix(_FLAG)])
+    return is_among(format_name("span", row["name"]), [row["value"]])
 
 
 def _classify(name: str) -> Literal["flag", "tenant", "client"]:

@@ -1,4 +1,4 @@
-"""The search for pods that near their limit of CPU or memory, for blocked event loops, and full pools."""
+"""The search for pods that near their limit of CPU or memory, and for blocked event loops."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Collection
 from spanhouse_runtime.units import HOUR_NS, SECOND_NS
 
 from spanhouse_query.explain.answer import Evidence
-from spanhouse_query.explain.finding import Finding, describe_change, format_number, format_share, shown
+from spanhouse_query.explain.finding import Finding, describe_change, format_share, is_among, shown
 from spanhouse_query.explain.question import Question
 from spanhouse_query.explain.statistics import LIKELY_Z
 from spanhouse_query.store_access.reader import Reader
@@ -19,9 +19,7 @@ _MIN_USAGE = 0.5
 _MIN_RISE = 0.25
 _SCORE = 10
 _LOOP_DELAY = "nodejs.eventloop.delay.p99"
-_PENDING = ("db.client.connection.pending_requests", "db.client.connections.pending_requests")
-# The mean of these counts, from these values on.
-_MIN_MEANS = {_LOOP_DELAY: 0.1, **dict.fromkeys(_PENDING, 2.0)}
+_MIN_LOOP_DELAY = 0.1
 _MIN_FACTOR = 4
 
 _OF_METRICS = "tenant = {tenant:String} AND metric IN {metrics:Array(String)}"
@@ -29,7 +27,7 @@ _USAGE_SQL = f"""
 SELECT service, metric, max(usage) AS peak
 FROM
 (
-    SELECT metric, series, if(metric IN {tuple(_MIN_MEANS)}, avg(value), max(value)) AS usage FROM metric_numbers
+    SELECT metric, series, if(metric = '{_LOOP_DELAY}', avg(value), max(value)) AS usage FROM metric_numbers
     WHERE {_OF_METRICS} AND isFinite(value) AND NOT bitTest(flags, 0)
         AND ts >= fromUnixTimestamp64Nano({{start:Int64}}, 'UTC') AND ts < fromUnixTimestamp64Nano({{end:Int64}}, 'UTC')
     GROUP BY metric, series
@@ -45,7 +43,7 @@ async def find_usage(reader: Reader, question: Question, services: Collection[st
     after = {
         (service, metric): peak
         for (service, metric), peak in (await _read_peaks(reader, question.window)).items()
-        if service in services and peak >= _MIN_MEANS.get(metric, _MIN_USAGE)
+        if service in services and peak >= (_MIN_LOOP_DELAY if metric == _LOOP_DELAY else _MIN_USAGE)
     }
     before = await _read_peaks(reader, question.baseline) if after else {}
     findings = []
@@ -55,8 +53,8 @@ async def find_usage(reader: Reader, question: Question, services: Collection[st
             findings.append(_describe_pod(service, metric, usual, peak))
         elif metric == _LOOP_DELAY and peak >= _MIN_FACTOR * usual:
             findings.append(_describe_loop(service, round(usual * SECOND_NS), round(peak * SECOND_NS)))
-        elif metric in _PENDING and peak >= _MIN_FACTOR * usual:
-            findings.append(_describe_pool(service, metric, usual, peak))
+    for finding in findings:
+        finding.evidence.metrics_q = f'{{"{finding.evidence.metric}", {is_among("service_name", [finding.node])}}}'
     return findings
 
 
@@ -76,17 +74,8 @@ def _describe_loop(service: str, before_ns: int, after_ns: int) -> Finding:
     return Finding(service, evidence, LIKELY_Z / 2, is_strong=False)
 
 
-def _describe_pool(service: str, metric: str, usual: float, peak: float) -> Finding:
-    text = (
-        f"On average {format_number(peak)} requests of {shown(service)} wait for a connection of its pool "
-        f"instead of {format_number(usual)}."
-    )
-    evidence = Evidence(type="pool", text=text, z=LIKELY_Z, metric=metric, before=usual, after=peak)
-    return Finding(service, evidence, LIKELY_Z / 2, is_strong=False)
-
-
 async def _read_peaks(reader: Reader, time_range: TimeRange) -> dict[tuple[str, str], float]:
     """Return the peak of each service and metric. Only the last hour of a range is read, which limits the cost."""
     start = max(time_range.start, time_range.end - HOUR_NS)
-    rows = await reader.rows(_USAGE_SQL, metrics=[*_RESOURCES, *_MIN_MEANS], start=start, end=time_range.end)
+    rows = await reader.rows(_USAGE_SQL, metrics=[*_RESOURCES, _LOOP_DELAY], start=start, end=time_range.end)
     return {(row["service"], row["metric"]): row["peak"] for row in rows}

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 import numpy as np
 from spanhouse_calls.groups import group_rows
-from spanhouse_calls.spans import DATABASE
 from spanhouse_runtime.units import humanize_duration
 from spanhouse_storage.columns import Flags
 
@@ -59,34 +57,6 @@ def find_pool_waits(forest: Forest, is_examined: Flags) -> Iterator[Finding]:
             **fields,
         )
         yield Finding(service, evidence, *rate_slowdown(z, shares[number]), "", affected, unaffected, (service, "pool"))
-
-
-def locate_own_time(forest: Forest, findings: Sequence[Finding]) -> None:
-    """Say so if several operations of a service spend their added own time right before calls to one database.
-
-    Most drivers record no span while they wait for a connection.
-    """
-    located: defaultdict[tuple[str, str], list[Finding]] = defaultdict(list)
-    for finding in findings:
-        if finding.evidence.type == "self" and finding.is_strong and (database := _find_next_database(forest, finding)):
-            located[finding.node, database].append(finding)
-    for (_, database), own in located.items():
-        for finding in own if len(own) > 1 else ():
-            place = f"mostly before it calls {shown(database)}, as when it waits for a connection"
-            finding.evidence.text, finding.evidence.peer = f"{finding.evidence.text[:-1]}, {place}.", database
-
-
-def _find_next_database(forest: Forest, finding: Finding) -> str:
-    """Return the database whose calls follow two thirds of the own time of the affected spans, or nothing."""
-    spans = forest.spans
-    child = np.flatnonzero(np.isin(forest.parent, finding.affected))
-    child = child[np.lexsort((spans.start[child], forest.parent[child]))]
-    parent, end = forest.parent[child], spans.start[child] + spans.duration[child]
-    previous_end = np.where(np.diff(parent, prepend=-1) != 0, spans.start[parent], np.roll(end, 1))
-    pauses = np.maximum(spans.start[child] - previous_end, 0) * (spans.peer_type[child] == DATABASE)
-    by_peer = np.bincount(spans.peer[child], pauses, 1)
-    is_most = by_peer.max() >= 2 / 3 * forest.own_time[finding.affected].sum()
-    return forest.names[int(by_peer.argmax())] if is_most else ""
 
 
 def find_lost_parallelism(forest: Forest, is_examined: Flags) -> Iterator[Finding]:

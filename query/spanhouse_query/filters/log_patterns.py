@@ -51,6 +51,12 @@ def _is_variable(word: str) -> bool:
     return bool(_VARIABLE.search(word)) or word in _DATE_WORDS
 
 
+def mask_values(text: str) -> str:
+    """Replace the variable words of a text as a pattern does, but keep its punctuation."""
+    masked = _WORD.sub(lambda word: WILDCARD if _is_variable(word[0]) else word[0], text)
+    return re.sub(r"\*(?:[:, ]\*)+", WILDCARD, masked)
+
+
 def fits_pattern(pattern: str, bind: Bind) -> str:
     """Return the SQL condition that a record has a pattern. A whole line stands for its own pattern."""
     words = collapse([WILDCARD if _is_variable(word) else word for word in _WORD.findall(pattern)])

@@ -61,11 +61,11 @@ class Plan:
 
     @property
     def reach_sql(self) -> str:
-        return " OR ".join(_slice_sql(slice_.reach, slice_.ids) for slice_ in self.slices)
+        return " OR ".join(period_sql(slice_.reach, slice_.ids) for slice_ in self.slices)
 
     @property
     def requests_sql(self) -> str:
-        return " OR ".join(_slice_sql(slice_.requests, slice_.ids) for slice_ in self.slices)
+        return " OR ".join(period_sql(slice_.requests, slice_.ids) for slice_ in self.slices)
 
 
 class _Count(NamedTuple):
@@ -156,7 +156,7 @@ async def _limit_ids(context: RequestContext, slice_: Slice, counts: Sequence[_C
     return slice_._replace(ids=(row["low"], row["high"]))
 
 
-def _slice_sql(period: TimeRange, ids: tuple[str, str] | None) -> str:
+def period_sql(period: TimeRange, ids: tuple[str, str] | None = None) -> str:
     instant = "fromUnixTimestamp64Nano({}, 'UTC')".format
     trace_id = "toFixedString(unhex('{}'), 16)".format
     condition = f"ts >= {instant(period.start)} AND ts < {instant(period.end)}"
