@@ -6,6 +6,8 @@ import subprocess
 import pytest
 
 from tests.instrumentation.environments import ROOT, create_environment
+from tests.instrumentation.profiling.test_sampler import PRINT_THRESHOLD, QUIET
+from tests.instrumentation.running import environment, run
 from tests.packaging.test_constraints import EVERYTHING, pinned_versions
 from tests.platforms.runs import PROGRAM, verify_agent, verify_traced_program
 from tests.support.programs import require_program
@@ -42,6 +44,7 @@ def commands(version, tmp_path_factory):
     lines = [f"{name}<={pins[name]}" for name in LIBRARIES]  # Python 3.10 needs older versions of some
     if version != "3.14t":  # which has no wheels of grpcio
         lines += [f"{name}<={pins[name]}" for name in ("grpcio", "opentelemetry-exporter-otlp-proto-grpc")]
+        lines.append(f"gevent<={pins['gevent']}")
     if version != "3.10":
         lines.append(f"--editable {(ROOT / 'agent').as_uri()}")
     requirements = tmp_path_factory.mktemp("python") / "requirements.txt"
@@ -65,6 +68,21 @@ def test_program_is_traced(commands, tmp_path):
 def test_main_tests_of_the_instrumentation_pass(commands, version):
     patterns = INSTRUMENTATION_TESTS if version == "3.14t" else f"{INSTRUMENTATION_TESTS} {TESTS_WITH_GRPC}"
     run_tests(commands, "tests/instrumentation", patterns)
+
+
+@pytest.mark.parametrize("version", ["3.10", "3.14", "3.15"])
+def test_profiling_works(commands):
+    run_tests(commands, "tests/instrumentation", "profiling/test_*", markers="")
+
+
+@pytest.mark.parametrize("version", ["3.14t"])
+def test_free_threaded_python_runs_without_profiling(commands, tmp_path):
+    command = ["--profile", commands / "python", "-c", PRINT_THRESHOLD]
+
+    process = run(command, tmp_path, environment(**QUIET), commands / "spanhouse-run")
+
+    assert process.stdout == "None\n"
+    assert "profiling is off: free-threaded Python" in process.stderr
 
 
 @pytest.mark.parametrize("version", ["3.14", "3.15"])

@@ -14,7 +14,7 @@ import gc
 import inspect
 import sys
 from collections.abc import Iterator
-from itertools import accumulate, chain, compress, repeat, starmap, takewhile, tee
+from itertools import accumulate, chain, compress, islice, repeat, starmap, takewhile, tee
 from operator import attrgetter, methodcaller, not_
 from types import AsyncGeneratorType, CodeType, CoroutineType, GeneratorType
 from typing import Any
@@ -81,7 +81,8 @@ def _if_alive(greenlet: ref[Any]) -> Iterator[Any]:
 
 
 def _read_callers(innermost_frame: Iterator[Any]) -> list[Position]:
-    frames = accumulate(chain(innermost_frame, repeat("f_back")), getattr)  # frame, frame.f_back, and so on
+    frame_or_none = islice(chain(innermost_frame, [None]), 1)
+    frames = accumulate(chain(frame_or_none, repeat("f_back")), getattr)  # frame, frame.f_back, and so on
     positions = map(attrgetter("f_code", "f_lineno"), takewhile(bool, frames))
     return _consume(positions)[::-1]
 
