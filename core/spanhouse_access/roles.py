@@ -50,6 +50,7 @@ class Action(Enum):
     CHANGE_RECEIVERS = "create, change or delete receivers", (Role.ADMIN,)
     READ_PRIVACY = "read or preview privacy rules", (Role.ADMIN,)
     CHANGE_PRIVACY = "change privacy rules", (Role.ADMIN,)
+    CHANGE_LINKS = "change the URL templates of links", (Role.ADMIN,)
     HAND_OVER = "make another member the primary", (Role.ADMIN,)
     MANAGE_DATA = "back up, restore or delete data", (Role.ADMIN,)
     MANAGE_ACCESS = "manage users and tokens, or read the audit log", (Role.ADMIN,)

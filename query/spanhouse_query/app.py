@@ -53,7 +53,7 @@ from spanhouse_query.queues import endpoints as queues
 from spanhouse_query.service_map import endpoints as service_map
 from spanhouse_query.services import endpoints as services
 from spanhouse_query.traces import endpoints as traces
-from spanhouse_query.web import plain_page, stream
+from spanhouse_query.web import link_templates, plain_page, stream
 from spanhouse_query.web.stream import CountInserts, StopsWithin, runs_on
 from spanhouse_query.web.web_page import web_page_routes, with_not_found_page
 
@@ -134,6 +134,7 @@ def _add_features(
     operations.add(bind(dashboards.ENDPOINTS, dashboards.Dashboards(Documents(pool, "dashboard"), shipped_dashboards)))
     operations.add(bind(saved_views.ENDPOINTS, Documents(pool, "view")))
     operations.add(bind(error_details.STATE_ENDPOINTS, Documents(pool, error_states.KIND)))
+    operations.add(bind(link_templates.ENDPOINTS, Documents(pool, link_templates.KIND)))
     operations.add(important_traces.ENDPOINTS)
     operations.add(bind(status.ENDPOINTS, process))
     operations.add(bind(stream.ENDPOINTS, stream.FreshnessCache(store, count_inserts), process.alerts, stops_within))

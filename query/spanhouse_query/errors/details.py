@@ -14,17 +14,19 @@ from spanhouse_query.errors.exceptions import read_groups
 from spanhouse_query.errors.first_errors import find_last_times
 from spanhouse_query.errors.groups import DEFAULT_POINTS, GROUP_COLUMNS, ErrorGroup, build_groups, find_states
 from spanhouse_query.errors.states import ErrorState, StoredState, describe_state, read_states, store_state
+from spanhouse_query.filters import LOG
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters, RangeParameters, align_to_step
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 from spanhouse_query.traces.copies import read_copies
+from spanhouse_query.traces.resources import read_resources
 
 # Groups without a message are read too, because they may get this id with the message of their caller.
 ERROR_SQL = f"""
 SELECT{GROUP_COLUMNS},
-    argMax(stack, ts) AS stacktrace
+    argMax([stack, source, toString(resource_id)], ts) AS latest
 FROM (%s
 )
 GROUP BY service, type, message, frames
@@ -55,6 +57,7 @@ class ErrorAnswer(BaseModel):
 
     group: ErrorGroup
     stacktrace: str = Field(description="Stack trace of the latest exception.")
+    resource: dict[str, str] = Field(description="Attributes of the sender of that stack trace.")
     kept_traces: list[str] = Field(description="Ids of the latest examples that stay for `retention_important`.")
     step_ns: int
     meta: Meta
@@ -68,8 +71,11 @@ async def error_group(context: RequestContext, parameters: ErrorParameters) -> E
     states = await find_states(context, [row], await read_states(context.reader), has_latest=has_latest)
     (group,) = await build_groups(context, [row], states, with_causes=True)
     kept = await _find_kept_traces(context, group)
+    stacktrace, source, resource_id = row["latest"]
+    senders = await read_resources(context, [int(resource_id)], LOG.resources if source == "logs" else "resources")
+    resource = dict(senders[int(resource_id)].attributes.pairs)
     meta = await context.reader.meta(kept_from=context.spans_missing_before(parameters.range.start))
-    return ErrorAnswer(group=group, stacktrace=row["stacktrace"], kept_traces=kept, step_ns=step, meta=meta)
+    return ErrorAnswer(group=group, stacktrace=stacktrace, resource=resource, kept_traces=kept, step_ns=step, meta=meta)
 
 
 async def resolve_error(documents: Documents, context: RequestContext, parameters: ErrorIdParameters) -> ErrorState:

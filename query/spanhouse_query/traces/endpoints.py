@@ -11,6 +11,7 @@ from spanhouse_query.traces.analysis.selection import selection_comparison
 from spanhouse_query.traces.analysis.slow_code import slow_code
 from spanhouse_query.traces.analysis.trace_analysis import trace_analysis
 from spanhouse_query.traces.attributes import attribute_values, span_attributes
+from spanhouse_query.traces.linking_spans import linking_spans
 from spanhouse_query.traces.search import search
 from spanhouse_query.traces.trace import MEDIA_TYPES, RESPONSE_HEADERS, trace
 
@@ -45,6 +46,12 @@ ENDPOINTS = [
         "GET /traces/{trace_id}/analysis",
         trace_analysis,
         "Analysis of a trace: critical path, failures, retries, repeated calls and clock skew",
+    ),
+    _read(
+        "GET /traces/{trace_id}/linking-spans",
+        linking_spans,
+        "Spans that link to a span",
+        narrowing_hint="search a shorter time (within)",
     ),
     _read(
         "GET /select/critical-path", critical_paths, "Services and operations on the critical paths of matching traces"

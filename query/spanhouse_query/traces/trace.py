@@ -76,13 +76,18 @@ async def trace(context: RequestContext, parameters: TraceParameters) -> Respons
 async def _find_page(context: RequestContext, parameters: TraceParameters, extent: TraceExtent) -> SpanRange | None:
     """Return the range of spans that a request selects from a trace, or None for the whole trace."""
     if parameters.span:
-        span = await _find_merged_span(context, extent, parameters.span)
-        if span is None:
-            raise not_found(f"trace {parameters.trace_id} has no span {parameters.span}")
-        return span
+        return await locate_span(context, extent, parameters.span)
     if parameters.limit is None and parameters.cursor is None:
         return None
     return await find_page(context.reader, extent, parameters.cursor, parameters.limit)
+
+
+async def locate_span(context: RequestContext, extent: TraceExtent, span_id: str) -> SpanRange:
+    """Return the range that contains only one span of a trace. Raises Problem (404)."""
+    span = await _find_merged_span(context, extent, span_id)
+    if span is None:
+        raise not_found(f"trace {extent.trace_ids[0]} has no span {span_id}")
+    return span
 
 
 async def _find_merged_span(context: RequestContext, extent: TraceExtent, span_id: str) -> SpanRange | None:

@@ -45,6 +45,7 @@ PAGE_PATHS = (
     "/slos",
     "/slos/{name:path}",
     "/receivers",
+    "/links",
     "/privacy",
     "/status",
     "/access",

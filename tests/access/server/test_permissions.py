@@ -23,6 +23,7 @@ KINDS = {
     "hand over": ["POST /api/v1/primary"],
     "change checks": ["(PUT|DELETE) /api/v1/checks/{name}", "POST /api/v1/checks/{name}/test"],
     "change receivers": ["(PUT|DELETE) /api/v1/receivers/{name}", "POST /api/v1/receivers/{name}/test"],
+    "links": ["PUT /api/v1/link-templates"],
     "privacy": [r"\w+ /api/v1/privacy/.*"],
     "post alerts": ["POST /alertmanager/api/v2/alerts"],
     "test trace": ["POST /api/v1/test-trace"],
@@ -50,7 +51,7 @@ KINDS = {
 }
 SENDER = {"post alerts", "test trace"}
 EDITOR = {"read", "edit", *SENDER}
-ADMIN = {*EDITOR, "change checks", "change receivers", "privacy", "manage", "manage data"}
+ADMIN = {*EDITOR, "change checks", "change receivers", "privacy", "links", "manage", "manage data"}
 OPEN = {"read", "operate", "test trace"}
 PROXY = {"X-Forwarded-For": "192.0.2.1"}
 # Installation, role of the token, further headers, tenant, and what is allowed besides public operations.
@@ -74,7 +75,7 @@ CLIENTS = {
         None,
         {},
         "shop",
-        {*EDITOR, *OPEN, "change checks", "change receivers", "privacy", "hand over"},
+        {*EDITOR, *OPEN, "change checks", "change receivers", "privacy", "links", "hand over"},
     ),
     "remote": ("laptop", None, {**PROXY, "Authorization": "Basic b2Y6YS1wcm94eQ=="}, "shop", OPEN),
     "remote editor": ("laptop", "editor@shop", PROXY, "shop", EDITOR | OPEN),

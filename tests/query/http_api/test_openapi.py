@@ -63,6 +63,8 @@ PATHS = {
     "/api/v1/metrics/trend": {},
     "/api/v1/dashboards": {},
     "/api/v1/views": {},
+    "/api/v1/link-templates": {},
+    "/api/v1/traces/{trace_id}/linking-spans": {"trace_id": TRACE.hex()},
     "/api/v1/important-traces": {},
     "/api/v1/traces/{trace_id}/retention": {"trace_id": TRACE.hex()},
     "/api/v1/me": {},
@@ -91,6 +93,7 @@ REQUIRED = {
     **{path: {"metric": "queue.size"} for path in PATHS if path.startswith("/api/v1/metrics/") and "{" not in path},
     "/api/v1/traces/compare": {"trace": TRACE.hex(), "base": TRACE.hex()},
     "/api/v1/select/compare": {"q": "status = error"},
+    "/api/v1/traces/{trace_id}/linking-spans": {"span": "01" * 8},
     "/api/v1/explain": {"service": "web"},
     "/api/v1/statements": {"database": "redis"},
     "/api/v1/service-map/operations": {"server": "web"},
@@ -102,7 +105,7 @@ SHORT = {"/api/v1/stream": {"lasting": "1ms"}}
 @pytest.fixture(scope="module")
 def document(service):
     """Store some data and return the document."""
-    server = span("GET", trace_id=TRACE, kind=SERVER, start=START)
+    server = span("GET", trace_id=TRACE, span_id=b"\1" * 8, kind=SERVER, start=START)
     client = span("call", parent=server, kind=CLIENT, start=START, error=True)
     callee = span("GET", parent=client, kind=SERVER, start=START)
     query = span("GET", kind=CLIENT, start=START, attributes={"db.system.name": "redis"})

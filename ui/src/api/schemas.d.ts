@@ -469,6 +469,9 @@ export type CauseAnswer = {
     determined: string | null;
     /** Whether an alert has joined or an analysis has failed since. */
     outdated: boolean;
+    /** Empty, like `lines`, if the basis is alerts or an older version stored it. */
+    headline: string;
+    lines: SummaryLine[];
     /** The strongest evidence in one sentence; empty if the basis is alerts. */
     text: string;
     /** Filter for the affected spans; empty if there is none. */
@@ -1103,6 +1106,10 @@ export type ErrorAnswer = {
     group: ErrorGroup;
     /** Stack trace of the latest exception. */
     stacktrace: string;
+    /** Attributes of the sender of that stack trace. */
+    resource: {
+        [key: string]: string;
+    };
     /** Ids of the latest examples that stay for `retention_important`. */
     kept_traces: string[];
     step_ns: number;
@@ -1199,11 +1206,11 @@ export type EventAnswer = {
 };
 
 export type Evidence = {
-    /** self: an operation takes longer, without its children. gap: calls spend more time between two services, or messages in a queue. peer: calls to a database or another peer without spans take longer. calls: an operation repeats a step more often. errors: more failures begin here. path: an operation leaves out steps or takes new ones. usage: a pod nears its limit of CPU or memory. logs: an operation logs a pattern more often, or no longer logs a usual one. status: a service rejects more requests, as with 401. timeout: a caller gives up sooner than before. pool: a service waits for connections. workers: a slow node occupies the workers of its caller. loop: an event loop is blocked. overlap: fewer calls run in parallel. */
-    type: "self" | "gap" | "peer" | "calls" | "errors" | "path" | "usage" | "logs" | "status" | "timeout" | "pool" | "workers" | "loop" | "overlap";
+    /** self: an operation takes longer, without its children. gap: calls spend more time between two services, or messages in a queue. peer: calls to a database or another peer without spans take longer. calls: an operation repeats a step more often. errors: more failures begin here. path: an operation leaves out steps or takes new ones. usage: a pod nears its limit of CPU or memory. logs: an operation logs a pattern more often, or no longer logs a usual one. status: a service rejects more requests, as with 401. timeout: a caller gives up sooner than before. pool: a service waits for connections. workers: a slow node occupies the workers of its caller. loop: an event loop is blocked. overlap: fewer calls run in parallel. clients: a slow peer has other work. load: one instance gets more of the calls. restarts: processes started. metric, attribute: a metric or a numeric attribute changed. duration: an operation is faster. */
+    type: "self" | "gap" | "peer" | "calls" | "errors" | "path" | "usage" | "logs" | "status" | "timeout" | "pool" | "workers" | "loop" | "overlap" | "clients" | "load" | "restarts" | "metric" | "attribute" | "duration";
     /** The change in one sentence. */
     text: string;
-    /** Size of the change in standard deviations. */
+    /** Size of the change in standard deviations; 0 if it has no such test. */
     z: number;
     /** Stored traces of the window that show the change. */
     traces: number;
@@ -1213,14 +1220,16 @@ export type Evidence = {
     /** The database, queue or host that was called. */
     peer: string | null;
     metric: string | null;
-    /** For the first two causes: the reason of failures, or the slow statement, as in `text`. */
+    /** For the first two causes: the reason of failures, or the slow statement or code, as in `text`. */
     detail: string | null;
+    /** The file and line of slow code. */
+    location: string | null;
     /** Time of each call in the baseline. */
     before_ns: number | null;
     after_ns: number | null;
     /** Additional time of each request that has these calls. */
     added_ns: number | null;
-    /** In the baseline: repetitions for calls, and otherwise a ratio. */
+    /** In the baseline: repetitions for calls, a metric's value, and otherwise a ratio. */
     before: number | null;
     after: number | null;
     /** Usual steps or log patterns that are left out. */
@@ -1231,6 +1240,8 @@ export type Evidence = {
     q: string;
     /** For logs: the filter for the log records with the pattern. */
     logs_q: string | null;
+    /** PromQL for the chart of the metric. */
+    metrics_q: string | null;
     /** Ids of up to three affected traces. */
     examples: string[];
     /** Ids of up to three traces of the baseline, to compare. */
@@ -1264,6 +1275,8 @@ export type Expectations = {
 export type ExplainedCause = {
     /** A service, database or external host. */
     service: string;
+    /** The place that is the cause, if there is one. */
+    shared: SharedPlace | null;
     score: number;
     /** Its part of all scores. This is not a probability. */
     share: number;
@@ -1273,7 +1286,7 @@ export type ExplainedCause = {
     q: string;
     /** The example traces of that evidence. */
     examples: string[];
-    /** At most five items, the strongest first. */
+    /** The strongest item, what else changed, and up to four weaker items. */
     evidence: Evidence[];
     /** For the first three causes: values that most affected spans have, and most others lack. */
     attributes: AttributeDifference[];
@@ -1282,14 +1295,20 @@ export type ExplainedCause = {
 export type Explanation = {
     /** likely: one cause clearly leads. unclear: there are changes, but no such lead. no_change: no service has changed. no_data: a range has too few requests. */
     verdict: "likely" | "unclear" | "no_change" | "no_data";
-    /** The effect, its start, its place and its trigger, in at most three sentences. */
+    /** The answer in a few words. */
+    headline: string;
+    /** The effect, its start, its place, what else changed there, and its trigger. */
     summary: string;
+    /** The parts of the summary. */
+    lines: SummaryLine[];
     /** With onset=auto: when the change began, in nanoseconds since 1970. Null if no start stands out. */
     onset: string | null;
     /** Each node once, the most probable first. */
     causes: ExplainedCause[];
     /** The most probable first. */
     triggers: Trigger[];
+    /** Operations that fail less often or are faster. */
+    improvements: Evidence[];
     /** Null without enough traces in both ranges. */
     latency: LatencyChange | null;
     /** Set if the mix of traffic explains much of the latency's change. */
@@ -1965,6 +1984,41 @@ export type LinkAnswer = {
     reachable: number;
     /** Mean duration of those that succeeded. */
     duration_ns: number | null;
+};
+
+export type LinkTemplate = {
+    name: string;
+    type: "attribute" | "frame";
+    url: string;
+    /** Only for this service. */
+    service: string;
+    /** For attributes: the key. */
+    attribute: string;
+    /** For frames: the directory that is removed from paths. */
+    source_root: string;
+    /** For frames: only files that then begin with this text. */
+    file_prefix: string;
+};
+
+export type LinkTemplates = {
+    templates: LinkTemplate[];
+    /** To change the list, send the revision that you have read. */
+    revision: number;
+};
+
+export type LinkingSpan = {
+    trace_id: string;
+    span_id: string;
+    service: string;
+    name: string;
+    error: boolean;
+    /** Nanoseconds since 1970. */
+    start: string;
+};
+
+export type LinkingSpans = {
+    spans: LinkingSpan[];
+    meta: Meta;
 };
 
 export type ListMeta = {
@@ -3500,6 +3554,18 @@ export type ShareDifference = {
     significant: boolean;
 };
 
+export type SharedPlace = {
+    type: "version" | "instance" | "node" | "zone" | "region";
+    attribute: string;
+    value: string;
+    /** The services that are affected there, the most affected first. */
+    services: string[];
+    /** Its name in sentences. */
+    text: string;
+    /** How much longer the affected requests take there. */
+    added_ns: number | null;
+};
+
 export type SignInBody = {
     name: string;
     password: string;
@@ -3939,6 +4005,11 @@ export type StoredReceiverBody = {
     min_severity: ("info" | "warning" | "error" | "critical") | null;
 };
 
+export type SummaryLine = {
+    type: "effect" | "place" | "reason" | "trigger" | "improvement" | "note";
+    text: string;
+};
+
 export type TablePanel = {
     /** Unique in the dashboard. Assigned if it is empty. */
     id: string;
@@ -4336,6 +4407,8 @@ export type Trigger = {
     /** The change in one sentence. */
     text: string;
     service: string;
+    /** Filter for the spans that show it. */
+    q: string;
 };
 
 export type TypedValue = {

@@ -1,5 +1,7 @@
 import { CopyButton } from "../../components/copy-button";
 import { attributeName } from "../../filter/conditions";
+import { LinkedValue, StackTrace } from "../../links/linked-value";
+import type { Values } from "../../links/urls";
 import type { LogEntry } from "./log-list";
 import { recordsLink } from "./selection";
 import { isoTime, visibleText } from "./text";
@@ -13,10 +15,11 @@ type Field = readonly [key: string, value: unknown, name?: string | undefined];
 /** The whole message of a record, with its attributes and those of its sender. */
 export function LogDetails({ record, showContext }: { record: LogEntry; showContext: (() => void) | undefined }) {
   const { body, attributes, resource, isSpanEvent } = record;
-  const fieldsOf = (values: object, scope: string) =>
-    Object.entries(values)
+  const fieldsOf = (fields: object, scope: string) =>
+    Object.entries(fields)
       .sort(([first], [second]) => first.localeCompare(second))
       .map(([key, value]): Field => [key, value, isSpanEvent ? undefined : attributeName(scope, key)]);
+  const values = { "service.name": record.service, ...resource, ...attributes };
   const own: Field[] = [
     ["time", isoTime(record.time)],
     ["service", record.service, "service"],
@@ -30,7 +33,7 @@ export function LogDetails({ record, showContext }: { record: LogEntry; showCont
     <div class="log-details">
       {body && (
         <pre class="log-text" tabIndex={0}>
-          {visibleText(body)}
+          <StackTrace text={visibleText(body)} values={values} />
         </pre>
       )}
       {record.truncated && <p class="warn">This record was too large, and has been cut.</p>}
@@ -45,14 +48,14 @@ export function LogDetails({ record, showContext }: { record: LogEntry; showCont
         )}
         {body && <CopyButton text={visibleText(body)} />}
       </div>
-      <Fields title="Attributes" fields={fieldsOf(attributes, "log")} isOpen />
-      <Fields title={isSpanEvent ? "Event" : "Record"} fields={own.filter(([, value]) => value)} isOpen={!isSpanEvent} />
-      <Fields title="Resource" fields={fieldsOf(resource, "resource")} isOpen={false} />
+      <Fields title="Attributes" fields={fieldsOf(attributes, "log")} values={values} isOpen />
+      <Fields title={isSpanEvent ? "Event" : "Record"} fields={own.filter(([, value]) => value)} values={values} isOpen={!isSpanEvent} />
+      <Fields title="Resource" fields={fieldsOf(resource, "resource")} values={values} isOpen={false} />
     </div>
   );
 }
 
-function Fields({ title, fields, isOpen }: { title: string; fields: readonly Field[]; isOpen: boolean }) {
+function Fields({ title, fields, values, isOpen }: { title: string; fields: readonly Field[]; values: Values; isOpen: boolean }) {
   if (!fields.length) return null;
   return (
     <details open={isOpen}>
@@ -64,7 +67,9 @@ function Fields({ title, fields, isOpen }: { title: string; fields: readonly Fie
           return (
             <div key={key}>
               <dt>{visibleText(key)}</dt>
-              <dd class="log-text">{visibleText(typeof value === "string" ? value : literal)}</dd>
+              <dd class="log-text">
+                <LinkedValue name={key} text={visibleText(typeof value === "string" ? value : literal)} values={{ ...values, [key]: value }} />
+              </dd>
               {canFilter && (
                 <dd class="log-filters">
                   <a href={recordsLink(`${name} = ${literal}`)} title="Show only records with this value">

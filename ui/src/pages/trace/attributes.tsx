@@ -1,7 +1,9 @@
 import { link } from "../../state/location";
 import { attributeCondition } from "../../filter/conditions";
+import { LinkedValue } from "../../links/linked-value";
+import type { Values } from "../../links/urls";
 import { useFile } from "./file-context";
-import { type KeyValue, formatValue } from "./otlp";
+import { type KeyValue, attributeValues, formatValue } from "./otlp";
 
 interface Props {
   title: string;
@@ -10,13 +12,16 @@ interface Props {
   dropped?: number | undefined;
   /** The scope of the attributes in filters. Without it, values do not link to matching traces. */
   scope?: "span" | "resource";
+  /** Other attributes that URL templates can use, such as those of the resource. */
+  inherited?: Values;
   isCollapsed?: boolean;
 }
 
-export function Attributes({ title, attributes = [], dropped = 0, scope, isCollapsed = false }: Props) {
+export function Attributes({ title, attributes = [], dropped = 0, scope, inherited, isCollapsed = false }: Props) {
   const isStored = !useFile();
   if (attributes.length === 0 && dropped === 0) return null;
   const sorted = attributes.toSorted((first, second) => first.key.localeCompare(second.key));
+  const values = { ...inherited, ...attributeValues(attributes) };
   return (
     <details open={!isCollapsed}>
       <summary>
@@ -27,7 +32,7 @@ export function Attributes({ title, attributes = [], dropped = 0, scope, isColla
           <div key={key}>
             <dt>{withLineBreaks(key)}</dt>
             <dd>
-              {formatValue(value)}
+              <LinkedValue name={key} text={formatValue(value)} values={values} />
               {isStored && scope && value && (
                 <a
                   class="find"

@@ -1,25 +1,31 @@
 import { formatDuration } from "../../format";
+import { StackTrace } from "../../links/linked-value";
+import type { Values } from "../../links/urls";
+import { STACKS_ATTRIBUTE } from "../../stacks/parse";
+import { SpanStacks } from "../../stacks/span-stacks";
 import { link } from "../../state/location";
 import { useFile } from "./file-context";
 import { Attributes } from "./attributes";
 import { isContent } from "./model-call";
 import type { SpanDetails } from "./span-details";
-import { type OtlpEvent, type OtlpLink, attributeText } from "./otlp";
+import { type OtlpEvent, type OtlpLink, attributeText, attributeValues } from "./otlp";
 
 /** Events, attributes and links of a span, with its resource and instrumentation scope. */
 export function SpanContent({ details: { span, resource, scope }, start }: { details: SpanDetails; start: bigint }) {
   const { events = [], links = [], attributes = [] } = span;
-  const ordinary = attributes.filter(({ key }) => !isContent(key));
+  const ordinary = attributes.filter(({ key }) => !isContent(key) && key !== STACKS_ATTRIBUTE);
+  const values = { ...attributeValues(resource.attributes), ...attributeValues(ordinary) };
   const file = useFile();
   const linkTo = ({ traceId, spanId }: OtlpLink) =>
     file?.traceIds.has(traceId) ? link("/traces/file", { trace: traceId, span: spanId }) : link(`/traces/${traceId}`, { span: spanId });
   return (
     <>
+      <SpanStacks attributes={attributes} resource={resource.attributes} />
       {events.map((event, index) => (
-        <SpanEvent key={index} event={event} start={start} />
+        <SpanEvent key={index} event={event} start={start} values={values} />
       ))}
       {(span.droppedEventsCount ?? 0) > 0 && <p class="quiet">{span.droppedEventsCount} more events were dropped.</p>}
-      <Attributes title="Attributes" scope="span" attributes={ordinary} dropped={span.droppedAttributesCount} />
+      <Attributes title="Attributes" scope="span" attributes={ordinary} inherited={values} dropped={span.droppedAttributesCount} />
       <Attributes title="Messages as sent" attributes={attributes.filter(({ key }) => isContent(key))} isCollapsed />
       {links.length > 0 && (
         <details open>
@@ -31,12 +37,12 @@ export function SpanContent({ details: { span, resource, scope }, start }: { det
               <a class="linked-trace" href={linkTo(spanLink)}>
                 <code>{spanLink.traceId}</code>
               </a>
-              <Attributes title="Link attributes" attributes={spanLink.attributes} />
+              <Attributes title="Link attributes" attributes={spanLink.attributes} inherited={values} />
             </div>
           ))}
         </details>
       )}
-      <Attributes title="Resource" scope="resource" attributes={resource.attributes} isCollapsed />
+      <Attributes title="Resource" scope="resource" attributes={resource.attributes} inherited={values} isCollapsed />
       {scope.name && (
         <p class="quiet">
           Recorded by {scope.name} {scope.version}
@@ -47,7 +53,7 @@ export function SpanContent({ details: { span, resource, scope }, start }: { det
 }
 
 /** An event of a span. Exceptions include their stack trace. */
-function SpanEvent({ event, start }: { event: OtlpEvent; start: bigint }) {
+function SpanEvent({ event, start, values }: { event: OtlpEvent; start: bigint; values: Values }) {
   const exceptionAttribute = (key: string) => attributeText(event.attributes, `exception.${key}`);
   const otherAttributes = event.attributes?.filter(({ key }) => !key.startsWith("exception."));
   const isConversation = event.name?.startsWith("gen_ai.") ?? false;
@@ -59,8 +65,12 @@ function SpanEvent({ event, start }: { event: OtlpEvent; start: bigint }) {
         <span class="quiet">at {formatDuration(Math.max(0, Number(BigInt(event.timeUnixNano ?? 0) - start)))}</span>
       </h3>
       {exceptionAttribute("message") && <p>{exceptionAttribute("message")}</p>}
-      {exceptionAttribute("stacktrace") && <pre tabIndex={0}>{exceptionAttribute("stacktrace")}</pre>}
-      <Attributes title="Attributes" attributes={otherAttributes} dropped={event.droppedAttributesCount} isCollapsed={isConversation} />
+      {exceptionAttribute("stacktrace") && (
+        <pre tabIndex={0}>
+          <StackTrace text={exceptionAttribute("stacktrace")} values={values} />
+        </pre>
+      )}
+      <Attributes title="Attributes" attributes={otherAttributes} inherited={values} dropped={event.droppedAttributesCount} isCollapsed={isConversation} />
     </section>
   );
 }

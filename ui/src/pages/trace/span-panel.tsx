@@ -7,6 +7,7 @@ import { ErrorNotice, Loading } from "../../components/query-content";
 import { SidePanel } from "../../components/side-panel";
 import { Conversation } from "./conversation";
 import { useFile } from "./file-context";
+import { LinkingSpans } from "./linking-spans";
 import type { ModelEvent } from "./model-call";
 import { useSpanDetails } from "./span-details";
 import "./span-panel.css";
@@ -71,6 +72,7 @@ export function SpanPanel({ id, trace, span, records, close, children }: Props) 
       {error && <ErrorNotice error={error} />}
       {!details && !error && <Loading placeholder={<Placeholder height={120} />}>Loading attributes…</Loading>}
       {details && <SpanContent details={details} start={trace.start + BigInt(span.clockSkew)} />}
+      {isStored && details && <LinkingSpans key={`links ${span.id}`} traceId={id} span={span} />}
       {isStored && <RelatedMetrics key={span.id} trace={trace} span={span} />}
     </SidePanel>
   );

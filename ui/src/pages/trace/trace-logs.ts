@@ -51,8 +51,10 @@ export function entriesOfSpans(entries: readonly TraceEntry[], start: number, en
 /** Return the events of spans in the form of log records. */
 export function spanEvents({ resourceSpans = [] }: OtlpTrace, trace: Trace): TraceEntry[] {
   const indexes = spanIndexes(trace);
-  const spans = resourceSpans.flatMap(({ scopeSpans = [] }) => scopeSpans.flatMap(({ spans = [] }) => spans));
-  return spans.flatMap(({ traceId, spanId, events = [] }) => {
+  const spans = resourceSpans.flatMap(({ resource, scopeSpans = [] }) =>
+    scopeSpans.flatMap(({ spans = [] }) => spans.map((span) => ({ ...span, resource }))),
+  );
+  return spans.flatMap(({ traceId, spanId, resource, events = [] }) => {
     const spanIndex = indexes.get(spanId) ?? -1;
     const span = trace.spans[spanIndex];
     if (!span) return [];
@@ -60,12 +62,13 @@ export function spanEvents({ resourceSpans = [] }: OtlpTrace, trace: Trace): Tra
       const exception = ["type", "message"].map((key) => attributeText(attributes, `exception.${key}`));
       return {
         ...{ id: `${spanId} ${index}`, isSpanEvent: true, time, trace_id: traceId, span_id: spanId, spanIndex },
-        ...{ severity_number: 0, severity_text: "", scope: "", resource: {}, truncated: false, reported_time: null, event: name },
+        ...{ severity_number: 0, severity_text: "", scope: "", truncated: false, reported_time: null, event: name },
         offset: Number(BigInt(time) - trace.start) - span.clockSkew,
         service: trace.services[span.service] ?? "",
         severity: name === "exception" ? "error" : "unspecified",
         body: exception.filter(Boolean).join(": "),
         attributes: plainAttributes(attributes),
+        resource: plainAttributes(resource?.attributes),
       };
     });
   });

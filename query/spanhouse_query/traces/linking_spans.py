@@ -1,0 +1,64 @@
+"""Endpoint for the spans that link to a span. Links have no index, so it searches only the time around that span."""
+
+from __future__ import annotations
+
+from pydantic import BaseModel, Field
+from spanhouse_runtime.units import MINUTE_NS
+
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.parameters import Duration, Parameters, TraceIdPrefix
+from spanhouse_query.store_access.reader import Meta
+from spanhouse_query.store_access.time_range import MAX_STORED_TIME, SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.traces.extent import locate_trace
+from spanhouse_query.traces.merged_spans import read_spans
+from spanhouse_query.traces.trace import locate_span
+
+# A consumer can begin to wait before the message is sent, and its clock can be behind.
+_LOOKBACK = 5 * MINUTE_NS
+_SQL = f"""
+SELECT DISTINCT
+    lower(hex(trace_id)) AS trace, lower(hex(span_id)) AS span, service, name, toBool(status = 'error') AS error,
+    toUnixTimestamp64Nano(ts) + clock_offset AS start
+FROM all_spans
+WHERE {SPANS_IN_RANGE} AND has(links.span_id, unhex({{span:String}}))
+    AND has(arrayZip(links.trace_id, links.span_id), (unhex({{trace:String}}), unhex({{span:String}})))
+ORDER BY start, trace, span
+LIMIT {{limit:UInt32}}
+"""
+
+
+class LinkingParameters(Parameters):
+    trace_id: TraceIdPrefix
+    span: str = Field(pattern="^[0-9a-fA-F]{16}$", description="Id of the span to which the others link.")
+    within: Duration = Field("1h", validate_default=True, description="How long after its end to search.")
+    limit: int = Field(50, ge=1, le=10_000, description="Maximum number of spans.")
+
+
+class LinkingSpan(BaseModel, coerce_numbers_to_str=True):
+    trace_id: str
+    span_id: str
+    service: str
+    name: str
+    error: bool
+    start: str = Field(description="Nanoseconds since 1970.")
+
+
+class LinkingSpans(BaseModel):
+    """The spans that link to a span, the earliest first. `meta.effective` is the time that was searched."""
+
+    spans: list[LinkingSpan]
+    meta: Meta
+
+
+async def linking_spans(context: RequestContext, parameters: LinkingParameters) -> LinkingSpans:
+    extent = await locate_trace(context.reader, parameters.trace_id)
+    target, *_ = await read_spans(context, extent, await locate_span(context, extent, parameters.span))
+    end = min(target.ts + target.duration + parameters.within, MAX_STORED_TIME)
+    searched = TimeRange(max(0, target.ts - _LOOKBACK), end)
+    rows = await context.reader.rows(
+        _SQL, range_parameters(searched), trace=target.trace_id, span=target.span_id, limit=parameters.limit + 1
+    )
+    spans = [LinkingSpan(trace_id=row.pop("trace"), span_id=row.pop("span"), **row) for row in rows[: parameters.limit]]
+    kept_from = context.spans_missing_before(searched.start)
+    meta = await context.reader.meta(truncated=len(rows) > len(spans), effective=searched, kept_from=kept_from)
+    return LinkingSpans(spans=spans, meta=meta)
