@@ -28,13 +28,18 @@ WHERE tenant = {tenant:String} AND ({service:String} = '' OR service = {service:
     AND mapContains(attributes, 'spanhouse.profile.after_ms')
 """
 _SPANS_SQL = f"""
-SELECT
-    lower(hex(trace_id)) AS trace, lower(hex(span_id)) AS span, resource_id, count() OVER () AS looked_at,
-    toValidUTF8(substringUTF8(attributes['{STACKS_ATTRIBUTE}'], 1, {MAX_STACKS_LENGTH})) AS stacks
-FROM all_spans
-WHERE %s AND duration >= {{threshold:UInt64}} AND stacks != ''
+SELECT *, count() OVER () AS looked_at
+FROM
+(
+    SELECT
+        lower(hex(trace_id)) AS trace, lower(hex(span_id)) AS span, resource_id, ts,
+        toValidUTF8(substringUTF8(attributes['{STACKS_ATTRIBUTE}'], 1, {MAX_STACKS_LENGTH})) AS stacks
+    FROM all_spans
+    WHERE %s AND duration >= {{threshold:UInt64}} AND stacks != ''
+    ORDER BY ts DESC
+    LIMIT {_SAMPLE_SIZE}
+)
 ORDER BY ts DESC
-LIMIT {_SAMPLE_SIZE}
 """
 
 
