@@ -44,8 +44,9 @@ def test_text_has_the_answer_of_the_api(server, explain):
 
     lines = lines_of(explain("delay", f"--from={now - 900}", f"--to={now - 60}"))
 
-    assert lines[:18] == [
-        answer["summary"],
+    summary = [answer["headline"], *(line["text"] for line in answer["lines"])]
+    assert lines[: len(summary) + 17] == [
+        *summary,
         "",
         "verdict likely",
         f"window {format_time((now - 900) * 10**9)} to {format_time((now - 60) * 10**9)}, 60 traces",
@@ -71,10 +72,10 @@ def test_text_has_the_answer_of_the_api(server, explain):
 def test_start_and_trigger_are_shown(explain, stored_at, flags):
     start = format_time((stored_at - 25 * 60) * 10**9)
 
-    lines = lines_of(explain("release", *flags))
+    lines = lines_of(explain("release", *flags).split("\n\n")[1])
 
-    assert lines[2:5] == ["verdict likely", f"start {start}", "trigger cart runs the new version 2.0."]
-    assert lines[5].startswith(f"window {start} to ")
+    assert lines[:3] == ["verdict likely", f"start {start}", "trigger cart runs the new version 2.0."]
+    assert lines[3].startswith(f"window {start} to ")
 
 
 @pytest.mark.slow

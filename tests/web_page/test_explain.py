@@ -14,7 +14,7 @@ from playwright.sync_api import Browser, Locator, Page, Route, expect
 from tests.support.changed_traffic import store_changed_traffic
 from tests.support.command import RunningServer
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
-from tests.web_page.page_checks import fits, violations
+from tests.web_page.page_checks import choose, fits, violations
 
 pytestmark = pytest.mark.slow
 
@@ -72,6 +72,28 @@ def test_start_and_trigger_are_shown_in_local_time(server: RunningServer, browse
         expect(summary(page).get_by_role("definition").first).to_contain_text(start)
         expect(page.get_by_role("list", name="Possible triggers")).to_contain_text("cart runs the new version 2.0.")
         expect(page.get_by_role("button", name="Time range: Latest change")).to_be_visible()
+
+
+def test_answer_is_a_headline_with_separate_lines(session: BrowserSession) -> None:
+    page = session.open("/explain?tenant=delay")
+
+    expect(page.locator(".verdict-sentence")).to_have_text(re.compile(r"^cart takes \d+\sms longer$"))
+    expect(page.locator(".summary-line strong")).to_have_text(["Effect", "Place"])
+
+
+def test_metric_of_evidence_opens_as_a_chart(session: BrowserSession) -> None:
+    def add_metric(route: Route) -> None:
+        answer = route.fetch().json()
+        answer["causes"][0]["evidence"][0]["metrics_q"] = "vector(42)"
+        route.fulfill(json=answer)
+
+    session.page.route(API, add_metric)
+    page = session.open("/explain?tenant=delay")
+
+    first_cause(page).get_by_role("link", name="Show chart").click()
+    choose(page, "Menu of Query", "Show as table")
+
+    expect(page.get_by_role("table", name="Query").get_by_role("cell").first).to_have_text("42")
 
 
 def test_only_live_ranges_are_searched(session: BrowserSession, stored_at: int) -> None:

@@ -141,3 +141,8 @@ def test_timeout_says_what_to_do_and_offers_retry(session: BrowserSession) -> No
         page.get_by_role("button", name="Retry").click()
 
     expect(page.get_by_role("alert")).to_be_hidden()
+
+
+def test_titles_of_the_menu_are_addresses(session: BrowserSession) -> None:
+    for path, title in {"/hosts": "Hosts", "/overview": "Overview", "/system-status": "System status"}.items():
+        expect(session.open(path)).to_have_title(f"{title} · Spanhouse")

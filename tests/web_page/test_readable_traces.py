@@ -73,7 +73,7 @@ def test_calls_have_their_target_and_one_line_has_the_origin(session: BrowserSes
     expect(targets).to_have_count(3)
     assert sorted(targets.all_inner_texts()) == [
         "→ ads /top",
-        "→ postgresql … FROM items WHERE id = ?",
+        "→ postgresql SELECT … FROM items WHERE id = ?",
         "→ storefront /orders",
     ]
     findings = page.get_by_role("list", name="Findings").get_by_role("listitem")

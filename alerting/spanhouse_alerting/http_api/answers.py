@@ -6,7 +6,7 @@ from typing import Any, Literal, TypeAlias
 
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer, ListMeta, Time
-from spanhouse_query.interface.explanations import AttributeDifference, Evidence
+from spanhouse_query.interface.explanations import AttributeDifference, Evidence, SummaryLine
 
 from spanhouse_alerting.alert import Resolution, Severity
 from spanhouse_alerting.incidents.incident import Basis, Failure, NoteType, Verdict
@@ -149,6 +149,8 @@ class CauseAnswer(Answer):
     outdated: bool = Field(
         validation_alias="is_outdated", description="Whether an alert has joined or an analysis has failed since."
     )
+    headline: str = Field(description="Empty, like `lines`, if the basis is alerts or an older version stored it.")
+    lines: list[SummaryLine]
     text: str = Field(description="The strongest evidence in one sentence; empty if the basis is alerts.")
     q: str = Field(description="Filter for the affected spans; empty if there is none.")
     evidence: list[Evidence]

@@ -74,7 +74,15 @@ def explain(api: Api, as_json: bool, scores: bool, **options: str | Sequence[str
 def _format_explanation(answer: Mapping[str, Any], has_searched: bool, with_scores: bool) -> str:
     overview = format_table(list(_overview(answer, has_searched)))
     causes = [_format_cause(rank, cause, with_scores) for rank, cause in enumerate(answer["causes"], 1)]
-    return "\n\n".join([escape_control_characters(answer["summary"]), overview, *causes])
+    improvements = [f"Better: {_format_evidence(item, with_scores)}" for item in answer.get("improvements", [])]
+    return "\n\n".join([_format_summary(answer), overview, *causes, *improvements])
+
+
+def _format_summary(answer: Mapping[str, Any]) -> str:
+    if not answer.get("lines"):  # an older server has none
+        return escape_control_characters(answer["summary"])
+    lines = [answer["headline"], *(line["text"] for line in answer["lines"])]
+    return "\n  ".join(map(escape_control_characters, lines))
 
 
 def _overview(answer: Mapping[str, Any], has_searched: bool) -> Iterator[tuple[str, str]]:
@@ -128,6 +136,7 @@ def _format_evidence(evidence: Mapping[str, Any], with_scores: bool) -> str:
         ("evidence", ", ".join(strength)),
         ("filter", evidence["q"]),
         ("logs", evidence.get("logs_q") or ""),
+        ("metric", evidence.get("metrics_q") or ""),
         ("examples", " ".join(evidence["examples"])),
         ("baseline", " ".join(evidence["baseline_examples"])),
     ]

@@ -25,7 +25,7 @@ export interface Page {
   itemParameter?: string;
 }
 
-const PAGES: readonly Page[] = [
+export const PAGES: readonly Page[] = [
   {
     name: "",
     title: "Overview",

@@ -3,7 +3,7 @@ import type { Tab } from "../components/tabs";
 import { link, parameter, pathSegments } from "../state/location";
 import { type Page, availablePages } from "./pages";
 
-const VIEWS = [
+export const VIEWS = [
   { page: "receivers", view: "", title: "Receivers" },
   { page: "access", view: "", title: "Users" },
   { page: "access", view: "tokens", title: "Tokens" },

@@ -69,6 +69,7 @@ async def _compare_times(source: Source, arguments: ExplainArguments) -> Report:
     report.add("Causes", map(_cause_row, causes[:3]), total=len(causes), advice="set service")
     if causes:
         report.add("Evidence for the first cause", map(_evidence_row, causes[0]["evidence"]))
+    report.add("Improvements", map(_evidence_row, answer.get("improvements", [])))
     return report
 
 
@@ -126,9 +127,9 @@ def _cause_row(cause: Json) -> str:
 
 
 def _evidence_row(evidence: Json) -> str:
-    filters = {"spans": evidence["q"], "logs": evidence.get("logs_q")}
+    filters = {"q for spans": evidence["q"], "q for logs": evidence.get("logs_q"), "PromQL": evidence.get("metrics_q")}
     return quote(evidence["text"]) + "".join(
-        f"; q for {signal}: {quote(q, MAX_FILTER_LENGTH)}" for signal, q in filters.items() if q
+        f"; {name}: {quote(q, MAX_FILTER_LENGTH)}" for name, q in filters.items() if q
     )
 
 

@@ -18,7 +18,7 @@ import { link, linkHere, parameter } from "../../state/location";
 import { range, rangeBounds } from "../../state/range";
 import { ErrorActions, errorsRevision } from "./error-actions";
 import { countPerStep } from "./error-groups";
-import { ErrorMessage, ErrorStateBadge } from "./error-text";
+import { CauseLink, ErrorMessage, ErrorStateBadge } from "./error-text";
 import { type FirstSeenById, FirstSeenTime, firstSeen, useFirstSeen } from "./first-seen";
 
 const STATES = { open: "Open", resolved: "Resolved", muted: "Muted" } as const;
@@ -32,7 +32,7 @@ const EXAMPLES = [
 /** Exceptions grouped by type and location, the most frequent first. */
 export function ErrorList() {
   const [filter, state] = [parameter("q"), parameter("state") || "open"];
-  const parameters = { ...range.value, q: filter, state, limit: MAX_GROUPS };
+  const parameters = { ...range.value, q: filter, state, limit: MAX_GROUPS, causes: "true" };
   const query = useQuery<ErrorsAnswer>("/api/v1/errors", parameters, { revision: errorsRevision.value });
   const hasFilterError = query.error?.parameter === "q";
   const tabs = Object.entries(STATES).map(([name, title]) => ({
@@ -92,6 +92,11 @@ function columns(step_ns: number, bounds: TimeBounds, firstSeenById: FirstSeenBy
           <span class="message" title={group.example || group.frames[0]}>
             {group.message ? <ErrorMessage group={group} /> : group.frames[0]}
           </span>
+          {group.cause && (
+            <small class="error-cause quiet">
+              Caused by <CauseLink cause={group.cause} />
+            </small>
+          )}
         </>
       ),
       sortValue: (group) => group.type,

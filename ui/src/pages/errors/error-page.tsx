@@ -9,7 +9,7 @@ import { Card, Tile } from "../../components/card";
 import { Chart } from "../../components/chart";
 import { ERROR_COLOUR } from "../../components/chart-series";
 import { CopyButton } from "../../components/copy-button";
-import { Name, Names } from "../../components/name";
+import { Names } from "../../components/name";
 import { PlaceholderRows } from "../../components/placeholder";
 import { QueryContent } from "../../components/query-content";
 import { ServiceLink } from "../../components/service-link";
@@ -22,9 +22,10 @@ import { isPhone } from "../../state/media";
 import { range, rangeBounds, selectTimeRange } from "../../state/range";
 import { useTitle } from "../../state/title";
 import { visibleText } from "../logs/text";
+import { TraceName } from "../traces/trace-name";
 import { ErrorActions, errorPath, errorsRevision } from "./error-actions";
 import { countPerStep } from "./error-groups";
-import { ErrorStateBadge } from "./error-text";
+import { CauseLink, ErrorStateBadge } from "./error-text";
 import { FirstSeenTime, firstSeen, useFirstSeen } from "./first-seen";
 
 const LOG_MARGIN_NS = 300_000_000_000n;
@@ -35,7 +36,7 @@ const TRACE_COLUMNS: readonly Column<TraceSummary>[] = [
     title: "Trace",
     cell: (trace) => (
       <a href={link(`/traces/${trace.trace_id}`)}>
-        <Name value={trace.root_service} /> <Name value={trace.root_operation} />
+        <TraceName trace={trace} />
       </a>
     ),
     width: "auto",
@@ -111,6 +112,7 @@ function ErrorDetails({ answer }: { answer: ErrorAnswer }) {
               <dd>
                 <ServiceLink name={group.service} />
               </dd>
+              {group.cause && [<dt>Caused by</dt>, <dd><CauseLink cause={group.cause} /></dd>]}
               <dt>Versions</dt>
               <dd>{group.versions.join(", ") || "unknown"}</dd>
               <dt>Found in</dt>
@@ -152,7 +154,7 @@ function ExampleTraces({ group, ids, caption, margin }: { group: ErrorGroup; ids
   const q = `trace_id in (${ids.map((id) => JSON.stringify(id)).join(", ")})`;
   // The error may have no exception in the selected range. A record is written after the start of its span.
   const period = { from: String(BigInt(group.first_seen) - margin), to: String(BigInt(group.last_seen) + 1n) };
-  const query = useQuery<Traces>("/api/v1/traces", { ...period, q }, { refetchOnUpdate: false });
+  const query = useQuery<Traces>("/api/v1/traces", { ...period, q, entry: "true" }, { refetchOnUpdate: false });
   return (
     <QueryContent query={{ ...query, isLoading: false }} placeholder={<PlaceholderRows count={ids.length} />}>
       {({ traces }) =>

@@ -1,34 +1,35 @@
-import type { Evidence, ExaminedRange, ExplainedCause } from "../../api/schemas";
+import type { Evidence, ExplainedCause } from "../../api/schemas";
+import { Card } from "../../components/card";
 import { Name } from "../../components/name";
 import { formatPercent, plural } from "../../format";
-import { link, parameter } from "../../state/location";
+import { parameter } from "../../state/location";
 import { AttributeTable } from "./attribute-table";
+import { EvidenceLinks, type Periods, linkDuring } from "./evidence-links";
 import { EVIDENCE_TITLES } from "./evidence-titles";
-import { logsLink } from "./logs-link";
 import { formatSentence } from "./sentence";
 
-/** Returns the URL of a page for the examined window. */
-type WindowLink = (path: string, parameters?: Record<string, string>) => string;
-
-interface Props {
-  causes: readonly ExplainedCause[];
-  window: ExaminedRange;
-  baseline: ExaminedRange;
-}
-
-/** The ranked causes. Their links keep the window that was examined, even if the selected range has moved on. */
-export function Causes({ causes, window, baseline }: Props) {
-  const to: WindowLink = (path, parameters) => link(path, { range: "", from: window.from, to: window.to, ...parameters });
-  const links: Links = { to, logsLink: (evidence) => logsLink(evidence, window, baseline) };
+/** The ranked causes. */
+export function Causes({ causes, ...periods }: Periods & { causes: readonly ExplainedCause[] }) {
   return (
     <section class="causes" aria-labelledby="causes">
       <h2 id="causes">Causes</h2>
       <ol aria-labelledby="causes">
         {mergeRepetitions(causes).map((cause, index) => (
-          <Cause key={cause.service} cause={cause} rank={index + 1} {...links} />
+          <Cause key={cause.service} cause={cause} rank={index + 1} {...periods} />
         ))}
       </ol>
     </section>
+  );
+}
+
+/** What has become better, so that people can confirm a fix. */
+export function Improvements({ improvements, ...periods }: Periods & { improvements: readonly Evidence[] }) {
+  return (
+    <Card title="Improvements" class="improvements">
+      {improvements.map((item) => (
+        <EvidenceItem key={item.text} evidence={item} isLeading={false} {...periods} />
+      ))}
+    </Card>
   );
 }
 
@@ -49,32 +50,32 @@ function mergeRepetitions(causes: readonly ExplainedCause[]): DistinctCause[] {
   return distinct;
 }
 
-interface Links {
-  to: WindowLink;
-  logsLink: (evidence: Evidence) => string;
-}
-
-function Cause({ cause, rank, to, logsLink }: Links & { cause: DistinctCause; rank: number }) {
-  const { service, text, evidence, attributes, otherEnds } = cause;
+function Cause({ cause, rank, ...periods }: Periods & { cause: DistinctCause; rank: number }) {
+  const { service, shared, text, evidence, attributes, otherEnds } = cause;
   return (
     <li class="card" data-row>
       <header>
         <h3>
           <span class="quiet">{rank}.</span> <Name value={service} />
         </h3>
+        {shared && (
+          <a href={linkDuring(periods.window, `/services/${encodeURIComponent(shared.services[0] ?? service)}`, { view: "instances" })}>
+            <Name value={shared.text} />
+          </a>
+        )}
         <Score cause={cause} />
-        <a href={to("/map", { service })}>Dependencies</a>
+        <a href={linkDuring(periods.window, "/map", { service })}>Dependencies</a>
       </header>
       {/* The sentence of a cause is that of its strongest evidence, with what the attributes add. */}
       {evidence.map((item, index) => (
-        <EvidenceItem key={index} evidence={index ? item : { ...item, text }} isLeading={index === 0} {...{ to, logsLink }} />
+        <EvidenceItem key={index} evidence={index ? item : { ...item, text }} isLeading={index === 0} {...periods} />
       ))}
       {otherEnds.map((other) => (
         <p key={other.service} class="cause-evidence quiet">
           The cause could also be in <Name value={other.service} />, at the other end of these calls. <Score cause={other} />
         </p>
       ))}
-      {attributes.length > 0 && <AttributeTable attributes={attributes} q={cause.q} searchLink={(q) => to("/traces", { q })} />}
+      {attributes.length > 0 && <AttributeTable attributes={attributes} q={cause.q} searchLink={(q) => linkDuring(periods.window, "/traces", { q })} />}
     </li>
   );
 }
@@ -88,9 +89,8 @@ function Score({ cause: { score, share } }: { cause: ExplainedCause }) {
   );
 }
 
-function EvidenceItem({ evidence, isLeading, to, logsLink }: Links & { evidence: Evidence; isLeading: boolean }) {
-  const { type, text, z, traces, q, examples, baseline_examples } = evidence;
-  const [example, baselineExample] = [examples[0], baseline_examples[0]];
+function EvidenceItem({ evidence, isLeading, ...periods }: Periods & { evidence: Evidence; isLeading: boolean }) {
+  const { type, text, z, traces } = evidence;
   return (
     <div class="cause-evidence">
       <p class={isLeading ? "cause-sentence" : ""}>{formatSentence(text)}</p>
@@ -99,35 +99,7 @@ function EvidenceItem({ evidence, isLeading, to, logsLink }: Links & { evidence:
         {traces ? ` · ${plural(traces, "trace")}` : ""}
         {z && parameter("scores") ? <span title="Size of the change in standard deviations"> · z = {z.toFixed(1)}</span> : ""}
       </p>
-      {(q || example || evidence.logs_q) && (
-        <p class="tools">
-          {evidence.logs_q && (
-            <a class="button" href={logsLink(evidence)}>
-              Show logs
-            </a>
-          )}
-          {q && (
-            <a class="button" href={to("/traces", { q })} title={q}>
-              Find traces
-            </a>
-          )}
-          {example && baselineExample && (
-            <a class="button" href={to(`/traces/${example}`, { view: "compare", with: baselineExample })}>
-              Compare with baseline
-            </a>
-          )}
-          {example && (
-            <span class="tools">
-              <span class="quiet">Examples</span>
-              {examples.map((id) => (
-                <a key={id} href={to(`/traces/${id}`)} aria-label={`Example trace ${id.slice(0, 8)}`}>
-                  <code>{id.slice(0, 8)}</code>
-                </a>
-              ))}
-            </span>
-          )}
-        </p>
-      )}
+      <EvidenceLinks evidence={evidence} {...periods} />
     </div>
   );
 }

@@ -15,4 +15,10 @@ export const EVIDENCE_TITLES: Readonly<Record<Evidence["type"], string>> = {
   workers: "Occupied workers",
   loop: "Blocked event loop",
   overlap: "Fewer parallel calls",
+  clients: "Other work of the peer",
+  load: "Uneven load",
+  restarts: "Restarts",
+  metric: "Changed metric",
+  attribute: "Changed attribute",
+  duration: "Duration",
 };

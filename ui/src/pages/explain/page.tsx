@@ -9,7 +9,7 @@ import { Placeholder } from "../../components/placeholder";
 import { ErrorNotice, Loading } from "../../components/query-content";
 import { parameter, parameterValues, setParameters } from "../../state/location";
 import { isLive, range, searchesLatestChange } from "../../state/range";
-import { Causes } from "./causes";
+import { Causes, Improvements } from "./causes";
 import { Controls } from "./controls";
 import { LatencyParts } from "./latency-parts";
 import { Summary } from "./summary";
@@ -64,6 +64,9 @@ export function ExplainPage() {
           {explanation.causes.length > 0 && <Causes causes={explanation.causes} window={explanation.window} baseline={explanation.baseline} />}
           {explanation.latency && <LatencyParts latency={explanation.latency} mix={explanation.mix} />}
         </div>
+      )}
+      {explanation && explanation.improvements.length > 0 && (
+        <Improvements improvements={explanation.improvements} window={explanation.window} baseline={explanation.baseline} />
       )}
     </>
   );

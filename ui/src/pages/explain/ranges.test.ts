@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { type Ranges, fitAxis, moveRange } from "./ranges";
+import { type Ranges, fitAxis, moveRange, startAtData } from "./ranges";
 
 const AXIS = [0, 1000] as const;
 const RANGES: Ranges = { baseline: [100, 600], window: [600, 900] };
@@ -20,4 +20,10 @@ test("axis stays until a range reaches its end or the ranges become small", () =
   expect(fitAxis(RANGES, AXIS, 5000)).toBe(AXIS);
   expect(fitAxis({ ...RANGES, window: [600, 1000] }, AXIS, 1050)).toEqual([0, 1050]);
   expect(fitAxis({ baseline: [500, 550], window: [550, 600] }, AXIS, 5000)).toEqual([380, 720]);
+});
+
+test("the timeline starts with the first data, and keeps a piece of an empty range", () => {
+  const ranges = { baseline: [100, 3700], window: [3700, 3900] } as const;
+  expect(startAtData(ranges, [0, 3900], 3500)).toEqual({ ranges: { ...ranges, baseline: [3500, 3700] }, axis: [3500, 3900] });
+  expect(startAtData(ranges, [0, 3900], 3800).ranges.baseline).toEqual([3690, 3700]);
 });

@@ -25,6 +25,13 @@ export function fitAxis({ baseline, window }: Ranges, last: TimeBounds | undefin
   return [Math.max(0, from - margin), Math.max(to, Math.min(Math.floor(now), to + margin))];
 }
 
+/** Leave out the time before the first data. A piece of each range stays, so that it can be moved. */
+export function startAtData({ baseline, window }: Ranges, axis: TimeBounds, firstData: number) {
+  const start = Math.min(firstData, baseline[1] - MIN_LENGTH, window[1] - MIN_LENGTH);
+  const clip = ([from, to]: TimeBounds): TimeBounds => [Math.max(from, start), to];
+  return { ranges: { baseline: clip(baseline), window: clip(window) }, axis: clip(axis) };
+}
+
 /** Move a range or one of its ends within the axis. The other range gives way, because they must not overlap. */
 export function moveRange(ranges: Ranges, name: RangeName, grip: Grip, seconds: number, axis: TimeBounds): Ranges {
   const otherName = name === "window" ? "baseline" : "window";

@@ -2,6 +2,7 @@ import type { ExaminedRange, Explanation } from "../../api/schemas";
 import { StateLabel, stateTone } from "../../components/state";
 import { formatPercent, formatTime, plural } from "../../format";
 import { formatSentence } from "./sentence";
+import { SummaryLines } from "./summary-lines";
 
 /** `state` selects the symbol and the colour. */
 const VERDICTS = {
@@ -16,6 +17,7 @@ const VERDICTS = {
     title: "No service has changed",
     advice: "A short or local change is easier to find in a shorter time range, or for one service.",
   },
+  improved: { state: "ok", title: "Improved", advice: "" },
   no_data: {
     state: "unknown",
     title: "Not enough data",
@@ -29,13 +31,15 @@ interface Props {
   hasSearched: boolean;
 }
 
-/** The answer in a few sentences, with its verdict and the ranges that were compared. */
-export function Summary({ explanation: { verdict, summary, onset, window, baseline, errors }, hasSearched }: Props) {
-  const { state, title, advice } = VERDICTS[verdict];
+/** The answer as a headline and a few lines, with its verdict and the ranges that were compared. */
+export function Summary({ explanation: { verdict, headline, lines, onset, window, baseline, errors, improvements }, hasSearched }: Props) {
+  const hasImproved = verdict === "no_change" && improvements.length > 0;
+  const { state, title, advice } = VERDICTS[hasImproved ? "improved" : verdict];
   return (
     <section class={`verdict card tinted tone-${stateTone(state)}`} aria-label="Summary">
       <StateLabel state={state} text={title} />
-      <p class="verdict-sentence">{formatSentence(summary, window.from)}</p>
+      <p class="verdict-sentence">{formatSentence(headline)}</p>
+      <SummaryLines lines={lines} near={window.from} />
       {advice && <p>{advice}</p>}
       <dl>
         {hasSearched && (

@@ -15,7 +15,7 @@ import type { TimeBounds } from "../../components/time-series";
 import { parameter, parameterValues, setParameters } from "../../state/location";
 import { searchesLatestChange, timeRangeParameters } from "../../state/range";
 import { RangeBars } from "./range-bars";
-import { type Ranges, examinedRanges, fitAxis } from "./ranges";
+import { type Ranges, examinedRanges, fitAxis, startAtData } from "./ranges";
 
 const NO_RANGES = { range: "", from: "", to: "", baseline_from: "", baseline_to: "", onset: "" };
 
@@ -38,6 +38,11 @@ export function Timeline({ explanation }: { explanation: Explanation }) {
       return { ...chart, series: styleSeries(chart.series) };
     });
   }, [data, percentile]);
+  const requests = charts[0];
+  const firstStep = requests?.series[0]?.values.findIndex(Boolean) ?? -1;
+  // If the first step has requests, earlier ones may have too.
+  const firstData = (firstStep > 0 && requests?.times[firstStep]) || 0;
+  const shown = useMemo(() => startAtData(ranges, axis, firstData), [ranges, axis, firstData]);
   const reset = !searchesLatestChange.value && (
     <button type="button" onClick={() => setParameters(NO_RANGES)}>
       Find the latest change
@@ -48,11 +53,11 @@ export function Timeline({ explanation }: { explanation: Explanation }) {
     <Card title="Timeline" class="explain-timeline" actions={reset}>
       {error && <ErrorNotice error={error} />}
       <div class="timeline-charts" style={{ "--axis-width": `${FIXED_AXIS_WIDTH}px` }} aria-busy={isLoading}>
-        <RangeBars {...{ ranges, axis }} onChange={selectRanges} />
+        <RangeBars {...shown} onChange={selectRanges} />
         {charts.map((chart, index) => (
           <figure key={index}>
             <figcaption>{chart.title}</figcaption>
-            <Plot {...chart} bounds={axis} ceiling={undefined} hovered="" onSelect={selectWindow} />
+            <Plot {...chart} bounds={shown.axis} ceiling={undefined} hovered="" onSelect={selectWindow} />
           </figure>
         ))}
       </div>

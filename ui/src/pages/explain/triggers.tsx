@@ -1,5 +1,6 @@
 import type { Explanation } from "../../api/schemas";
 import { ServiceLink } from "../../components/service-link";
+import { linkDuring } from "./evidence-links";
 import { formatSentence } from "./sentence";
 
 const TITLES = { release: "Release", flag: "Feature flag", tenant: "Tenant", client: "Client", traffic: "More traffic" } as const;
@@ -10,11 +11,12 @@ export function Triggers({ explanation: { triggers, window } }: { explanation: E
     <section class="triggers">
       <h2 id="triggers">Possible triggers</h2>
       <ul class="card" aria-labelledby="triggers">
-        {triggers.map(({ type, text, service }) => (
+        {triggers.map(({ type, text, service, q }) => (
           <li key={text} class="cause-evidence">
             <p>{formatSentence(text, window.from)}</p>
             <p class="quiet tools">
               {TITLES[type]} {service && <ServiceLink name={service} />}
+              {q && <a href={linkDuring(window, "/traces", { q })}>Find traces</a>}
             </p>
           </li>
         ))}

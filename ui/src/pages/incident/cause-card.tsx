@@ -8,6 +8,7 @@ import { link } from "../../state/location";
 import { incidentPath } from "../alerts/requests";
 import type { Cause, Incident } from "../alerts/types";
 import { formatSentence } from "../explain/sentence";
+import { SummaryLines } from "../explain/summary-lines";
 import { change, report } from "../incidents/actions";
 import { causeLabel, describeEvidence, informativeCause } from "../incidents/text";
 import { WriteButton } from "../incidents/write-button";
@@ -32,6 +33,7 @@ export function CauseCard({ incident, examples }: Props) {
         <p class="cause-statement">
           <bdi>{cause ? describeCause(cause, examples) : describeAbsence(incident)}</bdi>
         </p>
+        {cause && !cause.outdated && <SummaryLines lines={cause.lines} near={incident.started} />}
         {incident.cause && <Circumstances cause={incident.cause} />}
         <div class="tools">
           <NextSteps incident={incident} examples={examples} />
@@ -44,6 +46,7 @@ export function CauseCard({ incident, examples }: Props) {
 
 function describeCause(cause: Cause, examples: Examples | undefined): string {
   if (cause.outdated) return formatSentence(cause.summary);
+  if (cause.headline && cause.basis !== "failures") return formatSentence(cause.headline);
   const error = examples?.errors[0];
   if (cause.basis !== "failures" || !error?.type || error.service !== cause.node) return describeEvidence(cause);
   return `${displayName(cause.node)} fails with ${displayName(error.type)}. ${describeEvidence(cause)}`;

@@ -2,8 +2,8 @@ import { Card } from "../../components/card";
 import { link } from "../../state/location";
 import type { Cause } from "../alerts/types";
 import { AttributeTable } from "../explain/attribute-table";
+import { EvidenceLinks } from "../explain/evidence-links";
 import { EVIDENCE_TITLES } from "../explain/evidence-titles";
-import { logsLink } from "../explain/logs-link";
 import { formatSentence } from "../explain/sentence";
 
 /** The changes that the analysis has found, and the attributes that the affected spans share. */
@@ -14,11 +14,11 @@ export function Evidence({ cause: { evidence, attributes, q, comparison } }: { c
       <ul class="entries incident-evidence">
         {evidence.map((item) => (
           <li>
-            <bdi>{formatSentence(item.text)}</bdi>{" "}
-            {item.logs_q && comparison && (
-              <a href={logsLink(item, comparison, { from: comparison.baseline_from, to: comparison.baseline_to })}>Show logs</a>
-            )}
+            <bdi>{formatSentence(item.text)}</bdi>
             <p class="quiet">{EVIDENCE_TITLES[item.type]}</p>
+            {comparison && (
+              <EvidenceLinks evidence={item} window={comparison} baseline={{ from: comparison.baseline_from, to: comparison.baseline_to }} />
+            )}
           </li>
         ))}
       </ul>

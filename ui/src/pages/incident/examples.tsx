@@ -80,7 +80,7 @@ const spanDuration = ({ values, duration_ns }: TraceSummary) => Number(values[3]
 function columns(traces: readonly TraceSummary[], errors: readonly ErrorGroup[]): Column<TraceSummary>[] {
   const describeError = ({ trace_id, values: [, , status] }: TraceSummary) => {
     const group = errors.find(({ traces }) => traces.includes(trace_id));
-    return group ? [group.type, group.message].filter(Boolean).join(": ") : status === "error" ? "Failed" : "";
+    return group ? [group.type, group.summary].filter(Boolean).join(": ") : status === "error" ? "Failed" : "";
   };
   const all: (Column<TraceSummary> | false)[] = [
     {

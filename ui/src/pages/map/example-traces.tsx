@@ -1,11 +1,14 @@
 import { useQuery } from "../../api/query";
 import type { MapEdge, Traces } from "../../api/types";
 import { Badge } from "../../components/badge";
-import { Name } from "../../components/name";
+import { Placeholder } from "../../components/placeholder";
 import { formatDuration, formatTime } from "../../format";
 import { link } from "../../state/location";
-import { range } from "../../state/range";
+import { rangeBounds, timeRangeParameters } from "../../state/range";
+import { TraceName } from "../traces/trace-name";
 import { mainLatency } from "./descriptions";
+
+const HOUR = 3600;
 
 interface Props {
   edges: readonly MapEdge[];
@@ -17,8 +20,12 @@ interface Props {
 export function ExampleTraces({ edges, q }: Props) {
   const examples = chooseExamples(edges);
   const ids = [...examples.keys()].sort().map((id) => `"${id}"`);
-  const parameters = { ...range.value, q: `trace_id in (${ids.join(", ")})` };
-  const { data } = useQuery<Traces>(ids.length ? "/api/v1/traces" : "", parameters, { refetchOnUpdate: false });
+  // The map extends its range to whole minutes or hours, so an example can lie outside the selected one.
+  const [start, end] = rangeBounds();
+  const { from, to } = timeRangeParameters(Math.floor(start / HOUR) * HOUR, Math.ceil(end / HOUR) * HOUR);
+  const parameters = { from, to, q: `trace_id in (${ids.join(", ")})`, entry: "true" };
+  const { data, isLoading } = useQuery<Traces>(ids.length ? "/api/v1/traces" : "", parameters, { refetchOnUpdate: false });
+  const unnamed = isLoading ? <Placeholder width="70%" /> : <span class="quiet">Details are not available</span>;
   if (!ids.length) return null;
   return (
     <section class="example-traces" aria-label="Traces">
@@ -31,7 +38,7 @@ export function ExampleTraces({ edges, q }: Props) {
         return (
           <a key={id} href={link(`/traces/${id}`)}>
             <Badge tone={kind === "failed" ? "bad" : undefined}>{kind}</Badge>
-            {trace ? <Name value={`${trace.root_service} ${trace.root_operation}`} /> : <code>{id.slice(0, 8)}</code>}
+            <span class="example-name">{trace ? <TraceName trace={trace} /> : unnamed}</span>
             <span class="quiet">{trace && formatTime(trace.start)}</span>
             <span class={trace?.errors ? "bad" : ""}>{trace && formatDuration(trace.duration_ns)}</span>
           </a>

@@ -10,6 +10,7 @@ import { link, parameter } from "../../state/location";
 import { range } from "../../state/range";
 import { MetricView } from "./metric-view";
 import "./metrics.css";
+import { PromqlChart } from "./promql-chart";
 
 /** The unit of metrics from remote write. They have jobs instead of services, and their unit in the name. */
 const REMOTE_WRITE = "{prometheus}";
@@ -67,6 +68,7 @@ export function MetricsPage() {
   return (
     <>
       {name && <MetricView key={name} name={name} />}
+      {parameter("promql") && <PromqlChart expr={parameter("promql")} />}
       <div class="tools">
         <SearchField label="Search metrics" isMainFilter={!name} />
         {query.data && <span class="quiet">{describeCount(query.data)}</span>}

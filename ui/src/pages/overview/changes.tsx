@@ -42,11 +42,13 @@ function useNewErrors(services: readonly MarkedService[]): QueryResult<ErrorGrou
   const query = useLoad(
     key,
     async (fetch) => {
-      const { groups } = await fetch<ErrorsAnswer>("/api/v1/errors", { ...range.value, q, state: "open", limit: MAX_CHANGES });
+      const { groups } = await fetch<ErrorsAnswer>("/api/v1/errors", { ...range.value, q, state: "open", limit: MAX_CHANGES, causes: "true" });
       if (!groups.length) return [];
       const first = await fetch<FirstErrorsAnswer>("/api/v1/errors/first", { ids: groups.map(({ id }) => id) });
       const older = first.groups.filter(({ first_seen }) => Number(first_seen) / 1e9 < rangeBounds()[0]);
-      return groups.filter((group) => !older.some(({ id }) => id === group.id));
+      const fresh = groups.filter((group) => !older.some(({ id }) => id === group.id));
+      // One failure is one change, however many services pass it on.
+      return fresh.filter(({ cause }) => !fresh.some(({ id }) => id === cause?.id));
     },
     { minPauseMs: ERRORS_PAUSE_MS },
   );
@@ -96,9 +98,9 @@ function describeRelease(release: Release): Change {
   return { icon: "flag", tone: "info", subject: releaseName(release), text: `Released after ${previous}`, href, time: t };
 }
 
-function describeError({ id, service, type, message, first_seen }: ErrorGroup): Change {
+function describeError({ id, service, type, summary, first_seen }: ErrorGroup): Change {
   const href = link(`/errors/${id}`);
-  return { icon: "errors", tone: "bad", subject: message || type, text: `New ${(message && type) || "error"} in ${service}`, href, time: first_seen };
+  return { icon: "errors", tone: "bad", subject: summary || type, text: `New ${(summary && type) || "error"} in ${service}`, href, time: first_seen };
 }
 
 function describeService(row: MarkedService): Change[] {

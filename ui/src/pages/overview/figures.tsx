@@ -1,26 +1,32 @@
-import type { ChecksAnswer } from "../../api/schemas";
-import type { Service } from "../../api/types";
+import { useQuery } from "../../api/query";
+import type { ChecksAnswer, IncomingAnswer } from "../../api/schemas";
 import { Tile } from "../../components/card";
+import { Placeholder } from "../../components/placeholder";
 import { RequestSparkline } from "../../components/sparkline";
 import { StateCounts } from "../../components/state";
 import { formatDuration, formatPercent, formatRate } from "../../format";
 import { link } from "../../state/location";
+import { range } from "../../state/range";
 import { type Change, errorsChange, p95Change, previousPeriod, requestsChange } from "../services/changes";
 import { ErrorTrend, LatencyTrend } from "../services/trends";
+import { RARELY } from "./pace";
 
 type CheckCounts = ChecksAnswer["meta"]["counts"];
 
 interface Props {
-  total: Service | null;
   checks: CheckCounts | undefined;
   /** Whether a service has more than its usual errors. */
   isFailing: boolean;
 }
 
-/** The requests of all services together, and the state of the checks. */
-export function Figures({ total, checks, isFailing }: Props) {
+/** The requests that enter the system, and the state of the checks. */
+export function Figures({ checks, isFailing }: Props) {
+  const { data, error, isLoading } = useQuery<IncomingAnswer>("/api/v1/service-map/incoming", range.value, RARELY);
+  const total = data?.total;
   return (
     <section class="tiles" aria-label="Totals">
+      {!total && isLoading && [1, 2, 3].map((key) => <Placeholder key={key} height={104} />)}
+      {!total && error && <Tile label="Requests" value="–" detail="They could not be loaded" />}
       {total && (
         <>
           <Tile label="Requests" value={formatRate(total.rate)} detail={describe(requestsChange(total))} href={link("/services")}>

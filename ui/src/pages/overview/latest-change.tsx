@@ -5,7 +5,7 @@ import { Names } from "../../components/name";
 import { displayName, formatTime } from "../../format";
 import { link } from "../../state/location";
 import { isLive, liveRange, range } from "../../state/range";
-import { formatSentence } from "../explain/sentence";
+import { SummaryLines } from "../explain/summary-lines";
 import "../incidents/incidents.css";
 import type { MarkedService } from "../services/marked-services";
 import { hasMark } from "../services/marks";
@@ -32,7 +32,7 @@ export function LatestChange({ services }: { services: readonly MarkedService[] 
             <bdi>{subject}</bdi> changed{onset && ` at ${formatTime(onset)}`}
           </a>
         </h2>
-        {explanation ? <p>{formatSentence(explanation.summary, explanation.window.from)}</p> : <p class="quiet">{status}</p>}
+        {explanation ? <SummaryLines lines={explanation.lines} near={explanation.window.from} /> : <p class="quiet">{status}</p>}
         <p class="incident-facts">
           {onset && isLive.value && (
             <>

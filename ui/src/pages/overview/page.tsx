@@ -115,7 +115,7 @@ function Overview({ answer, queues }: { answer: Services; queues: readonly Queue
       )}
       <FillingHosts />
       {showsChange && <LatestChange services={changed} />}
-      <Figures total={answer.total} checks={checks} isFailing={changed.some((row) => hasMark(row, "failing"))} />
+      <Figures checks={checks} isFailing={changed.some((row) => hasMark(row, "failing"))} />
       {services.length ? (
         <div class="split">
           <Card title="Services" actions={<a href={link("/services")}>Show all {services.length}</a>} isFlush>

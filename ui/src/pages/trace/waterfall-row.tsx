@@ -116,8 +116,7 @@ function CallTarget({ trace: { spans, services }, index, call }: { trace: Trace;
   const peer = isAnswered ? services[child.service] : call.peer.split("@")[0];
   const subject = call.statement || call.path;
   const shortSubject = subject.replace(LONG_COLUMN_LIST, "$1 … $2");
-  const afterName = shortSubject.startsWith(`${span.name} `) ? shortSubject.slice(span.name.length + 1) : shortSubject;
-  const parts = [peer, span.name.includes(subject) ? "" : afterName].filter(Boolean);
+  const parts = [peer, span.name.includes(subject) ? "" : shortSubject].filter(Boolean);
   if (!parts.length) return null;
   return (
     <span class="call-target quiet" title={displayName([call.peer, subject, call.status_code].filter(Boolean).join(" "))}>

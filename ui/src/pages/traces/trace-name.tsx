@@ -8,7 +8,7 @@ const FAILED_STATUS = /^(HTTP [45]|g?RPC (?!0$|OK$))/;
 /** The request that a trace served, and its status code. A root that says more than "GET", such as a job, comes first. */
 export function TraceName({ trace }: { trace: TraceSummary }) {
   const { root_service, root_operation, root_missing, entry } = trace;
-  const isArriving = useIsArriving(root_missing, Number(trace.start) + trace.duration_ns);
+  const isArriving = useIsArriving(root_missing || trace.arriving === true, Number(trace.start) + trace.duration_ns);
   const showsRoot = !entry || !(entry.is_root || root_missing || isMethodOnly(root_operation));
   return (
     <>
@@ -22,7 +22,7 @@ export function TraceName({ trace }: { trace: TraceSummary }) {
           {entry.status_code.replace("HTTP ", "")}
         </span>
       )}
-      {root_missing && <span class="quiet"> ({isArriving ? "still arriving" : "root span missing"})</span>}
+      {(isArriving || root_missing) && <span class="quiet"> ({isArriving ? "still arriving" : "root span missing"})</span>}
     </>
   );
 }
