@@ -70,6 +70,7 @@ def page(browser: Browser) -> Iterator[Page]:
         "/start",
         "/receivers",
         "/privacy",
+        "/links",
         "/status",
     ],
 )

@@ -39,6 +39,7 @@ PATHS = [
     "/network",
     "/metric",
     "/privacy",
+    "/links",
     "/status",
 ]
 

@@ -35,6 +35,8 @@ class LinkingParameters(Parameters):
 
 
 class LinkingSpan(BaseModel, coerce_numbers_to_str=True):
+    """A span that has a link to the requested one."""
+
     trace_id: str
     span_id: str
     service: str

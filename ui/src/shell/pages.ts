@@ -168,6 +168,13 @@ export const PAGES: readonly Page[] = [
     component: lazy(async () => (await import("../pages/privacy/page")).PrivacyPage),
   },
   {
+    name: "links",
+    title: "Links",
+    icon: "external",
+    shortcut: "i",
+    component: lazy(async () => (await import("../pages/links/page")).LinksPage),
+  },
+  {
     name: "status",
     title: "System status",
     icon: "status",
@@ -185,7 +192,7 @@ export const PAGES: readonly Page[] = [
 
 const ALERTING_PAGES = ["incidents", "rules", "slos", "receivers"];
 
-const ADMIN_PAGES: Record<string, Action> = { access: "manage_access", privacy: "read_privacy" };
+const ADMIN_PAGES: Record<string, Action> = { access: "manage_access", privacy: "read_privacy", links: "change_links" };
 
 function isShown(name: string): boolean {
   const action = ADMIN_PAGES[name];

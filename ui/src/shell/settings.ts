@@ -9,6 +9,7 @@ export const VIEWS = [
   { page: "access", view: "tokens", title: "Tokens" },
   { page: "access", view: "audit", title: "Audit log" },
   { page: "privacy", view: "", title: "Privacy" },
+  { page: "links", view: "", title: "Links" },
   { page: "status", view: "", title: "System status" },
 ];
 

@@ -16,6 +16,7 @@ import { ServiceLink } from "../../components/service-link";
 import { type Column, Table } from "../../components/table";
 import { joinConditions, spanFilter } from "../../filter/conditions";
 import { formatCount, formatDuration, formatTime } from "../../format";
+import { StackTrace } from "../../links/linked-value";
 import { PageActions, PageState } from "../../shell/slots";
 import { link } from "../../state/location";
 import { isPhone } from "../../state/media";
@@ -93,7 +94,9 @@ function ErrorDetails({ answer }: { answer: ErrorAnswer }) {
           />
           {stacktrace && (
             <Card title="Latest stack trace" actions={<CopyButton text={stacktrace} />}>
-              <pre tabIndex={0}>{visibleText(stacktrace)}</pre>
+              <pre tabIndex={0}>
+                <StackTrace text={visibleText(stacktrace)} values={answer.resource} />
+              </pre>
             </Card>
           )}
         </div>
