@@ -112,6 +112,8 @@ class Alerting:
         self.compute = self._runtime.compute
         self._shared_changes = SharedChanges(options.member) if options.member else None
         self._missing_primary = MissingPrimary(options, options.member) if options.member else None
+        # A separate client, because the queries of users can occupy all of theirs while they wait for a lost shard.
+        self._shard_check_pool = store.open_pool(1, store.queries.limits)
         self._shard_error: ShardUnavailable | None = None
         self._term: Term | None = None
         self._task: asyncio.Task[None] | None = None
@@ -278,7 +280,7 @@ class Alerting:
     async def _check_shards(self) -> None:
         """Notice a shard that is down. No rule can be evaluated then, although commits and the lease work."""
         with suppress(StoreError):  # `_follow` reports other failures
-            self._shard_error = find_shard_error(await self._runtime.store.queries.replicas())
+            self._shard_error = find_shard_error(await self._shard_check_pool.replicas())
 
     async def _keep_following(self) -> None:
         while True:

@@ -11,6 +11,7 @@ from spanhouse_query.metrics.promql import BadExpression
 from spanhouse_query.metrics.series import Steps
 
 from tests.alerting.evaluation.scenario import Scenario, at, episode, group, minute_of, series
+from tests.support.statements import record_statements
 
 pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
@@ -74,15 +75,13 @@ async def test_steady_alert_is_returned_only_every_five_minutes(scenario):
 async def test_rules_without_metrics_need_no_queries_and_a_commit_every_quarter_of_an_hour(scenario, monkeypatch):
     rules = [{"alert": "High", "expr": f"rate(metric_{number}[5m]) > 1"} for number in range(50)]
     scenario.groups = {"shop": group(*rules, {"alert": "Slow", "expr": "rate(traces_spanmetrics_calls_total[5m]) > 1"})}
-    pool, statements = scenario.queries.store.queries, []
-    run = pool._run
-    monkeypatch.setattr(pool, "_run", lambda *args, **kwargs: statements.append(1) or run(*args, **kwargs))
+    statements = record_statements(scenario.queries.store.queries, monkeypatch)
 
     records = await scenario.evaluate(0, 0.5, 1, 14, 15, 16)
 
     assert [minute_of(status.evaluated_at) for status in records] == [0, 15]
     assert {rule.health for rule in records[-1].rules} == {"no data"}
-    assert len(statements) == (5 * 2 if scenario.queries.store.layout.is_cluster else 3)
+    assert len(statements) == (5 * 2 if scenario.queries.store.layout.is_cluster else 3), "\n\n".join(statements)
     assert scenario.evaluator.next_due(scenario.groups, scenario.state, at(16.5)) == at(17)
     assert scenario.evaluator.next_due({}, TenantState(), at(16.5)) is None
 

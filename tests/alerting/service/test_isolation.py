@@ -13,6 +13,7 @@ from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.evaluation.jobs import Job
 from spanhouse_alerting.evaluation.recording import store_series
+from spanhouse_alerting.leader.term import _ACTIVE_TENANTS
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_query.store_access import reader
@@ -21,6 +22,7 @@ from spanhouse_storage import leases
 from tests.alerting.clock import NOON
 from tests.alerting.service.files import write_files
 from tests.support.polling import MAX_SECONDS
+from tests.support.statements import record_statements
 
 pytestmark = [pytest.mark.slow, pytest.mark.anyio]
 
@@ -45,13 +47,13 @@ def alert_names(alerting):
 
 async def test_rules_on_a_server_do_not_use_the_clients_of_users(create_alerting, store, monkeypatch):
     monkeypatch.setattr(leases, "MAX_CLOCK_OFFSET", 10**9)  # ClickHouse has the real time
-    alerting, statements, run = create_alerting(is_only_process=False), [], store.queries._run
-    monkeypatch.setattr(store.queries, "_run", lambda *args, **kwargs: statements.append(1) or run(*args, **kwargs))
+    alerting = create_alerting(is_only_process=False)
+    statements = record_statements(store.queries, monkeypatch)
 
     await alerting.step()
 
     assert alert_names(alerting) == ["First", "Second"]
-    assert len(statements) == 1, "only the search for tenants"
+    assert statements == [_ACTIVE_TENANTS], "\n\n".join(statements)
 
 
 async def test_queries_of_rules_are_not_traced(create_alerting, store, monkeypatch):

@@ -6,6 +6,7 @@ from tests.query.metrics.rollup import roll_up
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW, using_clock
 from tests.support.metrics import counter, gauge, number
+from tests.support.statements import record_statements
 
 pytestmark = pytest.mark.slow
 
@@ -19,11 +20,8 @@ def count_statements(service, metric_count):
         metrics.append(create_metric(f"metric{index}", *points))
     feed(service, tenant, {"node": metrics})
     roll_up(service, tenant)
-    statements, run = [], service.store.queries._run
     with pytest.MonkeyPatch.context() as patch, using_clock(lambda: NOW):
-        patch.setattr(
-            service.store.queries, "_run", lambda *args, **kwargs: statements.append(1) or run(*args, **kwargs)
-        )
+        statements = record_statements(service.store.queries, patch)
         for expression in ('{job="node"}', 'rate({job="node"}[5m])', 'count by (__name__) ({job="node"})'):
             assert len(query_instant(service, tenant, expression, 600)) >= metric_count
             assert len(query_range(service, tenant, expression, 0, 3600, 60)) >= metric_count

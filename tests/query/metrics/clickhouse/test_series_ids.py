@@ -9,6 +9,7 @@ from tests.query.metrics.ingest import feed
 from tests.query.metrics.promql_queries import at, query_instant, query_value
 from tests.support.metrics import counter, gauge, number
 from tests.support.past_series import move_series_to_past
+from tests.support.statements import record_statements
 
 pytestmark = pytest.mark.slow
 
@@ -21,15 +22,12 @@ def test_repeated_query_needs_two_statements_while_points_arrive(service, tenant
     feed(service, tenant, {"web": [level(1, "a")]})
     assert query_value(service, tenant, 'level{job="web"}', 60) == 1
     feed(service, tenant, {"web": [level(2, "a", 30), gauge("other", number(1))]})
-    statements, run = [], service.store.queries._run
-    monkeypatch.setattr(
-        service.store.queries, "_run", lambda *args, **kwargs: statements.append(1) or run(*args, **kwargs)
-    )
+    statements = record_statements(service.store.queries, monkeypatch)
     # Replicated jobs are read again after some seconds.
     monkeypatch.setattr("spanhouse_query.metrics.clickhouse.selection.find_replicated_jobs", no_replicated_jobs)
 
     assert query_value(service, tenant, 'level{job="web"}', 60) == 2
-    assert len(statements) == 2
+    assert len(statements) == 2, "\n\n".join(statements)
 
 
 async def no_replicated_jobs(reader, cache):
