@@ -29,7 +29,7 @@ class Plan:
 
 def run_plan(plan, pytest_arguments):
     """Run all stages, also after a failure, and return whether they have passed."""
-    outcomes, totals, has_passed = {}, Counter(), True
+    outcomes, totals, failed_suites = {}, Counter(), set()
     for suite, group in groupby(plan.reasons, lambda unit: unit.suite):
         units = list(group)
         last_starts = {unit.path: plan.last_starts.get(unit, math.inf) for unit in units}
@@ -38,7 +38,8 @@ def run_plan(plan, pytest_arguments):
             continue
 
         exit_code, results = _run_stage(plan, suite, last_starts, pytest_arguments)
-        has_passed &= exit_code == 0
+        if exit_code:
+            failed_suites.add(suite)
         for unit in units:
             counts = results.get(unit.path, {})
             outcomes[unit] = _describe(counts, exit_code)
@@ -48,6 +49,10 @@ def run_plan(plan, pytest_arguments):
     late_count = sum(NOT_STARTED in outcome for outcome in outcomes.values())
     if late_count:
         print(f"\n{late_count} of {len(outcomes)} modules have tests that were {NOT_STARTED}. This is no failure.")
+    # The name of a failed test does not tell whether it ran on shards.
+    for suite in sorted(failed_suites):
+        print(f"\n`make {suite}` has failed.")
+    has_passed = not failed_suites
     if pytest_arguments and not totals and not late_count:
         print(f"\nNo test ran with {shlex.join(pytest_arguments)}.")
         has_passed = False

@@ -78,6 +78,7 @@ def test_failure_in_one_case_of_a_changed_module_fails_after_the_due_tests():
     assert result.returncode != 0
     assert f"== due by rotation (1)\n{STOCK}: 1 passed\n" in result.stdout
     assert f"== changed (1)\n{CART}: 2 passed, 1 failed\n" in result.stdout
+    assert "`make test` has failed." in result.stdout
     assert result.stdout.index(f"{STOCK}::") < result.stdout.index(f"{CART}::")
 
 
