@@ -5,7 +5,7 @@ import type { LatencyOverTime } from "../api/types";
 import { displayName } from "../format";
 import { selectTimeRange } from "../state/range";
 import { Chart, ChartPlaceholder } from "./chart";
-import type { Marker, Release } from "./chart-series";
+import type { Marker, Release, Series } from "./chart-series";
 import { ErrorNotice } from "./query-content";
 import { MEASURES, measureChart, withClientErrors } from "./red-measures";
 
@@ -19,6 +19,8 @@ interface Props {
   selection: { service?: string; q?: string; group_by: string };
   /** The groups with a problem, worst first. If there are any, the other groups are grey. */
   problems?: readonly string[];
+  /** Returns the look of a group, for a page whose other charts have the same groups. */
+  lineStyle?: (name: string) => Partial<Series>;
 }
 
 /** Request rate, error rate and latency over time, with a line for each group. */
@@ -41,17 +43,17 @@ export function RedCharts({ query: { data, error }, ...rest }: Props) {
   );
 }
 
-function GroupCharts({ data, selection, problems = [], ...marks }: Omit<Props, "query"> & { data: LatencyOverTime }) {
+function GroupCharts({ data, selection, problems = [], lineStyle, ...marks }: Omit<Props, "query"> & { data: LatencyOverTime }) {
   const charts = useMemo(() => {
     const highlighted = problems.slice(0, MAX_HIGHLIGHTED).map(displayName);
     const isMuted = (name: string) => highlighted.length > 0 && !highlighted.includes(name);
     return Object.values(MEASURES).map((measure) => {
       const chart = measureChart(measure, data);
-      const series = chart.series.map((line) => ({ ...line, isMuted: isMuted(line.name) }));
+      const series = chart.series.map((line) => ({ ...line, isMuted: isMuted(line.name), ...lineStyle?.(line.name) }));
       if (measure === MEASURES.errors && !selection.group_by) return { ...withClientErrors(chart, data), measure: measure.panelMeasure };
       return { ...chart, series, measure: measure.panelMeasure };
     });
-  }, [data, JSON.stringify(problems)]);
+  }, [data, JSON.stringify(problems), lineStyle]);
   return (
     <section class="charts" aria-label="Over time">
       {charts.map(({ measure, ...chart }) => (

@@ -29,6 +29,7 @@ import { type View, selectedView, viewLink, VIEWS } from "./views";
 import "./service.css";
 
 const ServiceAlerts = lazy(async () => (await import("./service-alerts")).ServiceAlerts);
+const ServiceInstances = lazy(async () => (await import("./instances/tab")).ServiceInstances);
 const ServiceInstrumentation = lazy(async () => (await import("./service-instrumentation")).ServiceInstrumentation);
 
 /** The service that the URL names. */
@@ -84,6 +85,7 @@ function Service({ service }: { service: string }) {
           </>
         )}
         {view === "errors" && <ServiceExceptions service={service} />}
+        {view === "instances" && <ServiceInstances service={service} environments={query.data?.environments ?? []} />}
         {view === "dependencies" && <DependencyTable service={service} query={health} />}
         {view === "releases" && (
           <>

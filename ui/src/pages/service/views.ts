@@ -5,6 +5,7 @@ export const VIEWS = {
   "": "Overview",
   operations: "Operations",
   errors: "Errors",
+  instances: "Instances",
   dependencies: "Dependencies",
   releases: "Releases",
   alerts: "Alerts",
