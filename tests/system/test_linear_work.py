@@ -69,6 +69,8 @@ VALUES = {
 }
 VALUES_BY_PATH = {
     "/context": {"id": "0" * 40},
+    "/linking-spans": {"span": "ab" * 8},
+    "/link-templates": {"type": "frame", "url": "https://a.invalid/{file}"},
     "/loki/": {"query": 'rate({a="1"}[1m])'},
     "/tempo/": {"q": "{} | rate()"},
 }
