@@ -25,10 +25,15 @@ blocking_sleep = time.sleep
 STACKS = "spanhouse.profile.stacks"
 
 
+def read_stacks(span=None):
+    """Return the stacks that an open span has so far."""
+    profile = sampler._tracker.profiles[weakref.ref(span or trace.get_current_span())]
+    return describe(Counter(profile.samples.copy())).get(STACKS, "")
+
+
 def is_sampled(text, span=None):
     """Return whether the slowest stack of an open span contains a text."""
-    profile = sampler._tracker.profiles[weakref.ref(span or trace.get_current_span())]
-    return text in describe(Counter(profile.samples.copy())).get(STACKS, "").partition("\n")[0]
+    return text in read_stacks(span).partition("\n")[0]
 
 
 @contextmanager
@@ -102,7 +107,7 @@ def greenlets():
 
 def short_children():
     with expect("[in a short child span]") as span:
-        while not is_sampled("[in a short child span]", span):
+        while "[in a short child span]" not in read_stacks(span):
             with tracer.start_as_current_span("SELECT"):
                 time.sleep(0.01)
 
@@ -128,7 +133,7 @@ def work_between_system_calls():
 
     sys.setswitchinterval(100)  # now only the sampler's own interval can interrupt `score`
     with expect("score ("):
-        while not is_sampled("score ("):
+        while "score (" not in read_stacks():
             score()
             time.sleep(0)
 
