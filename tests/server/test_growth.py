@@ -44,7 +44,7 @@ READS_OF_HISTORY = (
     # Which services and operations ever existed, and since when, from one row for each operation and day.
     r".*(min\((r.)?first_seen\)|groupUniqArray\(service::String\)).* FROM red_1d ",
     # The catalogue of metrics includes series that have ended.
-    r"(Metrics|rollup of metrics|rules.*): .* FROM metric_series ",
+    r"(Metrics|Instances|rollup of metrics|rules.*): .* FROM metric_series ",
 )
 
 

@@ -20,6 +20,8 @@ def page_requests(
     service = services[0]
     service_path = f"services/{quote(service, safe='')}"
     service_list = [_last_hour("services", compare="true", trends="true"), _last_hour("queues")]
+    measures = ["count", "error_ratio", *(f"p{rank}(duration)" for rank in (50, 75, 90, 95, 99))]
+    by_instance = {"service": service, "spans": "entry", "group_by": "resource.service.instance.id"}
     pages = {
         "Overview": [
             *service_list,
@@ -41,6 +43,13 @@ def page_requests(
             _url("latency", **{"from": "now-7200s"}, to="now-3600s", service=service),
             _last_hour("latency/heatmap", service=service, scale=1, exemplars="false", spans="entry"),
             _last_hour("errors", service=service, state="open", limit=3),
+        ],
+        # Zones, versions and each runtime metric add a request if the service has them.
+        "Instances": [
+            _last_hour("attributes", service=service, limit=1000),
+            _last_hour("analyze", **by_instance, measure=measures, limit=1000),
+            _last_hour("latency", **by_instance, q=f'service = "{service}"', limit=8),
+            _last_hour("metrics", service=service, limit=1000),
         ],
         "Map": [_last_hour("service-map"), _last_hour("service-map/slowdowns"), _last_hour("latency", percentiles=95)],
         "Traces": [
