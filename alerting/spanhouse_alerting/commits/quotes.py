@@ -18,7 +18,7 @@ QUOTING_KINDS = ("incident", "alert", "notification", "notification_part", "noti
 # Members of the JSON in `body`, at any depth. Labels stay, because they identify an alert.
 SENTENCES = ("text", "cause", "title", "summary", "description")
 # These are removed only from incidents.
-DETAILS = ("attribute", "value", "operation", "peer", "detail", "location")
+DETAILS = ("attribute", "value", "operation", "peer", "detail", "location", "headline")
 FILTERS = ("q", "logs_q", "metrics_q")
 LISTS = ("missing", "new")
 
