@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 from pydantic import BaseModel
 from spanhouse_runtime.units import MINUTE_NS
 
 from spanhouse_query.errors.exceptions import GROUP_ID, read_groups
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.store_access.time_range import TimeRange
-from spanhouse_query.traces.extent import NO_TRACES, TRACE_ID_IN, read_extents
+from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
+from spanhouse_query.traces.extent import TRACE_ID_IN, bind_trace_ids
 
 # The latest trace may still lack the spans of the cause.
 _TRACES_PER_GROUP = 2
+_MARGIN = 5 * MINUTE_NS  # around the latest exceptions
 _MAX_DEPTH = 100  # parents can form a cycle
 _EXCEPTIONS_SQL = f"""
 SELECT hex(concat(trace_id, span_id)) AS span, {GROUP_ID} AS id, service::String AS service, type, message
@@ -22,10 +24,10 @@ FROM (%s
 WHERE {TRACE_ID_IN}
 ORDER BY ts
 """
-_FAILED_SPANS_SQL = """
+_FAILED_SPANS_SQL = f"""
 SELECT hex(concat(trace_id, span_id)) AS span, hex(concat(trace_id, parent_span_id)) AS parent
 FROM all_spans
-PREWHERE %s
+PREWHERE {SPANS_IN_RANGE} AND {TRACE_ID_IN}
 WHERE status = 'error' OR has(events.name, 'exception')
 """
 
@@ -38,20 +40,19 @@ class ErrorCause(BaseModel):
     type: str
 
 
-async def find_causes(context: RequestContext, traces: Iterable[Sequence[str]]) -> dict[str, ErrorCause]:
+async def find_causes(context: RequestContext, rows: Sequence[dict[str, Any]]) -> dict[str, ErrorCause]:
     """Return for each group the deepest exception from which only failed spans lead up to it.
 
-    traces: the ids of the latest traces of each group.
+    rows: the groups, with their `traces` and `last_seen`.
     """
-    trace_ids = {trace_id for latest in traces for trace_id in latest[:_TRACES_PER_GROUP]}
-    extent = sum((await read_extents(context.reader, sorted(trace_ids))).values(), NO_TRACES)
-    if not extent.spans:
+    trace_ids = bind_trace_ids({trace_id for row in rows for trace_id in row["traces"][:_TRACES_PER_GROUP]})
+    if not trace_ids:
         return {}
-    failed = await context.reader.rows(_FAILED_SPANS_SQL % extent.where, extent.parameters)
+    times = [int(row["last_seen"]) for row in rows if row["traces"]]
+    period = TimeRange(max(0, min(times) - _MARGIN), max(times) + _MARGIN)
+    failed = await context.reader.rows(_FAILED_SPANS_SQL, range_parameters(period), trace_ids=trace_ids)
     parents = {row["span"]: row["parent"] for row in failed}
-    # A log record is written after the start of its span.
-    period = TimeRange(extent.first, extent.last + MINUTE_NS)
-    exceptions = await read_groups(context, _EXCEPTIONS_SQL, period, trace_ids=extent.parameters["trace_ids"])
+    exceptions = await read_groups(context, _EXCEPTIONS_SQL, period, trace_ids=trace_ids)
 
     deepest: dict[str, tuple[int, str]] = {}
     for exception in exceptions:

@@ -173,7 +173,7 @@ async def build_groups(
     resources = await read_resources(context, {resource_id for row in rows for resource_id in row["resources"]})
     log_ids = {resource_id for row in rows for resource_id in row["log_resources"]}
     resources |= await read_resources(context, log_ids, LOG.resources)
-    causes = await find_causes(context, [row["traces"] for row in rows]) if with_causes else {}
+    causes = await find_causes(context, rows) if with_causes else {}
     return [_group(row, resources, states[row["id"]], causes.get(row["id"])) for row in rows]
 
 
