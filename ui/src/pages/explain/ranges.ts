@@ -10,6 +10,8 @@ export type Grip = "start" | "end" | "whole";
 const MIN_LENGTH = 10;
 const MIN_MARGIN = 120;
 const MARGIN_SHARE = 0.15;
+/** An axis with less empty time keeps it, so that the bars show the ranges as they were selected. */
+const MAX_EMPTY_SHARE = 2 / 3;
 
 export function examinedRanges({ baseline, window }: Explanation): Ranges {
   const seconds = (ns: string) => Number(BigInt(ns) / 1_000_000_000n);
@@ -27,6 +29,7 @@ export function fitAxis({ baseline, window }: Ranges, last: TimeBounds | undefin
 
 /** Leave out the time before the first data. A piece of each range stays, so that it can be moved. */
 export function startAtData({ baseline, window }: Ranges, axis: TimeBounds, firstData: number) {
+  if (firstData - axis[0] < MAX_EMPTY_SHARE * (axis[1] - axis[0])) return { ranges: { baseline, window }, axis };
   const start = Math.min(firstData, baseline[1] - MIN_LENGTH, window[1] - MIN_LENGTH);
   const clip = ([from, to]: TimeBounds): TimeBounds => [Math.max(from, start), to];
   return { ranges: { baseline: clip(baseline), window: clip(window) }, axis: clip(axis) };
