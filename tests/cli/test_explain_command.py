@@ -123,7 +123,7 @@ def test_changed_mix_is_shown(explain):
 @pytest.mark.parametrize(("tenant", "verdict"), [("steady", "no_change"), ("empty", "no_data")])
 def test_answer_without_causes_has_its_verdict(explain, tenant, verdict):
     lines = lines_of(explain(tenant))
-    assert lines[2:4] == [f"verdict {verdict}", "start none stands out"]
+    assert lines[3:5] == [f"verdict {verdict}", "start none stands out"]
     assert lines.count("") == 1
 
 
