@@ -14,6 +14,7 @@ from spanhouse_query.store_access.time_range import TimeRange
 _MAX_LENGTH = 140
 # Indented lines continue a message. Others hold details, such as a statement with its parameters, as does a link.
 _END_OF_MESSAGE = re.compile(r"\n(?![ \t])| \([\w :]* https?://\S+\)$")
+_NO_REASONS = ("", "true", "false", "null", "<nil>")
 _TYPE_KEYS = ("exception.type", "error.type", "err.type")
 _MESSAGE_KEYS = ("exception.message", "error.message", "err.message", "error", "err", "exception", "reason")
 
@@ -34,9 +35,9 @@ def write_reason(type_: str, message: str, root_cause: str) -> str:
 
 
 async def read_logged_reason(reader: Reader, time_range: TimeRange, q: str) -> str:
-    """Return the reason that most of the first hundred matching log records have in their attributes, or nothing."""
+    """Return the reason that most of a hundred matching log records have in their attributes, or nothing."""
     type_, message = (
-        f"arrayFirst(text -> text != '', [{', '.join(f'attributes[{key!r}]' for key in keys)}])"
+        f"arrayFirst(text -> text NOT IN {_NO_REASONS}, [{', '.join(f'attributes[{key!r}]' for key in keys)}])"
         for keys in (_TYPE_KEYS, _MESSAGE_KEYS)
     )
     columns = reason_columns(type_, message, "attributes['exception.stacktrace']")

@@ -88,7 +88,7 @@ class ExplainedCause(Answer):
     evidence: list[Evidence] = Field(description="The strongest item, what else changed, and up to four weaker items.")
     attributes: list[AttributeDifference] = Field(
         default=[],
-        description="For the first three causes: values that most affected spans have, and most others lack.",
+        description="For up to three leading causes: values that most affected spans have, and most others lack.",
     )
 
 

@@ -20,6 +20,9 @@ from spanhouse_query.traces.sample_plan import Plan
 CLIENT_KEYS = r"tenant|customer|account|organization|workspace|user|client[._](id|name|address)|flag|experiment"
 """Parts of the names of attributes that say who sent a request, or with which features."""
 
+PRIVATE_KEYS = rf"(?i:{CLIENT_KEYS}|uid$|mail|phone|card|zip|postal|session|token)"
+"""Parts of the names of attributes whose values must not get into notifications."""
+
 _MIN_UNAFFECTED = 10
 _MIN_DIFFERENCE = 0.4
 _MIN_SHARE_IN_SENTENCE = 0.75

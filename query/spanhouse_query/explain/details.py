@@ -16,6 +16,7 @@ from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.ranking import Suspect
 from spanhouse_query.explain.senders import Senders
 from spanhouse_query.explain.span_choice import KEY, choose_spans, select_spans, stored_keys
+from spanhouse_query.explain.status_codes import is_rejection
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.normalization import MAX_LENGTH, normalize_sql, omit_columns
@@ -26,7 +27,8 @@ Rows: TypeAlias = dict[int, dict[str, Any]]
 
 _EITHER = "if(attributes['{0}'] != '', attributes['{0}'], attributes['{1}'])".format
 CALL_COLUMNS = f"""toValidUTF8(substringUTF8({_EITHER("db.query.text", "db.statement")}, 1, {MAX_LENGTH})) AS text,
-    {_EITHER("db.system.name", "db.system")} AS system, {_EITHER("server.address", "net.peer.name")} AS address"""
+    {_EITHER("db.system.name", "db.system")} AS system, {_EITHER("server.address", "net.peer.name")} AS address,
+    {_EITHER("server.port", "net.peer.port")} AS port, {_EITHER("db.namespace", "db.name")} AS namespace"""
 
 _CAUSES = 2
 _MOST = 0.5
@@ -56,7 +58,7 @@ async def add_details(
 
     profiled = {sender.service for sender in senders.all if "spanhouse.profile.after_ms" in sender.attributes}
     findings = [suspect.findings[0] for suspect in suspects[:_CAUSES]]
-    findings += [finding for finding in suspects[0].findings if finding.evidence.type == "errors"][:1]
+    findings += [own for own in suspects[0].findings if own.evidence.type == "errors" and not own.evidence.caller][:1]
     for finding in {id(finding): finding for finding in findings}.values():
         calls = finding.calls[np.argsort(-forest.spans.duration[finding.calls])]
         if finding.evidence.type in ("self", "calls") and forest.service_of(finding.affected[0]) in profiled:
@@ -111,7 +113,8 @@ def _add_missing_server_spans(forest: Forest, finding: Finding, rows: Rows) -> N
     if min((forest.callee[successes] >= 0).mean(), (forest.callee[finding.calls] < 0).mean()) >= _NEARLY_ALL:
         ((address, _),) = Counter(row["address"] for row in rows.values()).most_common(1)
         # A process that crashes or hangs leaves no span either, but it does not reject a request.
-        is_refused = all(forest.names[code].startswith("4") for code in forest.spans.code[list(rows)].tolist())
+        codes = {forest.names[code] for code in forest.spans.code[list(rows)].tolist()}
+        is_refused = all(is_rejection(code) and code != "408" for code in codes)
         outcome = f"did not reach {shown(evidence.peer)}{'' if is_refused else ', or it did not finish them'}"
         target = f" to {shown(address)}" if address else ""
         evidence.text += f" Unlike the other calls{target}, they have no server span, so they {outcome}."

@@ -46,6 +46,7 @@ _SPAN_DELAY = 10 * SECOND_NS
 # With fewer traces, even a large change may not show.
 TRACES_FOR_NO_CHANGE = 20
 _CAUSES_WITH_ATTRIBUTES = 3
+_MIN_SCORE_FOR_ATTRIBUTES = 0.1
 # The calls of the last minutes have no rollup yet. Matching them costs too much where the traffic is heavy.
 _LIVE_TIME = 2 * MINUTE_NS
 _MAX_LIVE_SPANS_PER_SECOND = 2000
@@ -86,7 +87,7 @@ async def _explain_traces(context: RequestContext, question: Question, kept_from
         if suspects:
             await add_details(reader, forest, senders, suspects, plans)
         if suspects and changes.latency:  # without it, there is no baseline
-            suspects[0].circumstances = await find_circumstances(reader, forest, senders, suspects[0], plans)
+            suspects[0].circumstances = await find_circumstances(context, forest, senders, suspects[0], plans)
         causes = describe_causes(suspects, question.limit)
         await _add_attributes(context, forest, suspects, causes, plans)
         triggers = await list_triggers(context, changes, suspects, releases, plans)
@@ -198,6 +199,8 @@ async def _add_attributes(
 ) -> None:
     """Give the first causes the attributes of their strongest own finding with spans."""
     for suspect, cause in zip(suspects[:_CAUSES_WITH_ATTRIBUTES], causes, strict=False):
+        if suspect.score < _MIN_SCORE_FOR_ATTRIBUTES * suspects[0].score:
+            break
         with_spans = (finding for finding in suspect.findings if len(finding.affected) and finding.node == suspect.node)
         finding = next(with_spans, None)
         separation = await separate(context, forest, finding, plans) if finding else Separation([])

@@ -10,7 +10,7 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 from spanhouse_calls.groups import Integers, group_rows, number_values
-from spanhouse_calls.spans import DATABASE, Kind
+from spanhouse_calls.spans import DATABASE, EXTERNAL, Kind
 from spanhouse_storage.columns import Flags
 from spanhouse_storage.span_columns import CONNECT_NAME
 
@@ -240,6 +240,7 @@ def build_forest(before: Sample, after: Sample, names: Sequence[str], question: 
     spans, in_window, is_complete = spans[rows], in_window[rows], is_complete[rows]
 
     parent = _find_parents(spans)
+    spans = _name_answering_services(spans, parent)
     is_root = (parent < 0) & (spans.parent_key == 0)
     is_orphan = (parent < 0) & (spans.parent_key != 0)
     has_orphan = np.isin(spans.trace, np.intersect1d(spans.trace[is_root], spans.trace[is_orphan]))
@@ -270,6 +271,17 @@ def build_forest(before: Sample, after: Sample, names: Sequence[str], question: 
     return Forest(
         spans, names, in_window[rows], trace, parent, request, is_main[rows], has_orphan[rows], own_time, weight
     )
+
+
+def _name_answering_services(spans: Spans, parent: Integers) -> Spans:
+    """Replace each address by the service that has answered all other calls to it, as for the IP address of a pod."""
+    is_call = spans.peer_type == EXTERNAL
+    servers = np.flatnonzero((spans.kind == Kind.SERVER) & (parent >= 0) & is_call[parent])
+    servers = servers[group_rows(spans.peer[parent[servers]], spans.service[servers])[1]]
+    addresses, first, services = np.unique(spans.peer[parent[servers]], return_index=True, return_counts=True)
+    names = np.arange(spans.peer.max() + 1, dtype=np.uint32)
+    names[addresses[services == 1]] = spans.service[servers[first[services == 1]]]
+    return replace(spans, peer=np.where(is_call, names[spans.peer], spans.peer))
 
 
 def _find_distinct(keys: NDArray[np.uint64]) -> Integers:

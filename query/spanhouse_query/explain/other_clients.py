@@ -25,7 +25,8 @@ _MIN_FACTOR = 4
 _MIN_OVERLAP = 0.75
 _CLIENTS_SQL = f"""
 WITH {CALL_COLUMNS}, %(later)s AS is_later, {START_NS} AS start
-SELECT service, name, concat(system, ' ', address) AS target, any(text) AS example, any(system) AS dialect,
+SELECT service, name, concat(system, ' ', if(address = '', namespace, address)) AS target, port,
+    any(text) AS example, any(system) AS dialect,
     %(statement)s AS statement, max({KEY} IN {{keys:Array(UInt64)}}) AS is_slow,
     countIf(is_later) AS calls, sumIf(duration, is_later) / calls AS mean,
     count() - calls AS usual_calls, sumIf(duration, NOT is_later) / greatest(usual_calls, 1) AS usual_mean,
@@ -33,7 +34,7 @@ SELECT service, name, concat(system, ' ', address) AS target, any(text) AS examp
     arrayAvg(maxForEach(arrayMap((first, last) -> start < last AND first < start + duration,
         {{starts:Array(Int64)}}, {{ends:Array(Int64)}}))) AS overlap
 FROM all_spans WHERE tenant = {{tenant:String}} AND kind = 'client' AND (%(periods)s)
-GROUP BY service, name, target, normalizedQueryHash(text) HAVING calls > 0 AND target != ' '
+GROUP BY service, name, target, port, normalizedQueryHash(text) HAVING calls > 0 AND target != ' '
 ORDER BY is_slow DESC, calls * mean DESC LIMIT 200
 """
 
@@ -66,7 +67,8 @@ async def _find_other_work(reader: Reader, forest: Forest, slow: Finding, plans:
     rows = await reader.rows(_CLIENTS_SQL % parts, bind.parameters | times, keys=stored_keys(forest, calls))
     for row in rows:
         victim, usual_calls = rows[0], row["usual_calls"] * periods[1].seconds / periods[0].seconds
-        is_beside = victim["is_slow"] and not row["is_slow"] and row["target"] == victim["target"]
+        is_same_peer = row["target"] == victim["target"] and len({row["port"], victim["port"]} - {""}) <= 1
+        is_beside = is_same_peer and victim["is_slow"] and not row["is_slow"]
         # In a surge, all calls are more frequent.
         has_outgrown = row["calls"] * victim["usual_calls"] > _MIN_FACTOR * row["usual_calls"] * victim["calls"]
         is_more = has_outgrown and row["calls"] > _MIN_FACTOR * usual_calls

@@ -91,13 +91,14 @@ def find_paths(forest: Forest) -> Iterator[Finding]:
         unaffected = shapes.spans[change.replaced]
         evidence = _describe(forest, shapes, change, affected, unaffected)
         new_steps, added = _find_own_steps(forest, affected, unaffected)
-        _, saved = _find_own_steps(forest, unaffected, affected)
+        old_steps, saved = _find_own_steps(forest, unaffected, affected)
         usual_duration = forest.spans.duration[forest.request[unaffected]].mean()
+        only_peers_differ = forest.calls_peer[np.append(new_steps, old_steps)].all()
         if added > MIN_ADDED_SHARE * usual_duration:
             evidence.text = f"{evidence.text[:-1]}, which adds {humanize_duration(added)}."
             evidence.added_ns = added
-        elif 0 < added + saved < _MIN_SAVED_SHARE * usual_duration:
-            continue  # Short steps come and go without an effect, as when a pool checks its idle connections.
+        elif only_peers_differ and 0 < added + saved < _MIN_SAVED_SHARE * usual_duration:
+            continue  # Short calls come and go without an effect, as when a pool checks its idle connections.
         yield Finding(
             forest.service_of(affected[0]),
             evidence,

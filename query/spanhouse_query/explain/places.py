@@ -26,7 +26,7 @@ def blame_shared_place(forest: Forest, senders: Senders, findings: Sequence[Find
     So a database is no cause if it is slow for one instance of its caller, and fast for the others.
     """
     confined: defaultdict[Place, dict[int, Finding]] = defaultdict(dict)
-    for type_ in PLACE_KEYS if findings else ():
+    for type_ in PLACE_KEYS:
         places, place_of_span = senders.locate(type_)
         for index, finding in enumerate(findings):
             for number, service in _find_places(forest, place_of_span, finding):
@@ -49,8 +49,12 @@ def blame_shared_place(forest: Forest, senders: Senders, findings: Sequence[Find
 
 def _find_places(forest: Forest, place_of_span: Integers, finding: Finding) -> Iterator[tuple[int, str]]:
     """Yield the places that most affected spans have, unlike the others of the window, each with its service."""
-    others = finding.unaffected[forest.in_window[finding.unaffected]]
-    if not len(finding.affected) or not len(others):
+    if not len(finding.affected):
+        return
+    # Spans of other services differ in more than their place.
+    service, others = forest.spans.service, finding.unaffected
+    others = others[forest.in_window[others] & (service[others] == most_frequent(service[finding.affected]))]
+    if not len(others):
         return
     affected, unaffected = (_list_ends(forest, spans, finding) for spans in (finding.affected, others))
     for end in affected:

@@ -100,13 +100,16 @@ def select_reasons(evidence: Sequence[Evidence]) -> list[Evidence]:
     reasons = []
     for own in others:
         is_symptom = own.type == "errors" and (own.caller or not own.detail)
-        repeats_failure = (
-            own.type == "logs" and failures and (own.detail in failures or (own.operation and not own.detail))
-        )
+        repeats_failure = own.type == "logs" and any(_repeats(own, failure) for failure in failures)
         is_side_effect = own.type in ("metric", "restarts") and first.type in _MECHANISMS
         if own.type in _REASONS and not (is_symptom or repeats_failure or is_side_effect):
             reasons.append(own)
     return sorted(reasons, key=lambda own: _REASONS.index(own.type))[:_MAX_REASONS]
+
+
+def _repeats(logs: Evidence, failure: str) -> bool:
+    """Return whether log records add nothing to the reason of failures. They can lack an exception's module."""
+    return failure.endswith(logs.detail[1:]) if logs.detail else logs.operation is not None
 
 
 def summarize_rollups(verdict: Verdict, causes: Sequence[ExplainedCause]) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Literal
 
 import numpy as np
@@ -11,7 +11,7 @@ from spanhouse_calls.groups import Integers
 
 from spanhouse_query.explain.answer import Trigger
 from spanhouse_query.explain.attributes import CLIENT_KEYS
-from spanhouse_query.explain.finding import format_share, is_among, most_frequent, shown
+from spanhouse_query.explain.finding import filter_of, format_share, is_among, most_frequent, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.ranking import Suspect
 from spanhouse_query.explain.span_choice import choose_spans, select_traces
@@ -111,14 +111,10 @@ async def _find_shared(
                     f"{format_share(share)} of {which} traces have {shown(row['name'])} = {shown(row['value'])}, "
                     f"against {format_share(usual)} {label}."
                 )
-                best, trigger = z, Trigger(type=type_, text=text, service=row["sender"], q=_write_filter(row))
+                has_value = is_among(format_name("span", row["name"]), [row["value"]])
+                q = filter_of(forest, affected) if row["name"].startswith(_FLAG) else has_value  # flags are in events
+                best, trigger = z, Trigger(type=type_, text=text, service=row["sender"], q=q)
     return trigger
-
-
-def _write_filter(row: Mapping[str, str]) -> str:
-    if row["name"].startswith(_FLAG):
-        return is_among("event.feature_flag.key", [row["name"].removeprefix(_FLAG)])
-    return is_among(format_name("span", row["name"]), [row["value"]])
 
 
 def _classify(name: str) -> Literal["flag", "tenant", "client"]:

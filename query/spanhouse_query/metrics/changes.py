@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import json
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
+from anyio import to_thread
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.filters.values import Bindings
@@ -18,7 +18,8 @@ from spanhouse_query.store_access.time_range import TimeRange
 
 Row: TypeAlias = dict[str, Any]
 
-SECONDS_BY_UNIT = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
+SECONDS_BY_UNIT = {"s": 1.0, "seconds": 1.0, "ms": 1e-3, "milliseconds": 1e-3, "us": 1e-6, "ns": 1e-9}
+BYTES = ("By", "bytes")
 
 _MIN_FACTOR = 2
 _MIN_FACTOR_OF_COUNT = 4
@@ -50,10 +51,10 @@ SELECT series, period, sum(total) / sum(points) AS mean, min(lowest) AS low, max
     2 * sum(steps) >= sum(points) AS is_steady
 FROM
 (
-    SELECT series, period, began, began >= first AS is_new,
+    SELECT series, period, began, began < min(at) AS has_start, has_start AND began >= first AS is_new,
         countIf(at >= first) AS points, sumIf(number, at >= first) AS total,
         minIf(number, at >= first) AS lowest, maxIf(number, at >= first) AS highest,
-        is_new OR (began >= first - {_LOOKBACK_MS} AND min(at) >= first) AS counts_from_zero,
+        is_new OR (has_start AND began >= first - {_LOOKBACK_MS} AND min(at) >= first) AS counts_from_zero,
         argMax(number, at) - if(counts_from_zero, 0, greatest(min(number), maxIf(number, at < first))) AS increase,
         if(increase > 0, greatest(1, uniqExactIf(number, at >= first) - 1), 0) AS steps,
         max(at) - if(counts_from_zero, began, greatest(min(at), maxIf(at, at < first))) AS milliseconds
@@ -87,7 +88,7 @@ class Measure(NamedTuple):
         unit = self.metric.unit
         if unit in SECONDS_BY_UNIT:
             return 0.03 / SECONDS_BY_UNIT[unit]
-        if unit == "By":
+        if unit in BYTES:
             return 100_000 if self.is_rate else 5_000_000
         return 0.1 if self.is_ratio else 1
 
@@ -125,15 +126,22 @@ async def read_metric_totals(reader: Reader, service: str, periods: Sequence[Tim
     rows = await reader.few_rows(_SERIES_SQL, {"service": service, "excluded": excluded, "since": min(firsts)})
     if not rows:
         return {}
-    series = {row["series"]: row for row in rows}
     bind = Bindings()
     sql = _TOTALS_SQL % " UNION ALL ".join(_select_points(rows, firsts, ends, bind))
-    totals: Totals = defaultdict(lambda: ([], []))
-    for row in await reader.few_rows(sql, {**bind.parameters, "firsts": firsts, "ends": ends}):
-        own = series[row["series"]]
+    points = await reader.few_rows(sql, {**bind.parameters, "firsts": firsts, "ends": ends})
+    return await to_thread.run_sync(_group_by_measure, service, rows, points)
+
+
+def _group_by_measure(service: str, series: Sequence[Row], rows: Sequence[Row]) -> Totals:
+    totals: Totals = {}
+    of_series = {}
+    for own in series:
         metric = Metric(own["metric"], own["type"], own["unit"], own["temporality"], own["monotonic"])
         measure = Measure(service, metric, tuple(sorted(own["attributes"].items())))
-        totals[measure][row["period"]].append(row | {"resource_id": own["resource_id"]})
+        of_series[own["series"]] = totals.setdefault(measure, ([], [])), own["resource_id"]
+    for row in rows:
+        periods, row["resource_id"] = of_series[row["series"]]
+        periods[row["period"]].append(row)
     return totals
 
 
@@ -169,7 +177,7 @@ def find_metric_changes(totals: Totals) -> list[MetricChange]:
 
 def _compare_rates(measure: Measure, before: Sequence[Row], after: Sequence[Row]) -> Iterator[MetricChange]:
     """Yield the rise of a rate. Falls are left out, because all rates fall when a service gets less done."""
-    usual, now = ([row["increased"] / row["seconds"] for row in rows if row["seconds"] > 0] for rows in (before, after))
+    usual, now = _list_rates(measure, before), _list_rates(measure, after)
     # A counter has no series until it first counts something. A single point, though, says nothing about its rate.
     if not now or (before and not usual):
         return
@@ -179,6 +187,12 @@ def _compare_rates(measure: Measure, before: Sequence[Row], after: Sequence[Row]
     is_clear = factor >= _MIN_FACTOR_OF_COUNT and any(row["is_steady"] for row in after)
     if is_clear or measure.metric.unit in SECONDS_BY_UNIT:
         yield MetricChange(measure, highest, max(now), factor)
+
+
+def _list_rates(measure: Measure, rows: Sequence[Row]) -> list[float]:
+    """Return the known rates. Without start times, that of deltas or of a counter with a reset is unknown."""
+    timed = (row for row in rows if row["seconds"] > 0 and (row["oldest"] or not measure.metric.is_delta))
+    return [row["increased"] / row["seconds"] for row in timed if row["increased"] >= 0]
 
 
 def _compare_levels(measure: Measure, before: Sequence[Row], after: Sequence[Row]) -> Iterator[MetricChange]:

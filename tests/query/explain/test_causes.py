@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.query.explain.links import read_chart
 from tests.query.explain.shop import BASELINE, LENGTH, MINUTE, OTHER_STATEMENT, WINDOW, Shop
 from tests.query.metrics.ingest import feed
 from tests.support.metrics import gauge, number
@@ -38,7 +39,7 @@ def test_slow_instance_is_named_with_its_zone(explain):
     cause = likely_cause(explain(Shop(zone_b=150)))
 
     assert cause["service"] == "catalog"
-    assert cause["text"].endswith("; all affected spans have service.instance.id = catalog-b.")
+    assert cause["text"].startswith("The change is in one of 2 instances of catalog (catalog-b, b): GET /products")
     assert {own["value"] for own in cause["attributes"]} == {"catalog-b", "b"}
 
 
@@ -47,7 +48,7 @@ def test_bad_release_is_named_with_its_version(explain):
 
     cause = likely_cause(answer)
     assert [own["service"] for own in answer["causes"]] == ["cart"]
-    assert cause["text"].endswith("instead of 0 %; all affected spans have service.version = 1.1.")
+    assert cause["text"].startswith("The change is in version 1.1 of cart: POST /order in cart fails")
     assert answer["summary"].endswith(cause["text"])
     assert [trigger["text"] for trigger in answer["triggers"]] == ["cart runs the new version 1.1."]
     assert (answer["errors"]["before"], answer["errors"]["after"]) == (0, pytest.approx(0.5, abs=0.12))
@@ -157,6 +158,7 @@ def test_pod_near_its_limit_is_a_cause(service, tenant, explain):
     cause = likely_cause(explain(Shop()))
 
     assert cause["text"] == "A pod of cart uses 95 % of its CPU limit, instead of at most 20 %."
+    assert read_chart(service, tenant, cause["evidence"][0], WINDOW + MINUTE) == [0.95]
 
 
 @pytest.mark.parametrize("shop", [Shop(zone_b=150), Shop(bad_release=True), Shop(statement=200), Shop(network=200)])

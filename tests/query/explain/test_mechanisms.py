@@ -158,7 +158,7 @@ CASES = [
     (heavy_tenant, "stock", "… of its own time. 100 % of the affected traces have tenant.id = big, against 0 % …."),
     (locked_table, "postgresql", '…; the statement is "UPDATE stock SET n = ?".'),
     (wait_with_a_span, "web", "… Requests of web wait on average # ms instead of 0… for a connection to postgresql."),
-    (wait_without_a_span, "web", "… mostly before it calls postgresql, as when it waits for a connection."),
+    (wait_without_a_span, "web", "… in web takes on average # ms instead of # ms of its own time."),
     (calls_in_turn, "web", "… in web makes its calls one after another instead of in parallel, which adds # ms."),
 ]
 
@@ -280,7 +280,7 @@ def test_pending_requests_of_a_pool_are_named(service, tenant, compare):
 
     answer = compare(lambda trace: trace.root(trace.time(25, 400)))
 
-    check(answer, "web", "… On average 6 requests of web wait for a connection of its pool instead of 0.…")
+    check(answer, "web", "… In web, db.client.connection.pending_requests is 6 instead of 0.")
 
 
 @pytest.mark.slow

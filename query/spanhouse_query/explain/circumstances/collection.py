@@ -14,20 +14,22 @@ from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.ranking import Suspect
 from spanhouse_query.explain.senders import Senders
 from spanhouse_query.explain.span_choice import choose_periods
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.logs.selection import logs_retention_start
 from spanhouse_query.traces.sample_plan import Plan
 
 _PERIOD = 15 * MINUTE_NS
 
 
 async def find_circumstances(
-    reader: Reader, forest: Forest, senders: Senders, suspect: Suspect, plans: Sequence[Plan]
+    context: RequestContext, forest: Forest, senders: Senders, suspect: Suspect, plans: Sequence[Plan]
 ) -> list[Evidence]:
     """Return the changes that the findings of the suspect do not show yet."""
-    service, first = suspect.node, suspect.findings[0]
+    reader, service, first = context.reader, suspect.node, suspect.findings[0]
     known = [finding.evidence for finding in suspect.findings]
     periods = choose_periods(forest, first.affected, _PERIOD)
-    patterns = await find_frequent_patterns(reader, service, periods, known)
+    has_logs = all(period.start >= logs_retention_start(context) for period in periods)
+    patterns = await find_frequent_patterns(reader, service, periods, known) if has_logs else []
     if logged := [evidence for evidence in (*patterns, *known) if evidence.logs_q and evidence.new]:
         await add_logged_reason(reader, logged[0], periods[1])
     return [

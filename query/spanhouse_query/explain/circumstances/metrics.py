@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 from anyio import to_thread
 from spanhouse_runtime.units import SECOND_NS, humanize_duration
 
 from spanhouse_query.explain.answer import Evidence
+from spanhouse_query.explain.attributes import PRIVATE_KEYS
 from spanhouse_query.explain.finding import format_number, format_times, shown
 from spanhouse_query.metrics import changes
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 
 _MAX_METRICS = 3
-# These only repeat what the spans show, or describe the export of telemetry.
+# These only repeat what the spans show, always grow, or describe the export of telemetry.
 _EXCLUDED = (
     r"^(http|rpc|db|messaging)\.(server|client|process)\.((request|call|operation)\.)?(duration|active_requests)$"
+    r"|^(http|grpc)[._](server|client|request)[._](requests|duration|call)|^traces[._]|uptime"
     r"|^(otel|otlp|spanhouse)\.|^(processedSpans|processedLogs|queueSize)$"
 )
 
@@ -40,7 +43,8 @@ def _describe(change: changes.MetricChange, totals: changes.Totals) -> Evidence:
     measure, before, after, _ = change
     name = measure.metric.name
     common = set.intersection(*(set(other.attributes) for other in totals if other.metric == measure.metric))
-    own = dict.fromkeys(value for key, value in measure.attributes if (key, value) not in common)
+    public = (pair for pair in measure.attributes if not re.search(PRIVATE_KEYS, pair[0]))
+    own = dict.fromkeys(value for key, value in public if (key, value) not in common)
     values = f" ({shown(', '.join(own))})" if own else ""
     verb, per = ("grows by", " per second") if measure.is_rate else ("is", "")
     usual, now = (_format(value, measure.metric.unit) for value in (before, after))
@@ -51,6 +55,6 @@ def _describe(change: changes.MetricChange, totals: changes.Totals) -> Evidence:
 def _format(value: float, unit: str) -> str:
     if unit in changes.SECONDS_BY_UNIT:
         return humanize_duration(round(value * changes.SECONDS_BY_UNIT[unit] * SECOND_NS))
-    if unit == "By":
+    if unit in changes.BYTES:
         return f"{format_number(value / 1e6)} MB" if value >= 1e6 else f"{format_number(value / 1e3)} kB"
     return format_number(value)

@@ -8,6 +8,7 @@ import numpy as np
 from spanhouse_calls.groups import Integers
 
 from spanhouse_query.explain.answer import Evidence
+from spanhouse_query.explain.attributes import PRIVATE_KEYS
 from spanhouse_query.explain.finding import MIN_FACTOR, Finding, format_number, format_share, is_among, shown
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.senders import Senders
@@ -17,10 +18,11 @@ from spanhouse_query.filters.formatting import format_name
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.sample_plan import Plan
 
+_TRACES = 30
 # These numbers are no amounts, or repeat the duration.
 _NO_AMOUNT = (
     r"(?i:(^|[._])(p?id|port|code|status|offset|tag|partition|version|line|lineno|number|timestamp|duration))$"
-    r"|I[dD]$|^spanhouse\."
+    rf"|I[dD]$|^spanhouse\.|{PRIVATE_KEYS}"
 )
 # Three quarters of the affected traces must have twice the value that three quarters of the others stay below.
 _NUMBERS_SQL = """
@@ -52,7 +54,8 @@ def find_uneven_load(forest: Forest, senders: Senders, service: str) -> list[Evi
         for flags in (is_call & ~forest.in_window, is_call & forest.in_window)
     )
     z = share_z(before.max(), before.sum(), after.max(), after.sum())
-    if z < LIKELY_Z or (share := after.max() / after.sum()) < MIN_FACTOR * (usual := before.max() / before.sum()):
+    usual, share = (calls.max() / max(calls.sum(), 1) for calls in (before, after))
+    if z < LIKELY_Z or share < MIN_FACTOR * usual:
         return []
     place, working, all_before = places[after.argmax()], np.count_nonzero(after), np.count_nonzero(before)
     idle = f"; only {working} of {all_before} instances got any" if working < all_before else ""
@@ -76,7 +79,7 @@ async def find_greater_numbers(
     reader: Reader, forest: Forest, finding: Finding, plans: Sequence[Plan]
 ) -> list[Evidence]:
     """Return the numeric attribute, on any span, that is most clearly greater in the affected traces."""
-    affected, others = (choose_spans(forest, spans, plans) for spans in (finding.affected, finding.unaffected))
+    affected, others = (choose_spans(forest, own, plans)[:_TRACES] for own in (finding.affected, finding.unaffected))
     if not len(affected) or not len(others):
         return []
     where = select_traces(forest, np.concatenate([affected, others]), plans)
@@ -89,5 +92,5 @@ async def find_greater_numbers(
             z=0,
             q=f"{is_among('service', [row['service']])} and {format_name('span', row['key'])} >= {row['now'][0]:.15g}",
         )
-        for row in await reader.rows(_NUMBERS_SQL % where.sql, parameters)
+        for row in await reader.few_rows(_NUMBERS_SQL % where.sql, parameters)
     ]
