@@ -23,7 +23,7 @@ from spanhouse_instrumentation.otel_variables import SIGNALS, Signal
 from spanhouse_instrumentation.privacy.query_secrets import remove_secrets
 from spanhouse_instrumentation.privacy.setup import create_censor
 from spanhouse_instrumentation.resource.command_line import parse_command_line
-from spanhouse_instrumentation.resource.service_name import guess_service_name
+from spanhouse_instrumentation.resource.service_name import guess_service_name, working_directory
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.environment import prepare_environment
 from spanhouse_instrumentation.startup.exporters import (
@@ -68,7 +68,7 @@ def _describe_service(command: Sequence[str], environment: MutableMapping[str, s
     arguments = resolve_command(command)
     if not Path(arguments[0]).name.startswith("python"):
         arguments = [sys.executable, *arguments]
-    guess = guess_service_name(parse_command_line(arguments), environment, Path.cwd())
+    guess = guess_service_name(parse_command_line(arguments), environment, working_directory())
     return f"{guess}, from the command line" if guess else "unknown; set OTEL_SERVICE_NAME"
 
 

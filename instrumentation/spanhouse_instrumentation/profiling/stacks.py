@@ -6,6 +6,7 @@ import os
 import re
 import sys
 import sysconfig
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import PurePath
 from typing import NamedTuple
@@ -72,5 +73,16 @@ def _classify(filename: str, own_packages: tuple[str, ...]) -> tuple[str, bool]:
     for directory in (_STANDARD_LIBRARY, _SCRIPTS):
         if path.is_relative_to(directory):
             return path.relative_to(directory).as_posix(), False
-    names = [path.relative_to(root).as_posix() for root in map(os.path.abspath, sys.path) if path.is_relative_to(root)]
+    if not path.anchor and ".." not in path.parts:  # as uWSGI's --wsgi-file and `runpy` leave it
+        return path.as_posix(), True
+    names = [path.relative_to(root).as_posix() for root in _import_roots() if path.is_relative_to(root)]
     return min(names, key=len, default=path.name), True
+
+
+def _import_roots() -> list[PurePath]:
+    roots = []
+    for entry in sys.path:
+        # Imports also skip entries that are not text, and relative ones if the working directory was deleted.
+        with suppress(OSError, TypeError):
+            roots.append(PurePath(os.path.abspath(entry)))  # noqa: PTH100 - file names keep their symbolic links
+    return roots

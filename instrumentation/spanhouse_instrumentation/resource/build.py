@@ -12,7 +12,7 @@ from opentelemetry.sdk.resources import OTELResourceDetector, Resource
 
 from spanhouse_instrumentation.errors import warn_once
 from spanhouse_instrumentation.resource.command_line import parse_command_line
-from spanhouse_instrumentation.resource.service_name import find_version, guess_service_name
+from spanhouse_instrumentation.resource.service_name import find_version, guess_service_name, working_directory
 from spanhouse_instrumentation.settings import Settings
 
 _DISTRIBUTION = "spanhouse-instrumentation"
@@ -47,7 +47,8 @@ def build_resource(settings: Settings, environment: MutableMapping[str, str]) ->
         **detect_kubernetes(environment),
     }
     if not configured_attributes.get("service.name"):
-        attributes["service.name"] = _choose_name(guess_service_name(program, environment, Path.cwd()), environment)
+        guess = guess_service_name(program, environment, working_directory())
+        attributes["service.name"] = _choose_name(guess, environment)
     resource = Resource.create(
         {key: value for key, value in attributes.items() if value and key not in configured_attributes}
     )

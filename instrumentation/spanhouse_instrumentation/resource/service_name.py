@@ -28,6 +28,14 @@ def guess_service_name(program: Program, environment: Mapping[str, str], directo
     return f"{name}-{program.role}" if name and program.role else name
 
 
+def working_directory() -> Path:
+    """Return the working directory, or a path without a name if it was deleted."""
+    try:
+        return Path.cwd()
+    except OSError:
+        return Path()
+
+
 def _guess_application_name(program: Program, environment: Mapping[str, str], directory: Path) -> str:
     if program.path:
         path = directory / program.path

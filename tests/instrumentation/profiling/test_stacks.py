@@ -1,5 +1,6 @@
 import gc
 import json
+import sys
 from collections import Counter
 
 import pytest
@@ -21,6 +22,7 @@ STACKS = "spanhouse.profile.stacks"
         ([f"{PACKAGES}/shop/a.py", f"{PACKAGES}/shopify/a.py"], ["f (shop/a.py:1)", "~f (shopify/a.py:1)"]),
         (["/a.py", f"{PACKAGES}/opentelemetry/a.py"], ["f (a.py:1)"]),
         (["<a>", "/b.py", "<c>", "<d>", "<e>"], ["f (b.py:1)", "~f (<c>:1)", "~f (<e>:1)"]),
+        (["./shop/wsgi.py", "../al/wsgi.py"], ["f (shop/wsgi.py:1)", "f (wsgi.py:1)"]),
         (["/a.py"] * 30, ["f (a.py:1)"] * 16),
     ],
 )
@@ -29,6 +31,17 @@ def test_stack_has_own_frames_and_the_library_call(files, expected, monkeypatch)
     positions = [(compile("", file, "exec"), 1) for file in files]
 
     assert [str(frame).replace("<module>", "f") for frame in shorten(positions, ("shop",))] == expected
+
+
+def test_unusable_entries_of_the_import_path_are_skipped(tmp_path, monkeypatch):
+    positions = [(compile("", "/srv/release/shop/pay.py", "exec"), 1)]
+    with monkeypatch.context() as patch:
+        patch.chdir(tmp_path)
+        tmp_path.rmdir()
+        patch.setattr(sys, "path", ["", None, b"/srv", "/srv/release"])
+        [frame] = shorten(positions, ())
+
+    assert frame.file == "shop/pay.py"
 
 
 def test_attributes_name_the_own_function_with_the_most_time():

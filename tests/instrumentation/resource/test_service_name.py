@@ -5,7 +5,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from spanhouse_instrumentation.resource.command_line import Program, parse_command_line
-from spanhouse_instrumentation.resource.service_name import find_version, guess_service_name
+from spanhouse_instrumentation.resource.service_name import find_version, guess_service_name, working_directory
 
 
 @pytest.mark.parametrize(
@@ -68,6 +68,15 @@ def test_generic_directories_are_ignored():
         == "app.main"
     )
     assert guess_service_name(parse_command_line(["python", "main.py"]), {}, Path.home()) == "main"
+
+
+def test_name_is_guessed_in_a_deleted_directory(tmp_path, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.chdir(tmp_path)
+        tmp_path.rmdir()
+        name = guess_service_name(Program(module="app.main"), {}, working_directory())
+
+    assert name == "app.main"
 
 
 def test_name_is_flask_app_variable():
