@@ -16,6 +16,7 @@ pytestmark = pytest.mark.slow
 
 SOURCE_URL = "https://git.example/{revision}/{file}#L{line}"
 ORDER_URL = "https://admin.example/{service.name}?order={value}"
+AUDIT_URL = "https://audit.example/{trace_id}/{span_id}"
 STACK_TRACE = 'Traceback (most recent call last):\n  File "/app/shop.py", line 7, in pay\nKeyError: <b>'
 EXCEPTION = {"exception.type": "KeyError", "exception.message": "<b>", "exception.stacktrace": STACK_TRACE}
 
@@ -24,6 +25,7 @@ def save_templates(session, tenant):
     templates = [
         {"name": "Source", "type": "frame", "url": SOURCE_URL, "source_root": "/app"},
         {"name": "Order", "type": "attribute", "url": ORDER_URL, "attribute": "order.id"},
+        {"name": "Audit", "type": "attribute", "url": AUDIT_URL, "attribute": "order.id"},
         {"name": "Release", "type": "attribute", "url": "https://ci.example/{value}", "attribute": "service.version"},
     ]
     url = f"{session.url}/api/v1/link-templates"
@@ -84,6 +86,7 @@ def test_span_links_to_its_code_at_the_running_revision(server, session):
     expect_link(page, '"/app/shop.py", line 7', "https://git.example/1a2b/shop.py#L7")
     expect_link(page, "/app/views.py", "https://git.example/1a2b/views.py#L3")
     expect_link(page, "Order", "https://admin.example/shop?order=a%26b%20%231")
+    expect_link(page, "Audit", f"https://audit.example/{failed.trace_id.hex()}/{failed.span_id.hex()}")
     expect_link(page, "Release", "https://ci.example/1a2b")
     assert page.locator(".exception pre").text_content() == STACK_TRACE
     page = open_error(server, session, "span-links")
@@ -92,6 +95,7 @@ def test_span_links_to_its_code_at_the_running_revision(server, session):
 
 def test_log_record_links_to_its_code_and_attributes(server, session):
     failure = record("cannot pay", at=time.time_ns() - MINUTE_NS, severity=17, attributes={"order.id": 5, **EXCEPTION})
+    failure.trace_id, failure.span_id = b"a" * 16, b"b" * 8
     server.export(logs_request({"shop": [failure]}, resource={"vcs.ref.head.revision": "3c4d"}), "log-links")
     save_templates(session, "log-links")
 
@@ -100,6 +104,7 @@ def test_log_record_links_to_its_code_and_attributes(server, session):
     session.open("/logs?tenant=log-links").get_by_text("cannot pay").click()
     expect_link(page, '"/app/shop.py", line 7', "https://git.example/3c4d/shop.py#L7")
     expect_link(page, "Order", "https://admin.example/shop?order=5")
+    expect_link(page, "Audit", f"https://audit.example/{failure.trace_id.hex()}/{failure.span_id.hex()}")
 
 
 def test_producer_leads_to_a_late_consumer(server, session):

@@ -25,6 +25,11 @@ test.each([
   ["\tat app//com.acme.Cart$Item.<init>(Cart.java:12) ~[app.jar:1]", "com/acme/Cart.java#12"],
   ["   at Shop.Cart.Add(Int32 id) in /app/Cart.cs:line 7", "Cart.cs#7"],
   ["    at async Cart.add (file:///app/(shop)/cart.js:3:14)", "(shop)/cart.js#3"],
+  ["    at file:///app/my%20caf%C3%A9.mjs:1:7", "my%20caf%C3%A9.mjs#1"],
+  ["    at file:///app/cart.mjs?version=2:1:7", "cart.mjs#1"],
+  ["    at file:///app/100%.mjs:1:7", "100%25.mjs#1"],
+  ["    at file:///app/%2E%2E/cart.mjs:1:7", undefined],
+  ["    at /app/a%20b.js:1:7", "a%2520b.js#1"],
   ["    at /app/cart.js:3:14", "cart.js#3"],
   ["\t/app/cart/add.go:21 +0x1d", "cart/add.go#21"],
   ["\tfrom /app/cart.rb:5:in 'add'", "cart.rb#5"],
@@ -38,6 +43,11 @@ test.each([
   const frame = findFrame(line);
   const link = frame && frameLink([template("{file}#{line}", { source_root: "/app" })], frame, RESOURCE);
   expect(link?.url).toBe(path && SITE + path);
+});
+
+test.each(["C:\\app\\cart.js", "file:///C:/app/cart.js"])("%s is below a source root of Windows", (file) => {
+  const link = frameLink([template("{file}", { source_root: "C:\\app" })], { file, line: "1" }, RESOURCE);
+  expect(link?.url).toBe(`${SITE}cart.js`);
 });
 
 test.each<[string, Values, string]>([

@@ -14,6 +14,8 @@ const PLACEHOLDER = /\{([\w./-]+)\}/g;
 const REVISION_KEYS = ["vcs.ref.head.revision", "vcs.repository.ref.revision", "git.commit.sha", "service.version"];
 const DOT_SEGMENT = /^[^?#]*\/(\.|%2e){1,2}([/?#]|$)/i;
 const ABSOLUTE_PATH = /^(\/|[a-z]:\/)/i;
+/** On Windows, the slash before the drive is no part of the path. */
+const FILE_URL = /^file:\/\/(\/(?=[a-z]:))?(?<path>[^?#]*)/i;
 const RUNTIME_FILE = /^(<|node:|(javax?|jdk|sun)\/|usr\/local\/go\/)/;
 const LIBRARY_FILE = /(^|\/)((site|dist)-packages|lib\/python[\d.]+|node_modules|pkg\/mod|gems|vendor)\//;
 
@@ -41,11 +43,22 @@ function bySpecificity(first: LinkTemplate, second: LinkTemplate): number {
 /** Return the path of a file below the source root, or undefined if the template is not for this file. */
 function repositoryPath(file: string, { source_root = "", file_prefix = "" }: LinkTemplate): string | undefined {
   const root = source_root.replaceAll("\\", "/").replace(/\/?$/, "/");
-  let path = file.replaceAll("\\", "/").replace(/^(file:\/\/|\.\/)/, "");
+  let path = toPath(file).replaceAll("\\", "/").replace(/^\.\//, "");
   if (path.startsWith(root)) path = path.slice(root.length);
   else if (source_root && ABSOLUTE_PATH.test(path)) return undefined;
   if (RUNTIME_FILE.test(path) || LIBRARY_FILE.test(path)) return undefined;
   return path.startsWith(file_prefix) ? path : undefined;
+}
+
+/** Return the path of a file. Node.js names ES modules by their URL. */
+function toPath(file: string): string {
+  const { path } = FILE_URL.exec(file)?.groups ?? {};
+  if (!path) return file;
+  try {
+    return decodeURIComponent(path);
+  } catch {
+    return path; // the sender has decoded it already
+  }
 }
 
 /** Replace the placeholders of a template. Return undefined if it is for another service, or a value is missing. */

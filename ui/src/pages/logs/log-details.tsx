@@ -19,7 +19,8 @@ export function LogDetails({ record, showContext }: { record: LogEntry; showCont
     Object.entries(fields)
       .sort(([first], [second]) => first.localeCompare(second))
       .map(([key, value]): Field => [key, value, isSpanEvent ? undefined : attributeName(scope, key)]);
-  const values = { "service.name": record.service, ...resource, ...attributes };
+  const ids = { trace_id: record.trace_id, span_id: record.span_id };
+  const values = { ...ids, "service.name": record.service, ...resource, ...attributes };
   const own: Field[] = [
     ["time", isoTime(record.time)],
     ["service", record.service, "service"],

@@ -14,7 +14,8 @@ import { type OtlpEvent, type OtlpLink, attributeText, attributeValues } from ".
 export function SpanContent({ details: { span, resource, scope }, start }: { details: SpanDetails; start: bigint }) {
   const { events = [], links = [], attributes = [] } = span;
   const ordinary = attributes.filter(({ key }) => !isContent(key) && key !== STACKS_ATTRIBUTE);
-  const values = { ...attributeValues(resource.attributes), ...attributeValues(ordinary) };
+  const ids = { trace_id: span.traceId, span_id: span.spanId };
+  const values = { ...ids, ...attributeValues(resource.attributes), ...attributeValues(ordinary) };
   const file = useFile();
   const linkTo = ({ traceId, spanId }: OtlpLink) =>
     file?.traceIds.has(traceId) ? link("/traces/file", { trace: traceId, span: spanId }) : link(`/traces/${traceId}`, { span: spanId });
