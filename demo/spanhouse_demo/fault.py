@@ -81,4 +81,3 @@ def log_outage() -> None:
 def wait_if_slow_instance() -> None:
     if this_instance() == SECOND_CATALOG.name and SLOW_INSTANCE.is_active:
         time.sleep(DELAY_SECONDS)
-        logger.warning("waited %d ms for a database connection", DELAY_SECONDS * 1000)
