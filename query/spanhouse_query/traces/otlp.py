@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from anyio import to_thread
 
 from spanhouse_query.http_api.endpoint import RequestContext
+from spanhouse_query.http_api.streaming import wrap_in_object
 from spanhouse_query.traces.extent import TraceExtent
 from spanhouse_query.traces.merged_spans import read_spans
 from spanhouse_query.traces.otlp_json import encode_json
@@ -14,6 +15,8 @@ from spanhouse_query.traces.otlp_protobuf import encode_protobuf
 from spanhouse_query.traces.resources import ResourceGroup, group_by_resource, read_span_resources
 from spanhouse_query.traces.span_ranges import RANGE_BYTES, SMALL_TRACE, SpanRange, split_spans
 from spanhouse_query.traces.stored_spans import Event, Link, StoredSpan
+
+Encoder = Callable[[Sequence[ResourceGroup]], bytes]
 
 # So many spans are encoded on the event loop, which takes a few milliseconds. More are encoded in a thread.
 MAX_ON_EVENT_LOOP = 100
@@ -35,13 +38,21 @@ async def stream_json(
     context: RequestContext, extent: TraceExtent, page: SpanRange | None = None
 ) -> AsyncIterator[bytes]:
     """Generate the OTLP/JSON document of some traces in chunks. page: None exports all spans."""
-    prefix = b'{"resourceSpans":['
+    async for chunk in wrap_in_object("resourceSpans", stream_json_array(encode_json, context, extent, page)):
+        yield chunk
+
+
+async def stream_json_array(
+    encoder: Encoder, context: RequestContext, extent: TraceExtent, page: SpanRange | None = None
+) -> AsyncIterator[bytes]:
+    """Generate a JSON array of resources with their spans. The encoder returns its items, separated by commas."""
+    prefix = b"["
     async for span_range in split_spans(context.reader, extent, page):
         # A range can be empty: copies of a span have the same position, so that two ranges can begin there.
-        if content := await _encode(encode_json, context, extent, span_range):
+        if content := await _encode(encoder, context, extent, span_range):
             yield prefix + content
             prefix = b","
-    yield prefix.removeprefix(b",") + b"]}"
+    yield prefix.removeprefix(b",") + b"]"
 
 
 async def stream_protobuf(
@@ -65,7 +76,7 @@ async def stream_protobuf(
 
 
 async def _encode(
-    encoder: Callable[[Sequence[ResourceGroup]], bytes],
+    encoder: Encoder,
     context: RequestContext,
     extent: TraceExtent,
     span_range: SpanRange | None,

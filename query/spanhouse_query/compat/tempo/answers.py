@@ -59,6 +59,13 @@ class TempoSpanSet(BaseModel):
     attributes: list[TempoKeyValue] = Field(description="The values of `by`.")
 
 
+class ServiceStats(BaseModel):
+    """Numbers of all spans of a service in a trace, and of the failed ones."""
+
+    spanCount: int
+    errorCount: int
+
+
 class TempoTrace(BaseModel):
     """A trace with selected spans."""
 
@@ -68,6 +75,7 @@ class TempoTrace(BaseModel):
     startTimeUnixNano: str
     durationMs: int
     spanSets: list[TempoSpanSet]
+    serviceStats: dict[str, ServiceStats]
 
 
 class TempoTraces(BaseModel):

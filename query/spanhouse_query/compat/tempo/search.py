@@ -12,6 +12,7 @@ from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_query.compat.tempo.answers import (
     Inspected,
+    ServiceStats,
     TempoKeyValue,
     TempoSpan,
     TempoSpanSet,
@@ -35,7 +36,7 @@ from spanhouse_query.traces.analysis.tree import SpanTree, read_trees
 from spanhouse_query.traces.extent import NO_TRACES, TRACE_ID_IN, bind_trace_ids, locate_traces
 from spanhouse_query.traces.resources import StoredResource, read_resources
 from spanhouse_query.traces.search import find_recent_traces
-from spanhouse_query.traces.summaries import TraceSummary
+from spanhouse_query.traces.summaries import TraceSummary, extent_of
 
 # Of one trace; `by(span:id)` makes as many as the trace has spans.
 _MAX_SPANSETS = 100
@@ -63,6 +64,7 @@ async def tempo_search(context: RequestContext, parameters: SearchParameters) ->
     spansets = await _spansets(context, _in_traces(where, traces), query, traces, parameters.spss or MAX_SPANS)
     if query.numbers:
         await _add_numbers(context.reader, spansets, query.numbers)
+    service_stats = await _service_stats(context.reader, traces)
     return TempoTraces(
         traces=[
             TempoTrace(
@@ -72,6 +74,7 @@ async def tempo_search(context: RequestContext, parameters: SearchParameters) ->
                 startTimeUnixNano=trace.start,
                 durationMs=trace.duration_ns // 1_000_000,
                 spanSets=spansets[trace.trace_id],
+                serviceStats=service_stats[trace.trace_id],
             )
             for trace in traces
         ],
@@ -102,6 +105,20 @@ def _tag_condition(key: str, value: str) -> Node:
     if key in _TAG_FIELDS or key in _TAG_COLUMNS:
         return Compare(_TAG_FIELDS.get(key, Attribute("any", key)), "=~", re.escape(value))
     return Compare(Attribute("any", key), "=", value)
+
+
+async def _service_stats(reader: Reader, traces: Sequence[TraceSummary]) -> dict[str, dict[str, ServiceStats]]:
+    """Count spans and errors by trace id and service."""
+    if not traces:
+        return {}
+    extent = extent_of(traces)
+    sql = f"""
+SELECT trace_id, service, count() AS spans, countIf(status = 'error') AS errors
+FROM all_spans WHERE {extent.where} GROUP BY trace_id, service ORDER BY service"""
+    stats: dict[str, dict[str, ServiceStats]] = {trace.trace_id: {} for trace in traces}
+    for row in await reader.rows(sql, extent.parameters):
+        stats[row["trace_id"].hex()][row["service"]] = ServiceStats(spanCount=row["spans"], errorCount=row["errors"])
+    return stats
 
 
 def _in_traces(where: SpanFilter, traces: Sequence[TraceSummary]) -> SpanFilter:

@@ -36,6 +36,7 @@ def test_answer_has_the_selected_spans(shop):
         "rootTraceName": "GET /",
         "startTimeUnixNano": str(START),
         "durationMs": 90,
+        "serviceStats": {"cart": {"spanCount": 1, "errorCount": 1}, "web": {"spanCount": 2, "errorCount": 0}},
     }
     (cart,) = spanset["spans"]
     assert len(cart.pop("spanID")) == 16

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 from opentelemetry.proto.trace.v1 import trace_pb2
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 
@@ -38,7 +38,7 @@ def test_trace_is_otlp_as_json_or_protobuf(service, tenant):
     envelope = service.get(f"/tempo/api/v2/traces/{TRACE_ID.hex()}", tenant=tenant)
     binary = service.response(f"/tempo/api/traces/{TRACE_ID.hex()}", tenant=tenant, accept=PROTOBUF)
 
-    assert envelope == {"trace": json}
+    assert envelope == {"trace": {"resourceSpans": json["resourceSpans"]}}
     spans = [one for resource in json["resourceSpans"] for scope in resource["scopeSpans"] for one in scope["spans"]]
     assert sorted(one["name"] for one in spans) == ["GET", "GET /", "GET /cart"]
     assert binary.headers["content-type"] == PROTOBUF
@@ -46,6 +46,16 @@ def test_trace_is_otlp_as_json_or_protobuf(service, tenant):
     assert sorted(one.SerializeToString() for one in binary_spans) == sorted(
         one.SerializeToString() for one in spans_of(trace)
     )
+
+
+def test_batches_are_the_json_of_protobuf(service, tenant):
+    trace = request(shop_trace())
+    service.feed([trace], tenant=tenant)
+
+    batches = service.get(f"/tempo/api/traces/{TRACE_ID.hex()}", tenant=tenant)["batches"]
+
+    spans = {one["name"]: one for batch in batches for scope in batch["scopeSpans"] for one in scope["spans"]}
+    assert spans == {one.name: {"status": {}, **json_format.MessageToDict(one)} for one in spans_of(trace)}
 
 
 def test_large_trace_is_one_message(service, tenant):
