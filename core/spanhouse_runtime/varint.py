@@ -14,9 +14,12 @@ def encode_varint(value: int) -> bytes:
 
 def encode_field(tag: int, content: bytes) -> bytes:
     """Return a protobuf field with a length, such as a string or a message. tag: must fit in one byte."""
-    if len(content) < 0x80:
-        return b"%c%c%b" % (tag, len(content), content)
-    return b"%c%b%b" % (tag, encode_varint(len(content)), content)
+    size = len(content)
+    if size < 0x80:
+        return b"%c%c%b" % (tag, size, content)
+    if size < 0x4000:  # most log lines, for which this saves a loop
+        return b"%c%c%c%b" % (tag, size & 0x7F | 0x80, size >> 7, content)
+    return b"%c%b%b" % (tag, encode_varint(size), content)
 
 
 def decode_varint(data: bytes | memoryview, start: int) -> tuple[int, int]:

@@ -10,16 +10,19 @@ from http import HTTPStatus
 from urllib.parse import quote, urlencode
 
 import click
+from spanhouse_runtime.stack_traces import find_stack_traces, has_frames
 from spanhouse_server.configuration.sources import TOKEN_VARIABLE
 from spanhouse_server.terminal import escape_control_characters
 
 from spanhouse_cli.errors import CommandError, NotAllowed
-from spanhouse_cli.line_sources import FLUSH_SECONDS, LineSource, check_encoding
+from spanhouse_cli.line_sources import FLUSH_SECONDS, LineSource
 from spanhouse_cli.running_server import Server
 
 _TIMEOUT_SECONDS = 30.0
 _MAX_DELAY_SECONDS = 5.0
 _RETRYABLE = (408, 429, 500, 502, 503, 504)
+_MAX_TRACE_LINES = 2000
+_MAX_GAP_LINES = 2  # within a stack trace, whose next part may not have been read yet
 
 
 class LineSender:
@@ -31,25 +34,22 @@ class LineSender:
     def __init__(self, server: Server, tenant: str, labels: Mapping[str, str], patience: float) -> None:
         self.refused_lines = 0
         self.is_stopping = False
+        self.joins_lines = labels.get("join_lines") != "false"
         self._server = server
         self._headers = {"Content-Type": "text/x-log", **({"X-Scope-OrgID": quote(tenant)} if tenant else {})}
         self._labels = labels
         self._patience = patience
 
-    def send(self, source: LineSource, lines: Sequence[bytes]) -> None:
+    def send(self, source: LineSource, lines: Sequence[bytes], read_at: int) -> None:
         """Send lines, and count those that the server refuses. Raises CommandError if it can accept none."""
-        if lines:
-            check_encoding(lines[0], source.path)
-            self._send_batch(source, lines, time.time_ns())
-
-    def _send_batch(self, source: LineSource, lines: Sequence[bytes], read_at: int) -> None:
         # With this time, the server recognizes a retry, and lines do not get the time at which an outage ends.
         parameters = {"log.file.path": str(source.path or ""), **self._labels, "observed_time": read_at}
         target = f"/v1/logs?{urlencode(parameters, errors='replace')}"
         status, response = self._post(source, target, b"\n".join(lines))
         if status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and (half := len(lines) // 2):
-            self._send_batch(source, lines[:half], read_at)
-            self._send_batch(source, lines[half:], read_at + half)
+            half = find_batch_end(lines, half) or half
+            self.send(source, lines[:half], read_at)
+            self.send(source, lines[half:], read_at + half)
         elif status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
             self._refuse(1, _describe(status, response))
         elif status in (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN):
@@ -99,6 +99,17 @@ class LineSender:
     def _refuse(self, count: int, reason: str) -> None:
         self.refused_lines += count
         _report(f"Refused: {reason}")
+
+
+def find_batch_end(lines: Sequence[bytes], limit: int) -> int:
+    """Return how many lines, up to a limit, can be sent without dividing a stack trace."""
+    first = max(0, limit - _MAX_TRACE_LINES)
+    nearby_lines = lines[first : limit + _MAX_TRACE_LINES]
+    if has_frames(b"\n".join(nearby_lines)):
+        for trace in find_stack_traces(nearby_lines):
+            if first + trace.stop + _MAX_GAP_LINES >= limit:
+                return min(limit, first + trace.start)
+    return limit
 
 
 def _describe(status: int, response: bytes) -> str:

@@ -10,7 +10,10 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+import click
+
 from spanhouse_cli.errors import CommandError
+from spanhouse_cli.line_positions import Position
 
 CHUNK_BYTES = 1 << 20
 FLUSH_SECONDS = 0.2
@@ -25,7 +28,7 @@ class LineSource:
         self.path = path
         self.has_ended = False
         self._descriptor = descriptor
-        self._partial_line = b""
+        self.position = Position()
         with suppress(OSError):  # a pipe has no position
             _skip_hole(descriptor, os.lseek(descriptor, 0, os.SEEK_CUR))
 
@@ -52,13 +55,13 @@ class LineSource:
 
     def flush(self) -> list[bytes]:
         """Return the last line, if it has no line break."""
-        line, self._partial_line = self._partial_line, b""
+        line, self.position.partial_line = self.position.partial_line, b""
         return [line] if line else []
 
     def _split(self, data: bytes) -> list[bytes]:
-        text = (self._partial_line + data).lstrip(b"\0")  # the rest of a hole
+        text = (self.position.partial_line + data).lstrip(b"\0")  # the rest of a hole
         pieces = [line[:_MAX_LINE_BYTES] for line in text.split(b"\n")]
-        self._partial_line = pieces.pop()
+        self.position.partial_line = pieces.pop()
         return pieces
 
 
@@ -67,12 +70,13 @@ class FollowedFile(LineSource):
 
     path: Path
 
-    def __init__(self, path: Path, *, skips_existing: bool) -> None:
+    def __init__(self, path: Path, *, skips_existing: bool, position: Position | None = None) -> None:
         super().__init__(-1, path)
-        self._offset = 0
-        self._last_bytes = b""
-        self._open()
-        if skips_existing and self._descriptor >= 0:
+        if position:
+            self.position = position
+            if position.inode and not self._reopen():
+                click.echo(f"{path} was replaced or truncated; lines added before that may be missing.", err=True)
+        elif self._open() and skips_existing:
             check_encoding(os.pread(self._descriptor, _COMPARED_BYTES, 0), path)
             self._move_to(os.fstat(self._descriptor).st_size)
 
@@ -84,36 +88,70 @@ class FollowedFile(LineSource):
         if self._descriptor < 0 and not self._open():
             return []
         # The size does not show a truncation if the file has grown again since.
-        if self._read_last_bytes() != self._last_bytes:
+        if self._read_last_bytes(self._descriptor) != self.position.last_bytes and not self._reopen():
             return self._restart()
-        if not self._offset:
+        if not self.position.offset:
             self._move_to(_skip_hole(self._descriptor, 0))
+        self.position.modified_at = os.fstat(self._descriptor).st_mtime_ns
         is_replaced = self._is_replaced()  # before the read, which then has all that was written to the old file
-        data = os.pread(self._descriptor, CHUNK_BYTES, self._offset)
+        data = os.pread(self._descriptor, CHUNK_BYTES, self.position.offset)
         if is_replaced and not data:
             os.close(self._descriptor)
             self._descriptor = -1
             return self._restart()
-        self._offset += len(data)
-        self._last_bytes = (self._last_bytes + data)[-_COMPARED_BYTES:]
+        self.position.offset += len(data)
+        self.position.last_bytes = (self.position.last_bytes + data)[-_COMPARED_BYTES:]
         return self._split(data)
 
     def _move_to(self, offset: int) -> None:
-        self._offset = offset
-        self._last_bytes = self._read_last_bytes()
+        self.position.offset = offset
+        self.position.last_bytes = self._read_last_bytes(self._descriptor)
 
     def _open(self) -> bool:
         with suppress(FileNotFoundError):
             self._descriptor = os.open(self.path, os.O_RDONLY)
+            self.position.inode = os.fstat(self._descriptor).st_ino
         return self._descriptor >= 0
 
+    def _reopen(self) -> bool:
+        """Continue in the file that has what was read last, and return whether there is one."""
+        for path in self._find_candidates():
+            with suppress(OSError), path.open("rb") as file:
+                if self._read_last_bytes(file.fileno()) != self.position.last_bytes:
+                    continue
+                if self._descriptor >= 0:
+                    os.close(self._descriptor)
+                self._descriptor = os.dup(file.fileno())
+                self.position.inode = os.fstat(self._descriptor).st_ino
+                if path != self.path.resolve():
+                    click.echo(f"Sending the rest of {path}, then {self.path}, but no file between them.", err=True)
+                return True
+        return False
+
+    def _find_candidates(self) -> list[Path]:
+        """Return the file that was read, which a rotation may have renamed, and then what may be copies of it."""
+        target = self.path.resolve()
+        originals, copies = [], []
+        for path in sorted({target, *target.parent.glob("*")}):
+            with suppress(OSError):
+                status = path.lstat()
+                is_related = path.name.startswith(target.name)
+                if not stat.S_ISREG(status.st_mode):
+                    continue
+                # The inode of a deleted file is used again, so it needs the content or the name as further evidence.
+                if status.st_ino == self.position.inode and (self.position.offset or is_related):
+                    originals.append(path)
+                elif self.position.offset and is_related and status.st_mtime_ns >= self.position.modified_at:
+                    copies.append(path)
+        return originals + copies
+
     def _restart(self) -> list[bytes]:
-        self._offset, self._last_bytes = 0, b""
+        self.position.offset, self.position.last_bytes = 0, b""
         return self.flush() + self.read()
 
-    def _read_last_bytes(self) -> bytes:
-        size = min(self._offset, _COMPARED_BYTES)
-        return os.pread(self._descriptor, size, self._offset - size)
+    def _read_last_bytes(self, descriptor: int) -> bytes:
+        size = min(self.position.offset, _COMPARED_BYTES)
+        return os.pread(descriptor, size, self.position.offset - size)
 
     def _is_replaced(self) -> bool:
         """Return whether another file has the name. While that is empty, the writer may still use the old one."""

@@ -15,6 +15,7 @@ from tests.support.command import run_command, running_command, running_server
 from tests.support.logs import wait_for_records
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
+from tests.support.stack_traces import TRACES
 
 pytestmark = pytest.mark.slow
 
@@ -78,6 +79,11 @@ def test_followed_file_is_sent_until_ctrl_c(server, key, tmp_path):
         assert process.wait() == 0
     assert read_bodies(server, "followed", 3) == ["one", "two", "three"]
 
+    with path.open("a") as file:
+        file.write("\nfour\n")
+    with running_command(tmp_path / "output", *arguments, SPANHOUSE_TOKEN=key):
+        assert read_bodies(server, "followed", 4) == ["one", "two", "three", "four"]
+
 
 def test_refused_lines_and_missing_keys_give_exit_code_1(server, key, tmp_path):
     (tmp_path / "old.log").write_text(f'new\n{{"ts": {time.time() - 10 * 86_400}}}\n')
@@ -120,3 +126,39 @@ def test_file_that_is_not_utf8_text_gets_advice(server, tmp_path, name, advice):
     (tmp_path / name).write_text("line\n", "utf-16")
     result = run_command("send-logs", f"--data-dir={server.data_dir}", str(tmp_path / name))
     assert (result.returncode > 0, advice in result.stderr) == (True, True)
+
+
+def test_stack_traces_are_joined_also_if_a_batch_is_too_large(server, key, tmp_path):
+    (tmp_path / "traces.log").write_text("\n".join(TRACES.values()))
+    arguments = ("send-logs", f"--data-dir={server.data_dir}", str(tmp_path / "traces.log"))
+    run_command(*arguments, SPANHOUSE_TOKEN=key)
+    assert read_bodies(server, "traces", len(TRACES)) == list(TRACES.values())
+
+    (tmp_path / "traces.log").write_text(TRACES["java"])
+    run_command(*arguments, "--no-join-lines", "--service=apart", SPANHOUSE_TOKEN=key)
+    assert read_bodies(server, "apart", 8) == TRACES["java"].split("\n")
+
+
+@pytest.mark.parametrize("is_stored", [True, False])
+def test_lines_are_stored_once_after_a_kill_during_a_request(server, key, tmp_path, is_stored):
+    class Proxy(BaseHTTPRequestHandler):
+        def do_POST(self):
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            if is_stored:
+                server.post(self.path, body, dict(self.headers))
+
+    path = tmp_path / f"killed-{is_stored}.log"
+    path.write_text("one\ntw")
+    arguments = ("send-logs", "--follow", f"--positions={tmp_path / 'positions'}", str(path))
+    with HTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        address = f"--otlp-http=127.0.0.1:{proxy.server_port}"
+        with running_command(tmp_path / "output", *arguments, address, SPANHOUSE_TOKEN=key) as process:
+            proxy.handle_request()
+            assert "another command follows" in run_command(*arguments, address).stderr
+            process.kill()
+            process.wait()
+    with path.rename(tmp_path / "rotated").open("a") as file:
+        file.write("o\n")
+    path.write_text("three\n")
+    with running_command(tmp_path / "output", *arguments, f"--data-dir={server.data_dir}", SPANHOUSE_TOKEN=key):
+        assert read_bodies(server, path.stem, 3) == ["one", "two", "three"]

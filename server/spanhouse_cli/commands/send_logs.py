@@ -14,6 +14,8 @@ from spanhouse_server.configuration.loading import Configuration
 
 from spanhouse_cli.errors import CommandError
 from spanhouse_cli.flags import GroupedCommand, with_configuration
+from spanhouse_cli.line_forwarder import LineForwarder
+from spanhouse_cli.line_positions import PositionStore, default_directory
 from spanhouse_cli.line_sender import LineSender
 from spanhouse_cli.line_sources import CHUNK_BYTES, FLUSH_SECONDS, FollowedFile, LineSource
 from spanhouse_cli.running_server import find_collector
@@ -34,7 +36,15 @@ _COMPRESSED_SUFFIXES = (".gz", ".zst", ".bz2", ".xz")
 @click.option("--resource", metavar="KEY=VALUE", multiple=True, help="Attribute of the resource. Can be repeated.")
 @click.option("--tenant", metavar="NAME", help="Tenant of the data.  [default: that of the token, or `default`]")
 @click.option("--follow", "-f", is_flag=True, help="Keep sending what is appended to the files, also after a rotation.")
-@click.option("--skip-existing", is_flag=True, help="With --follow, begin at the end of the files.")
+@click.option("--skip-existing", is_flag=True, help="With --follow, begin at the end of files without a position.")
+@click.option(
+    "--positions",
+    type=click.Path(file_okay=False, path_type=Path),
+    metavar="DIR",
+    help="Where --follow saves its positions.  [default: in ~/.local/state]",
+)
+@click.option("--no-positions", is_flag=True, help="Neither use nor save positions.")
+@click.option("--no-join-lines", is_flag=True, help="Keep the lines of stack traces apart.")
 @click.option(
     "--retry-for",
     type=click.FloatRange(0),
@@ -51,6 +61,9 @@ def send_logs(
     tenant: str | None,
     follow: bool,
     skip_existing: bool,
+    positions: Path | None,
+    no_positions: bool,
+    no_join_lines: bool,
     retry_for: float,
 ) -> None:
     """Send lines of text or JSON as logs.
@@ -60,13 +73,20 @@ def send_logs(
     """
     if skip_existing and not (follow and files):
         raise click.UsageError("--skip-existing needs --follow and a file")
+    if positions and (no_positions or not (follow and files)):
+        raise click.UsageError("--positions needs --follow and a file, and excludes --no-positions")
     _check_files(files, follow)
     labels = {"host.name": socket.gethostname(), **dict(map(_parse_attribute, resource)), "service": service or ""}
+    if no_join_lines:
+        labels["join_lines"] = "false"
     sender = LineSender(find_collector(configuration), tenant or "", labels, retry_for)
     _stop_on_signals(sender)
     paths = list(dict.fromkeys(files)) or [_STDIN]
     if follow and files:
-        _forward([FollowedFile(path.absolute(), skips_existing=skip_existing) for path in paths], sender)
+        paths = list(dict.fromkeys(path.absolute() for path in paths))
+        destination = (configuration.settings.otlp_http, configuration.settings.data_dir, tenant, service)
+        store = None if no_positions else _open_store(positions, destination, paths)
+        _forward([_follow(path, sender, store, skip_existing) for path in paths], sender)
     else:
         for path in paths:
             _send_file(path, sender)
@@ -105,30 +125,43 @@ def _stop_on_signals(sender: LineSender) -> None:
         signal.signal(number, stop)
 
 
+def _open_store(directory: Path | None, destination: Sequence[object], paths: Sequence[Path]) -> PositionStore | None:
+    try:
+        return PositionStore(directory or default_directory(*destination), paths)
+    except (OSError, RuntimeError) as error:  # the latter if the user has no home directory
+        if directory:
+            raise CommandError(f"cannot save positions in {directory}: {error}") from error
+        click.echo(f"Positions are not saved: {error}. Select a directory with --positions.", err=True)
+        return None
+
+
+def _follow(path: Path, sender: LineSender, store: PositionStore | None, skips_existing: bool) -> LineForwarder:
+    position = store.load(path) if store else None
+    return LineForwarder(FollowedFile(path, skips_existing=skips_existing, position=position), sender, store)
+
+
 def _send_file(path: Path, sender: LineSender) -> None:
     if sender.is_stopping:
         raise CommandError(f"stopped before {path} was sent")
     if path == _STDIN:
         if os.isatty(_STDIN_DESCRIPTOR):
             click.echo("Reading lines from the terminal. End with Ctrl-D.", err=True)
-        _forward([LineSource(_STDIN_DESCRIPTOR)], sender)
+        _forward([LineForwarder(LineSource(_STDIN_DESCRIPTOR), sender)], sender)
         return
     with path.open("rb") as file:
         source = LineSource(file.fileno(), path.absolute() if path.is_file() else None)
-        _forward([source], sender)
+        _forward([LineForwarder(source, sender)], sender)
     if not source.has_ended:
         raise CommandError(f"stopped before the end of {path}")
 
 
-def _forward(sources: Sequence[LineSource], sender: LineSender) -> None:
+def _forward(forwarders: Sequence[LineForwarder], sender: LineSender) -> None:
     """Send lines until the sources end. After a signal, read once more, for what was written just before it."""
     is_last_round = False
-    while not is_last_round and not all(source.has_ended for source in sources):
+    while not is_last_round and not all(forwarder.source.has_ended for forwarder in forwarders):
         is_last_round = sender.is_stopping
         next_round, size = time.monotonic() + FLUSH_SECONDS, 0
-        for source in sources:
-            lines = source.read()
-            sender.send(source, lines + source.flush() if is_last_round else lines)
-            size += sum(map(len, lines))
-        if size < CHUNK_BYTES // 4 and not is_last_round and not sources[0].has_ended:
+        for forwarder in forwarders:
+            size += forwarder.forward(is_last_round=is_last_round)
+        if size < CHUNK_BYTES // 4 and not is_last_round and not forwarders[0].source.has_ended:
             time.sleep(max(0.0, next_round - time.monotonic()))

@@ -65,7 +65,9 @@ class LogBatch:
     def add(self, stream: Stream, line: bytes, time: int, observed_time: int = 0, attributes: bytes = b"") -> None:
         """Add a record. Times are Unix nanoseconds, or 0. attributes: results of `encode_attribute`."""
         record = _pack_time(_TIME_TAG, time) if time else b""
-        record += encode_field(_BODY_TAG, encode_field(_FIRST, self._repair(line))) + attributes
+        if not line.isascii():  # saves a call for most lines
+            line = self._repair(line)
+        record += encode_field(_BODY_TAG, encode_field(_FIRST, line)) + attributes
         if stream.attributes:
             self._count_labels(len(stream.attributes))
             record += stream.attributes

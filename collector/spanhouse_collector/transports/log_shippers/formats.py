@@ -30,7 +30,7 @@ _INSPECTED_BYTES = 1 << 16
 def convert_body(body: bytes, media_type: str, query: str, batch: LogBatch) -> bytes:
     """Return the OTLP request for a body with lines or OTLP. query: the parameters of the URL. Raises RequestError."""
     if media_type == ONLY_LINES:
-        add_lines(batch, split_text(body, batch), query)
+        add_lines(batch, split_text(body, batch, query), query)
         return batch.encode()
     if body.startswith(b"\n") and _SCOPE_LOGS_TAG in body[:_INSPECTED_BYTES]:
         return body
@@ -39,7 +39,7 @@ def convert_body(body: bytes, media_type: str, query: str, batch: LogBatch) -> b
         return request_from_json(LOGS, body, batch.repairs, batch.max_items)
     if _LOKI_START.match(body):
         raise MalformedRequest("the body is a request of Loki's API; send it to /loki/api/v1/push")
-    add_lines(batch, _split(body, media_type, batch), query)
+    add_lines(batch, _split(body, media_type, batch, query), query)
     return batch.encode()
 
 
@@ -57,10 +57,10 @@ def _is_otlp_json(body: bytes, media_type: str) -> bool:
     return bool(_OTLP_START.match(body))
 
 
-def _split(body: bytes, media_type: str, batch: LogBatch) -> list[bytes]:
+def _split(body: bytes, media_type: str, batch: LogBatch, query: str) -> list[bytes]:
     if media_type == JSON:
         return split_json(body, batch)
     if _ARRAY_OR_INDENTED_OBJECT.match(body):
         with suppress(MalformedRequest):
             return split_json(body, batch)
-    return split_text(body, batch)
+    return split_text(body, batch, query)

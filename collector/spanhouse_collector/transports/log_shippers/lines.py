@@ -13,6 +13,7 @@ from typing import Any
 from urllib.parse import parse_qsl
 
 import orjson
+from spanhouse_runtime.stack_traces import find_stack_traces, has_frames
 
 from spanhouse_collector.errors import MalformedRequest
 from spanhouse_collector.transports.json_items import check_item_count
@@ -21,6 +22,7 @@ from spanhouse_collector.transports.log_shippers.batch import SERVICE_NAME, LogB
 from spanhouse_collector.transports.log_shippers.times import has_time_of_day, parse_time, time_of_members, time_of_text
 
 _MAX_JSON_BYTES = 1 << 20  # of a line whose members are read
+_MAX_JOINED_BYTES = 1 << 16  # the store would cut off the rest of a body
 _MAX_NAME_LENGTH = 255
 _SERVICE_MEMBERS = (SERVICE_NAME, "service_name", "service", "app")
 _JOURNAL_CURSOR = "__CURSOR"
@@ -34,9 +36,25 @@ _CONTAINER_FILES = (
 )
 
 
-def split_text(body: bytes, batch: LogBatch) -> list[bytes]:
+def split_text(body: bytes, batch: LogBatch, query: str) -> list[bytes]:
+    """Return the text of each record: a line, or the lines of a stack trace."""
     batch.count(body.count(b"\n") + (not body.endswith(b"\n")))
-    return body.split(b"\n")
+    lines = body.split(b"\n")
+    if has_frames(body) and ("join_lines", "false") not in parse_qsl(query):
+        for trace in list(find_stack_traces(lines)):
+            _join(lines, trace)
+    return lines
+
+
+def _join(lines: list[bytes], trace: range) -> None:
+    """Append the lines of a stack trace to its first one, and leave them empty. A long trace takes several records."""
+    first = trace.start
+    for index in trace[1:]:
+        if len(lines[first]) + len(lines[index]) < _MAX_JOINED_BYTES:
+            lines[first] += b"\n" + lines[index]
+            lines[index] = b""
+        else:
+            first = index
 
 
 def split_json(body: bytes, batch: LogBatch) -> list[bytes]:
@@ -67,6 +85,8 @@ def add_lines(batch: LogBatch, lines: list[bytes], query: str) -> None:
     labels = dict(parse_qsl(query))
     if service := labels.pop("service", ""):
         labels[SERVICE_NAME] = service
+    if labels.pop("join_lines", "true") not in ("true", "false"):
+        raise MalformedRequest("join_lines must be true or false")
     sent_time = _parse_observed_time(labels.pop("observed_time", ""))
     default_service = _find_file_service(labels.get("log.file.path", ""))
     streams: dict[tuple[str, str], Stream] = {}

@@ -1,0 +1,75 @@
+import shutil
+
+import pytest
+from spanhouse_cli import line_forwarder
+from spanhouse_cli.errors import CommandError
+from spanhouse_cli.line_forwarder import LineForwarder
+from spanhouse_cli.line_positions import PositionStore
+from spanhouse_cli.line_sources import FollowedFile
+
+from tests.cli.test_line_sources import append
+from tests.support.stack_traces import TRACES
+
+
+class Sender:
+    def __init__(self, joins_lines=False):
+        self.joins_lines = joins_lines
+        self.batches = []
+
+    def send(self, source, lines, read_at):
+        self.batches.append(b"\n".join(lines).decode("latin-1"))
+
+
+@pytest.fixture
+def path(tmp_path):
+    return tmp_path / "app.log"
+
+
+def run_until_killed(path):
+    sender, store = Sender(), PositionStore(path.with_name("positions"), [path])
+    forwarder = LineForwarder(FollowedFile(path, skips_existing=True, position=store.load(path)), sender, store)
+    for _ in range(3):
+        forwarder.forward(is_last_round=False)
+    return " ".join(sender.batches).split()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", TRACES)
+def test_trace_that_is_read_in_two_parts_is_sent_in_one_batch(path, name, monkeypatch):
+    monkeypatch.setattr(line_forwarder, "_HOLD_SECONDS", float("inf"))
+    lines = ("INFO a\n" * 30 + TRACES[name] + "\nINFO b" * 30).encode().splitlines(keepends=True)
+    for cut in range(30, len(lines)):
+        path.write_bytes(b"")
+        sender = Sender(joins_lines=True)
+        forwarder = LineForwarder(FollowedFile(path, skips_existing=False), sender)
+        for part in (lines[:cut], [], lines[cut:]):
+            append(path, b"".join(part))
+            forwarder.forward(is_last_round=False)
+        assert any(TRACES[name] in batch for batch in sender.batches)
+
+
+@pytest.mark.parametrize("rotate", [shutil.move, shutil.copy])
+def test_restart_continues_in_the_rotated_file(path, rotate):
+    assert run_until_killed(path) == []
+    append(path, b"one\n\xfftw")
+    assert (run_until_killed(path), run_until_killed(path)) == (["one"], [])
+    append(path, b"o\n")
+    rotate(path, path.with_name("app.log.1"))
+    path.write_text("three-is-longer\n")
+    assert (run_until_killed(path), run_until_killed(path)) == (["\xfftwo", "three-is-longer"], [])
+
+
+def test_truncation_without_a_copy_is_reported(path, capsys):
+    path.write_text("old\n")
+    assert run_until_killed(path) == []
+    path.write_text("newer\n")
+    assert run_until_killed(path) == ["newer"]
+    assert "may be missing" in capsys.readouterr().err
+
+
+def test_damaged_position_is_named(path):
+    run_until_killed(path)
+    for file in path.with_name("positions").iterdir():
+        file.write_text("{")
+    with pytest.raises(CommandError, match="is damaged; delete"):
+        run_until_killed(path)

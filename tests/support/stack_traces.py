@@ -1,0 +1,6 @@
+"""Stack traces that small programs printed on each runtime. Those named `-logged` begin with a log line."""
+
+from pathlib import Path
+
+_FILES = sorted(Path(__file__).with_name("printed_traces").glob("*.txt"))
+TRACES = {path.stem: path.read_text().rstrip() for path in _FILES}
