@@ -183,7 +183,7 @@ FROM (SELECT substring({key}, 2) AS written FROM {self._source}
         is_list = f"left({key}, 1) IN {_LIST_TYPES}"
         if name.owner or not isinstance(name.target, Attribute):
             return is_list
-        of_resource = value_of(Attribute("resource", name.target.key), self.bind, self._subject)
+        of_resource = value_of(Attribute("resource", name.target.key), self.bind, self._subject, in_range=True)
         return f"{is_list} OR ({of_resource} != '' AND {of_resource} != {key})"
 
     def _nanoseconds(self, text: str) -> str:

@@ -13,6 +13,7 @@ from spanhouse_query.filters.ast import Attribute, Field, FieldName
 from spanhouse_query.filters.literals import SEVERITIES
 from spanhouse_query.filters.log_keys import LEVEL_KEYS, MESSAGE_KEYS
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
+from spanhouse_query.store_access.time_range import SENDERS_OF_RANGE
 
 COLUMNS: dict[FieldName, str] = {
     "service": "service",
@@ -26,6 +27,7 @@ COLUMNS: dict[FieldName, str] = {
     "parent_id": "parent_span_id",
     "library": "scope_name",
     "library_version": "scope_version",
+    "trace_state": "trace_state",
 }
 # Columns with a value for each event or link of the span.
 LIST_COLUMNS: dict[FieldName, str] = {
@@ -35,11 +37,14 @@ LIST_COLUMNS: dict[FieldName, str] = {
 }
 SEVERITY_LEVEL = "intDiv(severity + 3, 4)"
 """SQL for the index of a log record's severity in SEVERITIES."""
+EVENT_NAME = """multiIf(event_name != '', event_name,
+    attributes['otel.event.name'] != '', attributes['otel.event.name'], attributes['event.name'])"""
+"""SQL for the name of a log record's event. Logging libraries and older SDKs send it as an attribute."""
 # Fields that spans do not have, or store in another way.
 LOG_COLUMNS: dict[FieldName, str] = {
     "severity": f"{list(SEVERITIES)}[{SEVERITY_LEVEL} + 1]",
     "body": "body",
-    "event": "event_name",
+    "event": EVENT_NAME,
 }
 _IDS = ("trace_id", "span_id", "parent_id")
 
@@ -60,12 +65,13 @@ class Bindings:
 Bind = Callable[[str], str]
 
 
-def value_of(name: Field | Attribute, bind: Bind, subject: Subject = SPAN) -> str:
+def value_of(name: Field | Attribute, bind: Bind, subject: Subject = SPAN, *, in_range: bool = False) -> str:
     """Return an SQL expression for the value of a field or attribute.
 
     If several events or links of a span have the attribute, the first value is returned. The function `has_value` tells
     which fields are supported.
     bind: function that returns the SQL placeholder for the key of an attribute.
+    in_range: whether no row is older than the parameter {from}, so that older resources need not be read.
     """
     if isinstance(name, Field):
         column = LOG_COLUMNS.get(name.name) if subject is LOG else None
@@ -87,7 +93,7 @@ def value_of(name: Field | Attribute, bind: Bind, subject: Subject = SPAN) -> st
         has_own = f"mapContains(attributes, {key})"
     if name.scope in ("span", "log"):
         return own
-    of_resource = _resource_value(key, subject.resources)
+    of_resource = _resource_value(key, subject.resources, in_range=in_range)
     return of_resource if name.scope == "resource" else f"if({has_own}, {own}, {of_resource})"
 
 
@@ -108,8 +114,8 @@ def fallbacks_of(text: str, name: Field | Attribute, subject: Subject) -> tuple[
 
 
 def first_value_of(names: Sequence[Field | Attribute], bind: Bind, subject: Subject) -> str:
-    """Return an SQL expression for the value of the first name that a row has."""
-    *values, last = (value_of(name, bind, subject) for name in names)
+    """Return an SQL expression for the value of the first name that a row of the time range has."""
+    *values, last = (value_of(name, bind, subject, in_range=True) for name in names)
     branches = "".join(f"{value} != '', {value}, " for value in values)
     return f"multiIf({branches}{last})" if values else last
 
@@ -146,8 +152,9 @@ def _attribute_value(attributes: str, types: str, key: str) -> str:
     return f"if(mapContains({attributes}, {key}), concat({letter}, {attributes}[{key}]), '')"
 
 
-def _resource_value(key: str, table: str) -> str:
-    """Return an SQL expression for an attribute of the resource. It reads all resources first, as they are few."""
+def _resource_value(key: str, table: str, *, in_range: bool = False) -> str:
+    """Return an SQL expression for an attribute of the resource. It reads the resources first, as they are few."""
+    senders = SENDERS_OF_RANGE if in_range else "tenant = {tenant:String}"
     values = f"""(SELECT arraySort(groupArray((id, {_attribute_value("attributes", "attribute_types", key)})))
-    FROM {table} WHERE tenant = {{tenant:String}})"""
+    FROM {table} WHERE {senders})"""
     return f"transform(resource_id, arrayPushBack({values}.1, 0::UInt64), arrayPushBack({values}.2, ''), '')"

@@ -220,7 +220,7 @@ def exact_sql(
         f"concat('s', {_ROLLUP_DIMENSIONS[name]}::String)"
         if name in _ROLLUP_DIMENSIONS
         # Numbers and booleans group with equal strings: only lists and maps keep their type.
-        else f"replaceRegexpOne({value_of(dimension, bindings)}, '^[^ak]', 's')"
+        else f"replaceRegexpOne({value_of(dimension, bindings, in_range=True)}, '^[^ak]', 's')"
         for name, dimension in parameters.group_by.items()
     ]
     condition, total = where.sql, ""

@@ -27,6 +27,14 @@ SPANS_IN_RANGE = (
 )
 """SQL condition for the tenant's spans that count in a time range. `range_parameters` returns its parameters."""
 
+SENDERS_OF_RANGE = (
+    "tenant = {tenant:String} AND last_seen >= fromUnixTimestamp64Nano({from:Int64}, 'UTC') - INTERVAL 2 HOUR"
+)
+"""SQL condition for the tenant's resources that can have spans or log records in a time range.
+
+`last_seen` is a time of arrival, and no stored time is more than an hour after its arrival.
+"""
+
 DAYS_OF_LONG_SPANS = (
     "SELECT toDate(minute) FROM long_spans"
     " WHERE tenant = {tenant:String} AND start_minute < fromUnixTimestamp64Nano({to:Int64}, 'UTC')"

@@ -14,6 +14,7 @@ from spanhouse_query.filters.span_filter import build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
 from spanhouse_query.store_access.reader import Meta, Reader
+from spanhouse_query.store_access.time_range import SENDERS_OF_RANGE, range_parameters
 from spanhouse_query.traces.attribute_sample import query_sample
 from spanhouse_query.traces.resources import read_resources
 from spanhouse_query.traces.stacks import MAX_STACKS_LENGTH, STACKS_ATTRIBUTE, Stack, StackFrame, parse_stacks
@@ -21,10 +22,10 @@ from spanhouse_query.traces.stacks import MAX_STACKS_LENGTH, STACKS_ATTRIBUTE, S
 _SAMPLE_SIZE = 200
 _MAX_STACKS = 10
 
-_THRESHOLDS_SQL = """
+_THRESHOLDS_SQL = f"""
 SELECT DISTINCT toUInt32OrZero(attributes['spanhouse.profile.after_ms']) AS after_ms
 FROM resources
-WHERE tenant = {tenant:String} AND ({service:String} = '' OR service = {service:String})
+WHERE {SENDERS_OF_RANGE} AND ({{service:String}} = '' OR service = {{service:String}})
     AND mapContains(attributes, 'spanhouse.profile.after_ms')
 """
 _SPANS_SQL = f"""
@@ -89,9 +90,9 @@ async def slow_code(context: RequestContext, parameters: SlowCodeParameters) -> 
 
 
 async def _read_spans(reader: Reader, parameters: SlowCodeParameters) -> list[dict[str, Any]]:
-    """Return the latest spans with stacks. No span is read if the service has never run with the sampler."""
+    """Return the latest spans with stacks. No span is read if the service ran without the sampler."""
     where = await build_span_filter(reader, parameters.range, q=parameters.q, service=parameters.service)
-    samplers = await reader.rows(_THRESHOLDS_SQL, service=parameters.service or "")
+    samplers = await reader.rows(_THRESHOLDS_SQL, range_parameters(parameters.range), service=parameters.service or "")
     if not samplers:
         return []
     threshold = min(sampler["after_ms"] for sampler in samplers) * MILLISECOND_NS
