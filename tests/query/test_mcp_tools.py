@@ -338,3 +338,13 @@ def test_trace_and_span_have_their_sampled_stacks(call, service, tenant):
     assert "unrelated" not in trace_text
     assert f'{row}\n200 ms "[event loop blocked by] ask_legacy_host (shop.py:51)' in span_text
     assert "spanhouse.profile.stacks" not in span_text
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("reported_start", [90 * SECOND, 2**62, 2**63 + 1])
+def test_trace_with_a_wrong_clock_has_its_sampled_stacks(call, service, tenant, reported_start):
+    slow = sampled_span(f"{RETRY} 600")
+    slow.start_time_unix_nano, slow.end_time_unix_nano = reported_start, reported_start + SECOND
+    service.feed([sampled_request([slow])], tenant=tenant)
+
+    assert "retry_payment (shop.py:46)" in call("get_trace", trace_id=slow.trace_id.hex())

@@ -14,6 +14,7 @@ from starlette.responses import StreamingResponse
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.operations import Operations
 from spanhouse_query.mcp.text import MAX_FILTER_LENGTH, instant, period, quote
+from spanhouse_query.traces.extent import locate_trace
 
 _MAX_QUERY_LENGTH = 600
 
@@ -69,6 +70,11 @@ class Source:
                 "so more records may match. Call search_logs for the rest of the time range."
             )
         return document
+
+    async def find_trace_range(self, trace_id: str) -> dict[str, str]:
+        """Return `from` and `to` for the spans of a trace. With a wrong clock, they are not the reported times."""
+        extent = await locate_trace(self._context.reader, trace_id)
+        return {"from": str(extent.first), "to": str(extent.last + 1)}
 
     def link(self, path: str, /, **parameters: str | list[str]) -> str:
         """Return the address of a page in the web UI. It leaves out a very long filter."""

@@ -115,10 +115,9 @@ async def search_logs(source: Source, arguments: LogsArguments) -> Report:
 
 def error_row(group: Json) -> str:
     state = "regression" if group["is_regression"] else group["state"]
-    message = group.get("summary", group["example"])  # an older server has no summary
-    text = f"{group['count']:,}x [{state}] {quote(group['service'])} {quote(group['type'])} {quote(message)}"
+    text = f"{group['count']:,}x [{state}] {quote(group['service'])} {quote(group['type'])} {quote(group['summary'])}"
     text += "".join(f"; {key} {quote_all(group[key])}" for key in ("frames", "versions") if any(group[key]))
-    if cause := group.get("cause"):
+    if cause := group["cause"]:
         text += f"; caused by {quote(cause['type'])} in {quote(cause['service'])}"
     text += f"; from {instant(group['first_seen'])} to {instant(group['last_seen'])}"
     return text + "".join(f" trace_id={trace_id}" for trace_id in group["traces"][:1])

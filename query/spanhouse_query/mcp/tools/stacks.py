@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS
+from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.mcp.report import Report
 from spanhouse_query.mcp.source import Source
@@ -15,9 +15,8 @@ _TITLE = "Sampled stacks (time, then frames from the innermost; ~ marks librarie
 _MAX_STACK_LENGTH = 1000
 
 
-async def add_trace_stacks(report: Report, source: Source, trace_id: str, start: int, duration_ns: int) -> None:
-    # The duration is corrected for clock skew, but the stored times are not.
-    time_range = {"from": str(start), "to": str(start + duration_ns + MINUTE_NS)}
+async def add_trace_stacks(report: Report, source: Source, trace_id: str) -> None:
+    time_range = await source.find_trace_range(trace_id)
     answer = await source.get("slow_code", q=span_filter(trace_id=trace_id), **time_range)
     rows = []
     for stack in answer["stacks"]:

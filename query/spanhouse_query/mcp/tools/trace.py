@@ -65,7 +65,7 @@ async def get_trace(source: Source, arguments: TraceArguments) -> Report:
     report.add(f"Origins of failures{_limit_note(analysis, 'failures')}", failures)
     note = _limit_note(analysis, "repeated", "retries", "queued", "missing_parents")
     report.add(f"Findings{note}", _findings(analysis))
-    await add_trace_stacks(report, source, trace_id, int(columns["start"][0]), analysis["duration_ns"])
+    await add_trace_stacks(report, source, trace_id)
     critical_ids = {segment["span_id"] for segment in analysis["critical_path"]}
     rows, ranks = await to_thread.run_sync(lambda: outline(Trace.of(trace_id, columns), critical_ids, calls))
     report.add(
