@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from starlette.types import ASGIApp, Receive, Scope, Send
 
 LOOPBACK = "127.0.0.1"
+# Longer than the 5 s for which HTTPX reuses an idle connection, so that no request meets one that is being closed.
+_KEEP_ALIVE_SECONDS = 75
 
 
 def serve_wsgi(app: "Flask") -> None:
@@ -31,7 +33,8 @@ def serve_wsgi(app: "Flask") -> None:
 def serve_asgi(app: "ASGIApp") -> None:
     """Run an ASGI application as a service of the demo shop until SIGTERM."""
     lifeline.handle_shutdown()
-    server = _AnnouncedServer(uvicorn.Config(app, log_level="info", timeout_graceful_shutdown=1))
+    config = uvicorn.Config(app, log_level="info", timeout_keep_alive=_KEEP_ALIVE_SECONDS, timeout_graceful_shutdown=1)
+    server = _AnnouncedServer(config)
     with socket.create_server((LOOPBACK, 0)) as listener:
         asyncio.run(server.serve(sockets=[listener]))
 
