@@ -15,7 +15,7 @@ from spanhouse_storage.native_install import describe_command
 if TYPE_CHECKING:
     from spanhouse_native import LogCounts, MetricCounts, TraceCounts
 
-_SCHEMA = 31  # the latest migration that changed the blocks
+_SCHEMA = 35  # the latest migration that changed the blocks
 _CONSEQUENCE = "so only the slower reduced mode is available"
 
 # The same conditions as in the view `metrics_mv` (0003_metrics.sql).

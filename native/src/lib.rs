@@ -173,5 +173,5 @@ mod spanhouse_native {
 
     /// The latest migration that changed the blocks.
     #[pymodule_export]
-    const SCHEMA: u32 = 31;
+    const SCHEMA: u32 = 35;
 }

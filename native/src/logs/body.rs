@@ -21,6 +21,8 @@ pub struct Item<'a> {
     pub text: Text<'a>,
     pub letter: u8,
     pub is_cut: bool,
+    /// For a member of JSON, the number of bytes from the start of its value to the end of the line.
+    pub distance_to_end: u32,
 }
 
 impl<'a> Item<'a> {
@@ -30,17 +32,19 @@ impl<'a> Item<'a> {
             text: value.text(),
             letter: value.type_letter(),
             is_cut: value.size() > MAX_VALUE_BYTES,
+            distance_to_end: 0,
         }
     }
 
     pub fn from_text(key: impl Into<Text<'a>>, text: Text<'a>, letter: u8) -> Self {
         let is_cut = text.len() > MAX_VALUE_BYTES;
-        Self { key: key.into(), text: if is_cut { cut_text(&text).to_vec().into() } else { text }, letter, is_cut }
+        let text = if is_cut { cut_text(&text).to_vec().into() } else { text };
+        Self { key: key.into(), text, letter, is_cut, distance_to_end: 0 }
     }
 
     pub fn into_owned<'b>(self) -> Item<'b> {
-        let Self { key, text, letter, is_cut } = self;
-        Item { key: key.into_owned().into(), text: text.into_owned().into(), letter, is_cut }
+        let Self { key, text, letter, is_cut, distance_to_end } = self;
+        Item { key: key.into_owned().into(), text: text.into_owned().into(), letter, is_cut, distance_to_end }
     }
 
     pub fn is_text(&self) -> bool {
@@ -147,9 +151,11 @@ fn add_json_value<'a>(
     items: &mut Vec<Item<'a>>,
     prefix_budget: &mut usize,
 ) -> Option<()> {
-    if depth == 1 || parser.peek()? != b'{' {
+    let is_object = parser.peek()? == b'{';
+    let distance_to_end = parser.rest().len().try_into().ok()?;
+    if depth == 1 || !is_object {
         let (text, letter) = parser.value()?;
-        items.push(Item::from_text(key, text, letter));
+        items.push(Item { distance_to_end, ..Item::from_text(key, text, letter) });
         return Some(());
     }
     let start = items.len();
@@ -157,7 +163,7 @@ fn add_json_value<'a>(
         add_json_value(parser, join_keys(&key, &inner_key, prefix_budget)?.into(), depth - 1, items, prefix_budget)
     })?;
     if items.len() == start {
-        items.push(Item::from_text(key, b"{}".into(), b'j'));
+        items.push(Item { distance_to_end, ..Item::from_text(key, b"{}".into(), b'j') });
     }
     Some(())
 }

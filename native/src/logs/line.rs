@@ -46,6 +46,10 @@ pub struct Line<'a> {
     pub first_member: usize,
     /// Whether the line is a JSON object or a map.
     pub is_structured: bool,
+    /// The whole line, if it is JSON and a member has the message.
+    pub json: Option<Text<'a>>,
+    /// The length of the line break that a wrapper added to `json`.
+    pub line_break: usize,
 }
 
 impl<'a> Line<'a> {
@@ -91,11 +95,20 @@ impl<'a> Line<'a> {
         let ranks = texts.filter_map(|(index, item)| Some((item.rank(MESSAGE_KEYS)?, index)));
         self.message_at = ranks.min().map(|(_, index)| index);
         let Item { mut text, is_cut, .. } = std::mem::take(&mut self.message);
-        if let Some(line) = text.strip_suffix(b"\n").filter(|_| is_wrapped) {
-            text = line.strip_suffix(b"\r").unwrap_or(line).to_vec().into();
+        if is_wrapped && text.ends_with(b"\n") {
+            self.line_break = if text.ends_with(b"\r\n") { 2 } else { 1 };
         }
-        let key: &[u8] = if is_wrapped && !self.is_structured { b"log" } else { b"" };
-        self.message = self.message_at.map_or_else(|| Item::from_text(key, text, b's'), |index| items[index].clone());
+        if let Some(index) = self.message_at {
+            self.message = items[index].clone();
+            let is_json = self.message.distance_to_end > 0;
+            self.json = is_json.then_some(text);
+        } else {
+            if self.line_break > 0 {
+                text = text[..text.len() - self.line_break].to_vec().into();
+            }
+            let key: &[u8] = if is_wrapped && !self.is_structured { b"log" } else { b"" };
+            self.message = Item::from_text(key, text, b's');
+        }
         self.message.is_cut |= is_cut;
     }
 

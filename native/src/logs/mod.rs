@@ -2,9 +2,12 @@
 
 mod body;
 mod check;
+mod header;
 mod json;
+mod layout;
 mod level;
 mod line;
+mod members;
 mod pairs;
 mod record;
 mod tables;

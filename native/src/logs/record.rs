@@ -1,19 +1,16 @@
-//! A log record with the values that are stored for it. The views of 0030_log_lines.sql have the same rules.
-
-use std::ops::Range;
-
-use foldhash::HashSet;
+//! A log record with the values that are stored for it. docs/reference/reduced-mode.md says how the views differ.
 
 use super::body::{Item, Text, add_flat, read_deepest};
+use super::layout::{Place, create_layout};
 use super::level::{derive_level, severity};
 use super::line::Line;
+use super::members::{keep_attributes, place_members, remove_known_pairs, rename_hidden_members};
 use super::pairs::find_pairs;
 use super::text::{find_id, has_stack, parse_id, shape};
 use crate::attributes::{Attribute, MAX_ITEMS, Value, dropped, stored};
 use crate::error::Result;
 use crate::frames::{SECOND, is_plausible};
 use crate::hash::{jump_hash, shard_of};
-use crate::resources::Resource;
 use crate::scopes::Scope;
 use crate::wire::{Reader, Wire};
 
@@ -66,6 +63,7 @@ pub struct Record<'a> {
     pub message_key: Text<'a>,
     pub level_key: Text<'a>,
     pub first_member: u16,
+    pub layout: Vec<u8>,
 }
 
 /// The fields of a record, as they were sent.
@@ -107,8 +105,27 @@ impl<'a> Record<'a> {
         let mut pairs = find_pairs(line.prose());
         rename_hidden_members(&mut items, attribute_count..line.first_member, &pairs);
         remove_known_pairs(&mut pairs, &items, scope.resource);
-        let first_member = keep_members(&mut items, attribute_count, &line, [level_at, trace_at, span_at], stack_at);
+        let (mut first_member, mut layout) = (attribute_count, Vec::new());
+        if items.len() > attribute_count {
+            let columns = [
+                (line.message_at, Place::Body),
+                (level_at, Place::Level),
+                (trace_at, Place::TraceId),
+                (span_at, Place::SpanId),
+            ];
+            let places = place_members(&mut items, attribute_count, line.first_member, columns);
+            layout = create_layout(&line, &items, &places, &level);
+            if let Some(index) = stack_at {
+                items[index].key = STACK.into();
+            }
+            first_member = keep_attributes(&mut items, &places, line.first_member);
+        }
         items.append(&mut pairs);
+        let is_truncated = body.is_cut || items.len() > MAX_ITEMS || items.iter().any(|item| item.is_cut);
+        if is_truncated {
+            // It would contain what the limits cut off.
+            layout = Vec::new();
+        }
 
         let arrival = scope.resource.frame.received_at;
         let time = [sent.time, sent.observed_time].into_iter().find(|&time| time > 0).unwrap_or(arrival as u64);
@@ -118,7 +135,7 @@ impl<'a> Record<'a> {
             (marks::IMPLAUSIBLE_TIME, ts != time as i64),
             (marks::NO_TIME, sent.time == 0),
             (marks::DERIVED_SEVERITY, severity > 0 && !has_number),
-            (marks::TRUNCATED, body.is_cut || items.len() > MAX_ITEMS || items.iter().any(|item| item.is_cut)),
+            (marks::TRUNCATED, is_truncated),
             (marks::STRUCTURED, line.is_structured),
             (marks::DERIVED_ID, is_derived(&trace_id, sent.trace_id) || is_derived(&span_id, sent.span_id)),
             (
@@ -149,6 +166,7 @@ impl<'a> Record<'a> {
             message_key: line.message.key,
             level_key,
             first_member: first_member.min(MAX_ITEMS) as u16,
+            layout,
         })
     }
 
@@ -224,51 +242,4 @@ fn find_stack(items: &[Item], first_member: usize) -> Option<usize> {
     (first_member..items.len())
         .find(|&index| items[index].rank(STACK_KEYS).is_some() && has_stack(&items[index].text))
         .filter(|_| items.iter().all(|item| *item.key != *STACK))
-}
-
-/// Gives the member of a wrapper a prefix if a later member or a pair has its key.
-fn rename_hidden_members(items: &mut [Item], wrappers: Range<usize>, pairs: &[Item]) {
-    if wrappers.is_empty() {
-        return;
-    }
-    let mut later_keys = HashSet::from_iter(items[wrappers.end..].iter().chain(pairs).map(|item| &item.key[..]));
-    let hidden = Vec::from_iter(wrappers.rev().filter(|&index| !later_keys.insert(&items[index].key)));
-    for index in hidden {
-        items[index].key = [b"wrapper.", &items[index].key[..]].concat().into();
-    }
-}
-
-/// Removes the pairs whose key an item or the resource has, so that the text of a message hides neither.
-fn remove_known_pairs(pairs: &mut Vec<Item>, items: &[Item], resource: &Resource) {
-    if !pairs.is_empty() {
-        let resource_keys = resource.attributes.stored().iter().map(|attribute| attribute.key);
-        let known_keys = HashSet::from_iter(items.iter().map(|item| &item.key[..]).chain(resource_keys));
-        pairs.retain(|pair| !known_keys.contains(&pair.key[..]));
-    }
-}
-
-/// Removes the members of the line whose value a column has, and all whose key an attribute has. Renames a stack trace.
-/// Returns the new index of the line's first member.
-fn keep_members(
-    items: &mut Vec<Item>,
-    attribute_count: usize,
-    line: &Line,
-    used: [Option<usize>; 3],
-    stack_at: Option<usize>,
-) -> usize {
-    if items.len() == attribute_count {
-        return attribute_count;
-    }
-    let sent_keys = HashSet::from_iter(items[..attribute_count].iter().map(|item| &item.key[..]));
-    let is_used = |index| index >= line.first_member && (line.message_at == Some(index) || used.contains(&Some(index)));
-    let is_kept = |(index, item): (usize, &Item)| {
-        index < attribute_count || !(is_used(index) || sent_keys.contains(&item.key[..]))
-    };
-    let are_kept = Vec::from_iter(items.iter().enumerate().map(is_kept));
-    if let Some(index) = stack_at {
-        items[index].key = STACK.into();
-    }
-    let mut flags = are_kept.iter();
-    items.retain(|_| flags.next() == Some(&true));
-    are_kept[..line.first_member].iter().filter(|&&is_kept| is_kept).count()
 }

@@ -3,6 +3,7 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 use foldhash::{HashMap, HashSet};
 
+use super::layout::{escape, needs_escapes};
 use super::record::Record;
 use crate::block::{Block, SECONDS, TEXT};
 use crate::frames::{MINUTE, start_of_minute};
@@ -60,12 +61,24 @@ impl Words {
                 }
             }
             keys.extend(record.attributes.iter().skip(record.first_member.into()).map(|item| &item.key[..]));
+            if !record.layout.is_empty() {
+                keys.insert(&record.layout);
+                words.add_escaped(record);
+            }
             if words.0.len() > BASE_WORDS + records.len() / 2 {
                 return vec![ANY_WORD.into()];
             }
         }
         keys.into_iter().for_each(|key| words.add(key));
         Vec::from_iter(words.0.into_iter().map(|word| word.to_ascii_lowercase()))
+    }
+
+    /// In a line of JSON, the letter of an escape such as `\n` begins the next word.
+    fn add_escaped(&mut self, record: &Record) {
+        let strings = record.attributes.iter().filter(|item| item.is_text()).map(|item| &item.text);
+        for text in strings.chain([&record.body]).filter(|text| needs_escapes(text)) {
+            self.add(&escape(text));
+        }
     }
 
     fn add(&mut self, text: &[u8]) {

@@ -13,6 +13,7 @@ from pydantic import Field
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.compile import Condition
 from spanhouse_query.filters.literals import SEVERITIES
+from spanhouse_query.filters.log_lines import sent_line_sql
 from spanhouse_query.filters.nested_values import NESTED_TYPES, nested_message, plain_value
 from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -66,6 +67,7 @@ class StoredLog(NamedTuple):
     marks: int
     clock_offset: int
     first_member: int
+    line: str
 
     @property
     def key(self) -> LogPosition:
@@ -86,6 +88,9 @@ class LogRecord(Answer):
     severity_number: int = Field(description="From 1 to 24 as in OTLP, or 0.")
     severity_text: str = Field(description="The sender's name of the severity.")
     body: str
+    line: str | None = Field(
+        description="The line of JSON as it was sent, if it is stored and `body` is only its message."
+    )
     event: str = Field(description="Name of the event; empty for ordinary records.")
     trace_id: str | None
     span_id: str | None
@@ -105,7 +110,7 @@ def records_sql(condition: str, *, is_descending: bool) -> str:
     return f"""
 SELECT
     toUnixTimestamp64Nano(ts), toUnixTimestamp64Nano(arrived), position, hex(trace_id), hex(span_id),
-    {", ".join(StoredLog._fields[5:])}
+    {", ".join(StoredLog._fields[5:-1])}, {sent_line_sql(otherwise="''")}
 FROM logs
 WHERE {condition}
 ORDER BY {order}
@@ -153,6 +158,7 @@ def _describe(logs: Sequence[StoredLog], stored: dict[int, StoredResource]) -> l
             severity_number=log.severity,
             severity_text=log.severity_text,
             body=log.body,
+            line=log.line or None,
             event=log.event_name,
             trace_id=log.trace_id.lower() if log.trace_id.strip("0") else None,
             span_id=log.span_id.lower() if log.span_id.strip("0") else None,

@@ -154,6 +154,7 @@ def test_record_has_its_fields_with_their_types(service, shop):
         "resource": {"service.name": "cart", "host.name": "cart-1"},
         "truncated": False,
         "reported_time": None,
+        "line": None,
     }
     assert (logs["hostile"]["body"], logs["hostile"]["trace_id"]) == (HOSTILE, None)
     assert logs["hostile"]["attributes"] == {"level": "custom", "big": str(2**60), "ratio": "inf"}

@@ -15,6 +15,7 @@ from tests.server.deletion.personal_data import MARKER, files_with, read_rows, r
 from tests.server.deletion.test_quarantined_data import add, count_items
 from tests.support.command import FAST_SPAN_EXPORT, run_command, running_server
 from tests.support.logs import logs_request, logs_segment, record, store_logs
+from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import frame, key_values, request, span
 
@@ -112,6 +113,18 @@ def test_text_leaves_every_place_in_tables_and_quarantine(tenant, tmp_path, wher
     assert files_with(tmp_path / "quarantine", "zelda") == []
     if where == MARKER:  # rollups stay unless the filter selects them by name alone
         assert rows_with(rows_with(read_rows(tenant.store), tenant.name), "zelda") == {}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("where", ["zelda", 'user = "zelda"', 'user in ("zelda") and service = "web"', "52.5200"])
+def test_line_is_deleted_by_a_renamed_member_or_by_its_spelling(tenant, where):
+    require_native()
+    lines = [r'{"msg":"login","user":"zelda","home":"\/zelda","lat":52.5200}', '{"msg":"login","user":"link"}']
+    records = [record(line, attributes={"user": "gateway"}) for line in lines]
+    store_logs(tenant.store, logs_request({"web": records}), tenant=tenant.name)
+
+    assert tenant.send("/deletions", {"where": where})["log_records"] == 1
+    assert rows_with(rows_with(read_rows(tenant.store), tenant.name), "zelda") == {}
 
 
 @pytest.mark.slow

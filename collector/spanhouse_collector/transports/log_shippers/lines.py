@@ -60,6 +60,11 @@ def _join(lines: list[bytes], trace: range) -> None:
 def split_json(body: bytes, batch: LogBatch) -> list[bytes]:
     """Return a line for each JSON document, or for each element of an array. Raises RequestError."""
     check_item_count(body, 1, batch.max_items, "lines")
+    # Objects that each have a line of their own keep their spelling.
+    lines = body.rstrip(b"\r\n").split(b"\n", batch.max_items)
+    if all(map(_parse_members, lines)):
+        batch.count(len(lines))
+        return lines
     lines = []
     for document in parse_documents(body, batch.repairs):
         values = document if isinstance(document, list) else [document]

@@ -26,6 +26,7 @@ from spanhouse_query.filters.ast import (
 )
 from spanhouse_query.filters.comparisons import operation
 from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, StoredAttributes, compile_filter
+from spanhouse_query.filters.log_lines import sent_line_sql
 from spanhouse_query.filters.text_search import (
     contains_text,
     encoded_text_pattern,
@@ -47,7 +48,8 @@ _SPAN_TEXTS = (
     "arrayConcat([name, service, status_message, trace_state, scope_name, scope_version, scope_schema_url], "
     "events.name, links.trace_state)"
 )
-_LOG_TEXTS = "[body, service, event_name, severity_text, scope_name, scope_version]"
+_LINE = sent_line_sql(otherwise="''")
+_LOG_TEXTS = f"[body, {_LINE}, service, event_name, severity_text, scope_name, scope_version]"
 _SPAN_MAPS = [", ".join(columns) for columns in ATTRIBUTE_MAPS.values()]
 _LOG_MAPS = [", ".join(ATTRIBUTE_MAPS["instrumentation"])]
 
@@ -79,7 +81,10 @@ def _refuse_negated_trace_names(node: Node) -> None:
 
 def select_filtered(tenant: str, filters: Filters) -> Selection:
     bind = Bindings("d")
-    items = {signal: _compile(node, SUBJECTS[signal], bind) for signal, node in filters.items()}
+    item_filters = dict(filters)
+    if "logs" in filters:
+        item_filters["logs"] = _include_renamed_members(filters["logs"])
+    items = {signal: _compile(node, SUBJECTS[signal], bind) for signal, node in item_filters.items()}
     spans, any_node = filters.get("traces"), next(iter(filters.values()))
     quotes = " OR ".join(
         " AND ".join(f"match(quotes, {bind(encoded_text_pattern(text))})" for text in texts)
@@ -94,6 +99,16 @@ def select_filtered(tenant: str, filters: Filters) -> Selection:
         quotes=quotes or NOTHING,
         parameters=bind.parameters,
     )
+
+
+def _include_renamed_members(node: Node) -> Node:
+    """Let `user = "ann"` also select a line whose member is stored as `user_extracted`. Negations stay as they are."""
+    match node:
+        case And(operands) | Or(operands):
+            return replace(node, operands=tuple(map(_include_renamed_members, operands)))
+        case Compare(Attribute("any" | "log", key), "=" | "=~") | In(Attribute("any" | "log", key)):
+            return Or((node, replace(node, left=Attribute("log", f"{key}_extracted"))))
+    return node
 
 
 def find_texts(filters: Filters) -> list[tuple[str, ...]]:
@@ -128,7 +143,8 @@ def _parse_all(parse_for: Callable[[str, Subject], Node], text: str) -> dict[str
 def _compile(node: Node, subject: Subject, bind: Bindings) -> str:
     """Compile without the shortcuts from `attribute_keys`, whose rows expire before the copies of important traces."""
     keys = {name.key for name in names_in(node) if isinstance(name, Attribute)}
-    attributes = StoredAttributes(keys, {Attribute(scope, key) for scope in subject.scopes for key in keys})
+    nested = {Attribute(scope, key) for scope in subject.scopes for key in keys}
+    attributes = StoredAttributes(keys, nested, paths={name for name in nested if "." in name.key})
     search = partial(_contains_anywhere, subject)
     condition = compile_filter(node, attributes, subject, prefix=f"f{len(bind.parameters)}_", search=search)
     bind.parameters |= condition.parameters

@@ -1,0 +1,40 @@
+"""SQL for the line of a log record as it was sent. 0035_line_layouts.sql describes the column `layout`."""
+
+from __future__ import annotations
+
+HAS_LAYOUT = "notEmpty(layout)"
+"""Whether a record has a line of JSON that differs from its body, and that can be restored."""
+
+# As literals of SQL. The backslash is first, because the other escapes add backslashes.
+_ESCAPES = {r"\\": r"\\\\", '"': r'\\"', r"\n": r"\\n", r"\r": r"\\r", r"\t": r"\\t"}
+
+
+def sent_line_sql(otherwise: str = "body") -> str:
+    """Return SQL for the line of a row of `logs`.
+
+    otherwise: SQL for the result of rows without a layout.
+    """
+    pieces = r"splitByChar('\x01', layout)"
+    members = f"arrayResize(arraySlice(mapValues(attributes), first_member + 1), length({pieces}) - 1)"
+    piece_with_member = rf"""multiIf(
+        endsWith(piece, '"'), concat(piece, {_escape("member")}),
+        endsWith(piece, '\x06'), substring(piece, 1, length(piece) - 1),
+        concat(piece, member))"""
+    line = (
+        f"arrayStringConcat(arrayMap((piece, member) -> {piece_with_member}, {pieces}, arrayPushBack({members}, '')))"
+    )
+    columns = {
+        r"\x03": "severity_text::String",
+        r"\x04": "lower(hex(trace_id))",
+        r"\x05": "lower(hex(span_id))",
+        r"\x02": _escape("body"),
+    }
+    for placeholder, text in columns.items():
+        line = f"replaceOne({line}, '{placeholder}', {text})"
+    return f"if({HAS_LAYOUT}, {line}, {otherwise})"
+
+
+def _escape(text: str) -> str:
+    for character, escape in _ESCAPES.items():
+        text = f"replaceAll({text}, '{character}', '{escape}')"
+    return text
