@@ -19,7 +19,7 @@ from spanhouse_query.explain.edge_totals import Edges, summarize_edges
 from spanhouse_query.explain.failures import select_causes_of_failures
 from spanhouse_query.explain.finding import CONSEQUENCE, Finding
 from spanhouse_query.explain.forest import Forest
-from spanhouse_query.explain.improvements import find_improvements
+from spanhouse_query.explain.improvements import describe_recovery, find_improvements
 from spanhouse_query.explain.log_changes import find_log_changes
 from spanhouse_query.explain.log_sample import read_logged_spans
 from spanhouse_query.explain.other_clients import blame_other_client
@@ -109,6 +109,8 @@ async def _explain_traces(context: RequestContext, question: Question, kept_from
     if changes and verdict != "no_data":
         explanation.improvements = await to_thread.run_sync(find_improvements, changes.forest)
         explanation.lines = summarize(explanation, changes, has_two_faults=has_two_faults(changes.forest, suspects))
+        if suspects and (recovery := describe_recovery(changes.forest, suspects[0].findings[0])):
+            explanation.lines.append(SummaryLine(type="improvement", text=recovery))
         explanation.summary = " ".join(line.text for line in explanation.lines)
     return explanation
 

@@ -7,14 +7,24 @@ from typing import Any
 
 import numpy as np
 from spanhouse_calls.groups import Integers, group_rows
+from spanhouse_runtime.units import SECOND_NS
 
 from spanhouse_query.explain.answer import Evidence
-from spanhouse_query.explain.finding import MIN_FACTOR, describe_change, filter_of, format_share, shown
+from spanhouse_query.explain.finding import (
+    MIN_FACTOR,
+    Finding,
+    describe_change,
+    filter_of,
+    format_clock,
+    format_share,
+    shown,
+)
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.explain.growth import MIN_TRACES, compare_means
 from spanhouse_query.explain.statistics import LIKELY_Z, has_doubled, select_significant, share_z
 
 _MAX_OF_TYPE = 3
+_MIN_RECOVERY = 30 * SECOND_NS
 
 
 def find_improvements(forest: Forest) -> list[Evidence]:
@@ -24,6 +34,20 @@ def find_improvements(forest: Forest) -> list[Evidence]:
     successes = requests[~forest.has_failure[requests]]
     found = [*_find_fewer_failures(forest, requests), *_find_faster(forest, successes)]
     return [evidence for evidence in found if evidence.z >= LIKELY_Z]
+
+
+def describe_recovery(forest: Forest, finding: Finding) -> str:
+    """Return a sentence if a change has ended within the window, for longer than it ever paused before."""
+    affected = np.sort(forest.spans.start[finding.affected])
+    if len(affected) < MIN_TRACES:
+        return ""
+    others = forest.spans.start[finding.unaffected[forest.in_window[finding.unaffected]]]
+    later = others[others > affected[-1]]
+    beside = (others >= affected[0]).sum() - len(later)
+    z = share_z(0, len(later), len(affected), len(affected) + beside)
+    if z < LIKELY_Z or later.max() - affected[-1] < max(_MIN_RECOVERY, 2 * np.diff(affected).max()):
+        return ""
+    return f"The change has ended: no examined trace shows it after {format_clock(int(affected[-1]))}."
 
 
 def _find_fewer_failures(forest: Forest, rows: Integers) -> Iterator[Evidence]:

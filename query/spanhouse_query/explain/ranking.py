@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
 import numpy as np
+from spanhouse_runtime.units import humanize_duration
 
 from spanhouse_query.explain.answer import Evidence, ExplainedCause, Verdict
 from spanhouse_query.explain.finding import Finding, shown
@@ -80,7 +81,8 @@ def _describe(suspect: Suspect, total_score: float) -> ExplainedCause:
     of_spans = next((change for change in evidence if change.q), evidence[0])
     opening = f"{shown(suspect.node)} is the other end of a call: " if first.node != suspect.node else ""
     if first.shared:
-        opening = f"The change is in {first.shared.text}: "
+        added = f", where it adds {humanize_duration(first.shared.added_ns)}" if first.shared.added_ns else ""
+        opening = f"The change is in {first.shared.text}{added}. Across all instances: "
     return ExplainedCause(
         service=suspect.node,
         shared=first.shared,

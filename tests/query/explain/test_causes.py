@@ -39,7 +39,7 @@ def test_slow_instance_is_named_with_its_zone(explain):
     cause = likely_cause(explain(Shop(zone_b=150)))
 
     assert cause["service"] == "catalog"
-    assert cause["text"].startswith("The change is in one of 2 instances of catalog (catalog-b, b): GET /products")
+    assert cause["text"].startswith("The change is in one of 2 instances of catalog (catalog-b, b), where it adds 1")
     assert {own["value"] for own in cause["attributes"]} == {"catalog-b", "b"}
 
 
@@ -48,7 +48,7 @@ def test_bad_release_is_named_with_its_version(explain):
 
     cause = likely_cause(answer)
     assert [own["service"] for own in answer["causes"]] == ["cart"]
-    assert cause["text"].startswith("The change is in version 1.1 of cart: POST /order in cart fails")
+    assert cause["text"].startswith("The change is in version 1.1 of cart. Across all instances: POST /order in")
     assert answer["summary"].endswith(cause["text"])
     assert [trigger["text"] for trigger in answer["triggers"]] == ["cart runs the new version 1.1."]
     assert (answer["errors"]["before"], answer["errors"]["after"]) == (0, pytest.approx(0.5, abs=0.12))

@@ -138,6 +138,14 @@ def test_fix_is_confirmed(service, tenant, compare):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("period", "has_ended"), [(80, True), (40, False)])
+def test_change_has_ended_unless_it_paused_as_long_before(compare, period, has_ended):
+    answer = compare(lambda trace: trace.root(25, error=trace.is_window and trace.number % period < 22))
+
+    assert ("The change has ended" in answer["summary"]) == has_ended
+
+
+@pytest.mark.slow
 def test_requests_that_fail_early_are_no_improvement_and_their_flag_can_be_opened(service, tenant, compare):
     def write(trace):
         root = trace.root(trace.time(400, 5), error=trace.is_window)
