@@ -67,7 +67,7 @@ def exceptions_sql(where: SpanFilter, *, with_callers: bool = False, logged: str
         event.attributes['exception.type'] AS type,
         if(event.attributes['exception.message'] = '', status_text, event.attributes['exception.message']) AS full_text,
         event.attributes['exception.stacktrace'] AS stack,
-        name, 'spans' AS source
+        emptyArrayString() AS plain_frames, name, 'spans' AS source
     FROM ({spans})
     ARRAY JOIN arrayFilter(e -> e.name = 'exception', events) AS event"""
     if logged:
@@ -78,7 +78,8 @@ def exceptions_sql(where: SpanFilter, *, with_callers: bool = False, logged: str
         *,
         replaceRegexpAll(substringUTF8(full_text, 1, {MAX_MESSAGE_LENGTH}), {{variable:String}}, '?') AS message,
         arrayMap(f -> replaceRegexpOne(f, '", line [0-9]+, in ', ' '), extractAll(stack, {{python:String}})) AS python,
-        arraySlice(if(empty(python), extractAll(stack, {{others:String}}), arrayReverse(python)), 1, 3) AS frames
+        arrayConcat(extractAll(stack, {{others:String}}), plain_frames) AS other_frames,
+        arraySlice(if(empty(python), other_frames, arrayReverse(python)), 1, 3) AS frames
     FROM ({exceptions})"""
 
 

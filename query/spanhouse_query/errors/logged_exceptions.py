@@ -11,6 +11,7 @@ _NAME = r"[A-Za-z_][\w.$+`<>\x{80}-\x{10FFFF}]*"
 _EXCEPTION = rf"(?:{_NAME})?(?:Exception|Error|Throwable)"
 # Node.js and .NET can put a code between type and message.
 _MESSAGE = r"(?: \[\w+\]| \(\w+\))?(?:: ?([^\r\n]*))?\r?(?:\n|$)"
+_UNCAUGHT = r'(?:Exception in thread "[^"]*" |Unhandled exception\. )'
 # Each finds a type and the first line of its message.
 STACK_PATTERNS = {
     # Python prints them after the frames of its last traceback. Groups of exceptions have a margin of `|`.
@@ -18,12 +19,22 @@ STACK_PATTERNS = {
     # Others print them before the frames: in a line of their own, after the prefix of a log line, or with any name.
     "own_line": rf"(?s)(?:.*\n|^)[ \t]*({_EXCEPTION}){_MESSAGE}",
     "within_line": rf"\s({_EXCEPTION}){_MESSAGE}",
-    "last_line": rf"(?:^|\n)[ \t]*({_NAME})(?:: ?([^\r\n]*))?\s*$",
+    "last_line": rf"(?:^|\n)[ \t]*{_UNCAUGHT}?({_NAME})(?:: ?([^\r\n]*))?\s*$",
     "frames": r"(?s)\n[ \t]+at .*",
+    "go_panic": r"\b(panic|fatal error)(?: serving \S+| recovered)?:\s+([^\r\n]*)",
+    "rails": r"(?m)(?:^|\s)([A-Z][\w:]*) \(([^\n]*)\):\r?$",
+    # Ruby prints the message first, after a frame or the prefix of its logger.
+    "ruby": r"(?m)^(?:\S+:in [`'][^'\n]*': |[^\n]*? -- [^:\n]*: )?([^\n]*) \(([A-Z][\w:]*)\)\r?$",
+    # These find frames.
+    "go_frame": r"(?m)^(\S+?)(?:\([^()\n]*\))?\r?\n\t[^\n]*\.go:\d",
+    "ruby_frame": r"([^\s/:]+):\d+:in [`']([^'\n]*)'",
 }
 
 # The mark is only set for a type or a stack trace. The keys of attributes are read without their values.
-_HAS_EXCEPTION = "(bitAnd(marks, 64) != 0 OR has(attributes.keys, 'exception.message'))"
+# By the semantic conventions, an exception at the levels trace and debug is no problem.
+_HAS_EXCEPTION = (
+    "(bitAnd(marks, 64) != 0 OR has(attributes.keys, 'exception.message')) AND severity NOT BETWEEN 1 AND 8"
+)
 
 # The same exception has the same type, with or without its module, or the same message: on spans, Node.js replaces
 # the type by the error's code. Web servers log it after its span has ended, so without a trace its second is compared.
@@ -56,6 +67,9 @@ async def has_logged_exceptions(reader: Reader, time_range: TimeRange, service: 
 def logged_exceptions_sql(*, of_service: bool, spans: str | None = None) -> str:
     """Build the SQL subquery for the exceptions in a time range, with their `type`, `full_text` and `stack`.
 
+    `plain_frames` has the frames of Go and Ruby, unless a type or message was sent: groups of such records and of spans
+    have stored states under ids without these frames.
+
     It needs STACK_PATTERNS as parameters. of_service: whether to read only the service {service}.
     spans: subquery for the ids of the only spans whose records are read.
     """
@@ -66,12 +80,15 @@ def logged_exceptions_sql(*, of_service: bool, spans: str | None = None) -> str:
         service, ts, trace_id, span_id, resource_id,
         if(sent_type = '', parsed[1], sent_type) AS type,
         multiIf(sent_text != '', sent_text, parsed[2] != '', parsed[2], line) AS full_text,
-        stack
+        stack, plain_frames
     FROM
     (
-        SELECT *, arrayFirst(groups -> notEmpty(groups), [
+        SELECT *, arrayFirst(groups -> notEmpty(groups), multiIf(
+            notEmpty(go_frames), [extractGroups(stack, {{go_panic:String}})],
+            notEmpty(ruby_frames), [
+                extractGroups(stack, {{rails:String}}), arrayReverse(extractGroups(stack, {{ruby:String}}))], [
             extractGroups(traceback, {{after_frames:String}}), extractGroups(head, {{own_line:String}}),
-            extractGroups(head, {{within_line:String}}), extractGroups(head, {{last_line:String}})]) AS parsed
+            extractGroups(head, {{within_line:String}}), extractGroups(head, {{last_line:String}})])) AS parsed
         FROM
         (
             SELECT
@@ -80,7 +97,15 @@ def logged_exceptions_sql(*, of_service: bool, spans: str | None = None) -> str:
                 attributes['exception.message'] AS sent_text,
                 attributes['exception.stacktrace'] AS sent_stack,
                 sent_stack = '' AND match(body, '\\n[ \\t|]+(at|File) ') AS is_in_body,
-                if(is_in_body, body, sent_stack) AS stack,
+                if(sent_stack = '', body, sent_stack) AS text,
+                if(sent_type = '' AND sent_text = '' AND NOT is_in_body, text, '') AS plain,
+                -- The frames above `panic` are those of the code that recovered from it.
+                arrayFilter(frame -> NOT match(frame, '^runtime[./]'),
+                    extractAll(splitByString('\\npanic(', plain)[-1], {{go_frame:String}})) AS go_frames,
+                arrayMap(groups -> arrayStringConcat(groups, ' '),
+                    extractAllGroupsVertical(plain, {{ruby_frame:String}})) AS ruby_frames,
+                arrayConcat(go_frames, ruby_frames) AS plain_frames,
+                if(is_in_body OR notEmpty(plain_frames), text, sent_stack) AS stack,
                 if(is_in_body, '', substringIndex(body, '\\n', 1)) AS line,
                 if(sent_type = '' OR sent_text = '', stack, '') AS unparsed,
                 splitByString('Traceback (most recent call last):', unparsed) AS parts,
@@ -90,6 +115,6 @@ def logged_exceptions_sql(*, of_service: bool, spans: str | None = None) -> str:
             WHERE {LOGS_IN_RANGE}{service} AND {_HAS_EXCEPTION}{of_spans}
         )
     )
-    WHERE (type != '' OR sent_text != '' OR sent_stack != '')
+    WHERE (type != '' OR sent_text != '' OR sent_stack != '' OR notEmpty(plain_frames))
         AND cityHash64(service, {_PLACE}, {_SHORT_TYPE("type")}) NOT IN ({_OF_SPANS % service})
         AND cityHash64(service, {_PLACE}, full_text) NOT IN ({_OF_SPANS % service})"""

@@ -9,6 +9,7 @@ from tests.query.errors.test_errors import JAVA, PYTHON, SINCE, START, failed_sp
 from tests.support.clock import current_time
 from tests.support.logs import logs_request, record, store_logs
 from tests.support.spans import SECOND, request, span
+from tests.support.stack_traces import TRACES
 
 pytestmark = pytest.mark.slow
 
@@ -23,7 +24,11 @@ GROUPED = """  + Exception Group Traceback (most recent call last):
     |   File "a.py", line 2, in task
     | OSError: full
     +------------------------------------"""
+NIL_POINTER = "runtime error: invalid memory address or nil pointer dereference"
 STACKS = {
+    "rails": ("Shop::Gone (no cart (17)):\n\napp/cart.rb:3:in `pay'", "Shop::Gone", "no cart (17)"),
+    "zap": ("ERROR no cart\nmain.pay\n\t/app/a.go:4", "", "ERROR no cart"),
+    "uncaught": (f'Exception in thread "main" shop.Gone: lamp{FRAMES}', "shop.Gone", "lamp"),
     "python": (f"ERROR cannot load\n{KEY_ERROR}", "KeyError", "'17'"),
     "chained": (CHAINED.removesuffix("KeyError: '17'\n") + "shop.Gone: no: cart", "shop.Gone", "no: cart"),
     "grouped": (GROUPED, "OSError", "full"),
@@ -68,6 +73,8 @@ def plain_groups(service, shared_tenant):
     records["prose"] = [record("the order has left\n  at the warehouse (Berlin)", at=START), record("Error", at=START)]
     records["typed"] = [exception("Timeout", body="no answer\nfrom the bank")]
     records["untyped"] = [record("failed", at=START, attributes={"exception.message": "card 17 declined"})]
+    records |= {f"printed-{name}": [record(trace, at=START)] for name, trace in TRACES.items()}
+    records |= {level: [record(f"{level} again\n{KEY_ERROR}", at=START)] for level in ("TRACE", "DEBUG", "INFO")}
     records["blank"] = [exception("")]
     store_logs(service.store, logs_request(records), tenant=shared_tenant)
     return {group["service"]: group for group in groups_of(service, shared_tenant)}
@@ -141,3 +148,27 @@ def test_group_from_logs_has_details_first_time_and_state(service, tenant):
     assert [own["state"] for own in groups_of(service, tenant)] == ["resolved"]
     log(current_time())
     assert [own["is_regression"] for own in groups_of(service, tenant)] == [True]
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "message", "frame"),
+    [
+        ("dotnet", "System.InvalidOperationException", "no cart", "System.Number.ThrowFormatException[TChar]"),
+        ("go", "panic", NIL_POINTER, "main.(*Cart).pay"),
+        ("go-logged", "panic", NIL_POINTER, "main.(*Cart).pay"),
+        ("go-deadlock", "fatal error", "all goroutines are asleep - deadlock!", "main.main"),
+        ("java", "java.lang.IllegalStateException", "cart 17 is closed", "Shop.pay"),
+        ("node", "TypeError", "no cart", "pay"),
+        ("node-logged", "TypeError", "no cart", "pay"),
+        ("python-logged", "ValueError", "no cart", "shop.py pay"),
+        ("ruby", "NoMethodError", "undefined method 'frist' for an instance of Array", "shop.rb Object#pay"),
+        ("ruby-logged", "NoMethodError", "undefined method 'frist' for an instance of Array", "shop.rb Object#pay"),
+    ],
+)
+def test_printed_trace_gives_type_message_and_frames(plain_groups, name, kind, message, frame):
+    group = plain_groups[f"printed-{name}"]
+    assert (group["type"], group["example"], group["frames"][0]) == (kind, message, frame)
+
+
+def test_exception_below_the_level_info_is_no_error(plain_groups):
+    assert plain_groups.keys() & {"TRACE", "DEBUG", "INFO"} == {"INFO"}
