@@ -45,7 +45,7 @@ KINDS = {
     "read": [
         "GET .*",
         "POST /mcp",
-        "POST /prometheus/api/v1/(query|query_range|query_exemplars|series|labels|format_query)",
+        "POST /prometheus/api/v1/(query|query_range|query_exemplars|series|labels|format_query|parse_query)",
         "POST /api/v1/(alerts/replay|alerts/preview|slos/preview|trace-file)",
     ],
 }

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
-from functools import wraps
+from functools import partial, wraps
 from importlib.metadata import version
 from typing import Any
 
 import orjson
 from spanhouse_storage import StoreError
-from starlette.responses import Response
+from starlette.responses import PlainTextResponse, Response
 
-from spanhouse_query.compat.prometheus import discovery, queries
+from spanhouse_query.compat.prometheus import discovery, queries, syntax_tree
 from spanhouse_query.compat.prometheus.app import prometheus_endpoint
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import NoParameters
@@ -34,6 +34,15 @@ async def buildinfo(context: RequestContext, nothing: NoParameters) -> dict[str,
 async def rules(context: RequestContext, nothing: NoParameters) -> dict[str, list[Any]]:
     """Return no rules. Grafana needs the endpoint to offer its rule editor."""
     return {"groups": []}
+
+
+async def prometheus_healthy(context: RequestContext, nothing: NoParameters) -> Response:
+    return PlainTextResponse("Spanhouse is Healthy.\n")
+
+
+async def prometheus_ready(context: RequestContext, nothing: NoParameters) -> Response:
+    await context.reader.rows("SELECT 1")
+    return PlainTextResponse("Spanhouse is Ready.\n")
 
 
 @contextmanager
@@ -70,7 +79,12 @@ def _endpoint(method_and_path: str, handler: Callable[..., Awaitable[Any]], summ
     return prometheus_endpoint(method_and_path, respond, summary, error_statuses=(), narrowing_hint=_NARROWING_HINT)
 
 
+_probe = partial(
+    prometheus_endpoint, prefix="/prometheus/-", media_types={"text/plain": {"type": "string"}}, signals=()
+)
 ENDPOINTS = [
+    _probe("GET /healthy", prometheus_healthy, "Whether the API of Prometheus answers"),
+    _probe("GET /ready", prometheus_ready, "Whether the store answers queries"),
     _endpoint("GET,POST /query", queries.query, "PromQL at one time"),
     _endpoint("GET,POST /query_range", queries.query_range, "PromQL over a range"),
     _endpoint("GET,POST /query_exemplars", discovery.exemplars, "Exemplars of the series in an expression"),
@@ -79,6 +93,7 @@ ENDPOINTS = [
     _endpoint("GET /label/{name}/values", discovery.label_values, "Values of a label"),
     _endpoint("GET /metadata", discovery.metadata, "Type, unit and help text of metrics"),
     _endpoint("GET,POST /format_query", queries.format_query, "PromQL formatted"),
+    _endpoint("GET,POST /parse_query", syntax_tree.parse_query, "Syntax tree of PromQL"),
     _endpoint("GET /status/buildinfo", buildinfo, "Supported version of Prometheus"),
     _endpoint("GET /rules", rules, "Recording and alerting rules: none"),
 ]
