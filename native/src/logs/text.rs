@@ -8,6 +8,10 @@ use super::body::Text;
 
 /// The pattern for a text in double quotes.
 pub const QUOTED: &str = r#""(?:[^"\\\n]|\\[^\n])*""#;
+/// The stack traces of Python, Go and Ruby. Java, JavaScript and .NET start each frame with `at`.
+const STACKS: &str = r"Traceback \(most recent call last\):\r?\n|\n\t[^\n]*\.go:\d|\n[ \t]*(?:from )?\S+:\d+:in [`']";
+/// States are built on demand. With the default, lines in very many formats would evict those of headers.
+const MAX_AUTOMATON_BYTES: usize = 16 << 20;
 const SHAPE_BYTES: usize = 512;
 
 const SEPARATOR: u8 = 1;
@@ -23,7 +27,11 @@ static CLASSES: [u8; 256] = {
 
 /// Hashes the words of the first line, with `*` for variable words. Equal neighbours count once.
 pub fn shape(body: &[u8]) -> u64 {
-    let line = body[..body.len().min(SHAPE_BYTES)].split(|&byte| byte == b'\n').next().unwrap_or_default();
+    let mut line = &body[..body.len().min(SHAPE_BYTES)];
+    // Most bodies have one line, and `contains` is several times as fast as `split`.
+    if line.contains(&b'\n') {
+        line = line.split(|&byte| byte == b'\n').next().unwrap_or_default();
+    }
     let (mut words, mut length, mut previous) = ([b' '; SHAPE_BYTES], 0, &b""[..]);
     for word in line.split(|&byte| CLASSES[usize::from(byte)] == SEPARATOR).filter(|word| !word.is_empty()) {
         let word = if word.iter().any(|&byte| CLASSES[usize::from(byte)] == VARIABLE) { b"*" } else { word };
@@ -38,7 +46,11 @@ pub fn shape(body: &[u8]) -> u64 {
 
 /// Compiles a pattern for bytes, in which `\w`, `\d` and `\b` know only ASCII, as in ClickHouse.
 pub fn compile(pattern: &str) -> Regex {
-    RegexBuilder::new(pattern).unicode(false).build().expect("the patterns are constants")
+    RegexBuilder::new(pattern)
+        .unicode(false)
+        .dfa_size_limit(MAX_AUTOMATON_BYTES)
+        .build()
+        .expect("the patterns are constants")
 }
 
 /// Removes the escape sequences for colors and the cursor, also where JSON has escaped them, and those for links.
@@ -79,16 +91,22 @@ pub fn parse_id<const N: usize>(digits: &[u8]) -> Option<[u8; N]> {
     Some(id)
 }
 
-/// Returns whether a text has a stack trace of Python, or one of Java, JavaScript or .NET.
+/// Returns whether a text may have a stack trace. The page Errors also requires the type of an exception.
 pub fn has_stack(text: &[u8]) -> bool {
-    let is_heading =
-        |line: &[u8]| line.strip_suffix(b"\r").unwrap_or(line).ends_with(b"Traceback (most recent call last):");
-    let is_frame = |line: &[u8]| {
-        let indent = line.iter().take_while(|byte| b" \t".contains(byte)).count();
-        indent > 0 && line[indent..].starts_with(b"at ") && line.iter().any(|byte| b"(/".contains(byte))
-    };
-    let lines = || text.split(|&byte| byte == b'\n');
-    text.contains(&b'\n') && lines().zip(lines().skip(1)).any(|(line, next)| is_heading(line) || is_frame(next))
+    static STACK: LazyLock<Regex> = LazyLock::new(|| compile(&format!(r"{STACKS}|\n[ \t]+at [^\n]*[(/]")));
+    text.contains(&b'\n') && STACK.is_match(text)
+}
+
+/// Returns the level of a text that has a stack trace.
+pub fn level_of_stack(text: &[u8]) -> Option<&[u8]> {
+    // A call or a position must follow `at`, so that `at the warehouse (Berlin)` is no frame.
+    static STACK: LazyLock<Regex> =
+        LazyLock::new(|| compile(&format!(r"{STACKS}|\n[ \t]+at (?:\S+\(|[^\n]*[a-z>]:\d+:\d)")));
+    if !text.contains(&b'\n') || !STACK.is_match(text) {
+        return None;
+    }
+    // Go's other crashes start with `panic:`, which is a level already.
+    Some(if text.starts_with(b"fatal error: ") { b"fatal" } else { b"error" })
 }
 
 fn is_word_byte(byte: u8) -> bool {
