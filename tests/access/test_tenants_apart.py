@@ -53,6 +53,9 @@ PARAMETERS = {
     "/loki/api/v1/labels": SECONDS,
     "/loki/api/v1/series": SECONDS,
     "/loki/api/v1/label/{name}/values": SECONDS,
+    "/loki/api/v1/index/volume": {"query": '{owner=~".+"}', **SECONDS},
+    "/loki/api/v1/detected_field/{name}/values": SECONDS,
+    "/loki/api/v1/patterns": SECONDS,
     "/tempo/api/search": {"q": "{}", **SECONDS},
     "/tempo/api/metrics/query": {"q": "{} | rate() by (name)", **SECONDS},
     "/tempo/api/metrics/query_range": {"q": "{} | rate() by (name)", **SECONDS},
@@ -63,6 +66,7 @@ WITH_MARKS = {
     *(f"/api/v1/{path}" for path in ("metrics/query_range", "dashboards", "views", "users", "audit")),
     *("/prometheus/api/v1/query", "/alertmanager/api/v2/silences", "/api/services"),
     *(f"/loki/api/v1/{path}" for path in ("query_range", "query", "label/{name}/values")),
+    *(f"/loki/api/v1/{path}" for path in ("index/volume", "detected_field/{name}/values", "patterns")),
 }
 
 

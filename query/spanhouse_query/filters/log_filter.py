@@ -24,7 +24,7 @@ LOGS_IN_RANGE = f"""{SPANS_IN_RANGE}
     AND toStartOfFiveMinutes(ts) BETWEEN toStartOfFiveMinutes({_FROM}) AND toStartOfFiveMinutes({_TO})"""
 """SQL condition for the tenant's records in a time range. `range_parameters` returns its parameters."""
 LOG_MINUTES = f"""(
-    SELECT tenant, minute AS ts, service, severity, records FROM log_counts_1m
+    SELECT tenant, minute AS ts, service, severity, records, bytes FROM log_counts_1m
     WHERE toStartOfHour(minute) BETWEEN toStartOfHour({_FROM}) AND toStartOfHour({_TO}))"""
 """The counts of the hours of a range, with the columns that conditions on the time, service and severity need."""
 TRACE_MARGIN = 5 * MINUTE_NS
@@ -84,7 +84,7 @@ def filter_errors_of(parameter: str) -> Iterator[None]:
 async def _traces_condition(reader: Reader, time_range: TimeRange, text: str) -> Condition:
     with filter_errors_of("traces"):
         node = report_readings(reader, read_traces(text), "traces")
-        spans = await node_condition(reader, node, text, prefix="t")
+        spans = await node_condition(reader, node, text, prefix="t", span_range=time_range)
     # The spans have their own range, which stays the same while a search reads the records in windows.
     sql = in_trace(spans.sql).replace("{from:", "{spans_from:").replace("{to:", "{spans_to:")
     bounds = {SPANS_FROM: max(0, time_range.start - TRACE_MARGIN), "spans_to": time_range.end + TRACE_MARGIN}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from itertools import groupby
 
 from spanhouse_query.filters.values import Bind
 
@@ -55,6 +56,18 @@ def mask_values(text: str) -> str:
     """Replace the variable words of a text as a pattern does, but keep its punctuation."""
     masked = _WORD.sub(lambda word: WILDCARD if _is_variable(word[0]) else word[0], text)
     return re.sub(r"\*(?:[:, ]\*)+", WILDCARD, masked)
+
+
+def constant_parts(line: str, pattern: str) -> list[str]:
+    """Return the texts of a line, with their punctuation, around the wildcards of its pattern."""
+    constants = set(pattern.split(" ")) - {WILDCARD}
+    parts, start = [], 0
+    for is_constant, run in groupby(_WORD.finditer(line), lambda word: word[0] in constants):
+        if not is_constant:
+            words = list(run)
+            parts.append(line[start : words[0].start()])
+            start = words[-1].end()
+    return [*parts, line[start:]]
 
 
 def fits_pattern(pattern: str, bind: Bind) -> str:
