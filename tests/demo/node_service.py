@@ -44,12 +44,12 @@ class NodeServices:
 def installed_services(config: pytest.Config) -> NodeServices:
     """Return the services from pytest's cache, or install them. Skips the test without Node.js or npm."""
     require_program("node")
-    return install(config.cache.mkdir("spanhouse-node-services"))
+    return NodeServices(install(SOURCE, config.cache.mkdir("spanhouse-node-services")))
 
 
-def install(cache: Path) -> NodeServices:
-    """Install the services in the cache, unless they exist. Concurrent processes wait for the installation."""
-    files = sorted(path for path in SOURCE.iterdir() if path.is_file())
+def install(source: Path, cache: Path) -> Path:
+    """Install an npm package in the cache unless it exists, and return its directory. Concurrent processes wait."""
+    files = sorted(path for path in source.iterdir() if path.is_file())
     version = sha256(b"".join(path.read_bytes() for path in files)).hexdigest()[:12]
     directory, temporary = cache / version, cache / f"{version}.draft"
     with (cache / "lock").open("wb") as lock:
@@ -61,7 +61,7 @@ def install(cache: Path) -> NodeServices:
                 shutil.copy(path, temporary)
             _run([require_program("npm"), "ci", "--ignore-scripts"], temporary, os.environ.copy())
             temporary.rename(directory)
-    return NodeServices(directory)
+    return directory
 
 
 def _run(command: Sequence[str], folder: Path, environment: dict[str, str]) -> str:
