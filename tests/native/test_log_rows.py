@@ -106,7 +106,7 @@ def assert_same_rows(store, tenant, other_tenant):
     for table in TABLES:
         sql = f"""
             SELECT hex(formatRow('TSKV', *)) AS row
-            FROM (SELECT * EXCEPT tenant FROM {table} WHERE tenant = {{tenant:String}})"""
+            FROM (SELECT * EXCEPT (tenant, layout) FROM {table} WHERE tenant = {{tenant:String}})"""
         rows, other_rows = (
             Counter(bytes.fromhex(row["row"]) for row in store.rows(sql, {"tenant": each}))
             for each in (tenant, other_tenant)
@@ -118,13 +118,44 @@ def assert_same_rows(store, tenant, other_tenant):
             pytest.fail(f"{table} differs:\nonly in the first: {first}\nonly in the second: {second}")
 
 
-def assert_both_ways_store_the_same(store, directory, *requests):
-    """Return how many records have each bit of `marks`."""
+def remove_clashing_attributes(request):
+    """Only the native module keeps a member whose key an attribute has. test_sent_lines.py covers this, and layouts."""
+    for item in records_of(request):
+        if item.attributes:
+            [blocks] = spanhouse_native.convert_logs(logs_segment([logs_request({"web": [item]})]))
+            if b"_extracted" in dict(blocks)["logs"]:
+                item.ClearField("attributes")
+
+
+def store_both_ways(store, directory, requests):
     tenants = [secrets.token_hex(8), secrets.token_hex(8)]
     for tenant, use_views in zip(tenants, (False, True), strict=True):
         frames = (logs_segment([each], tenant=tenant, received_at=NOW + n * 10**6) for n, each in enumerate(requests))
         (directory / tenant).write_bytes(b"".join(frames))
         store.insert_segment(directory / tenant, tenant, LOGS, use_views=use_views)
+    return tenants
+
+
+def send_native_levels(store, tenants, requests):
+    """Give a severity to the records whose text has a level that only the native module finds. Return their number."""
+    sql = "SELECT severity, severity_text, level_key FROM logs WHERE tenant = {t:String} ORDER BY position"
+    records = [item for request in requests for item in records_of(request)]
+    count = 0
+    for item, native, view in zip(records, *(store.rows(sql, {"t": each}) for each in tenants), strict=True):
+        if native != view and native["severity"] and not native["level_key"] and not view["level_key"]:
+            item.severity_number = native["severity"]
+            count += 1
+    assert count < 0.05 * len(records)
+    return count
+
+
+def assert_both_ways_store_the_same(store, directory, *requests):
+    """Return how many records have each bit of `marks`."""
+    for request in requests:
+        remove_clashing_attributes(request)
+    tenants = store_both_ways(store, directory, requests)
+    if send_native_levels(store, tenants, requests):
+        tenants = store_both_ways(store, directory, requests)
     assert_same_rows(store, *tenants)
     rows = store.rows("SELECT bitmaskToArray(marks) AS bits FROM logs WHERE tenant = {t:String}", {"t": tenants[0]})
     assert len(rows) == sum(len(records_of(each)) for each in requests)
