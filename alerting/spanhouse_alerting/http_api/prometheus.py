@@ -23,11 +23,14 @@ _NEVER = "0001-01-01T00:00:00Z"
 
 
 class PrometheusRulesParameters(Parameters):
+    unsupported = ("match[]",)
     type: Literal["", "alert", "record"] = ""
     rule_names: list[str] = Field([], alias="rule_name[]")
     group_names: list[str] = Field([], alias="rule_group[]")
     files: list[str] = Field([], alias="file[]")
     exclude_alerts: bool = False
+    group_limit: int = Field(0, ge=0, description="Maximum number of groups; 0 is unlimited.")
+    group_next_token: str = Field("", pattern="^[0-9]{0,9}$", description="`groupNextToken` of the previous page.")
 
     def includes(self, group: GroupState, rule: RuleState) -> bool:
         filters = (self.rule_names, rule.rule.name), (self.group_names, group.group.name), (self.files, group.source)
@@ -57,7 +60,12 @@ def _describe_groups(states: Iterable[GroupState], parameters: PrometheusRulesPa
         for state in states
         if (rules := [_rule(state, rule, parameters) for rule in state.rules if parameters.includes(state, rule)])
     ]
-    return _success({"groups": groups})
+    start = int(parameters.group_next_token or 0)
+    end = start + (parameters.group_limit or len(groups))
+    page: dict[str, Any] = {"groups": groups[start:end]}
+    if end < len(groups):
+        page["groupNextToken"] = str(end)
+    return _success(page)
 
 
 async def prometheus_alerts(alerting: Alerting, context: RequestContext, parameters: NoParameters) -> Response:

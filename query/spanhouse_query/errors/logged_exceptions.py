@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from spanhouse_query.filters import LOG
+from spanhouse_query.filters.exception_events import HAS_EXCEPTION
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE, TRACE_MARGIN, build_log_filter
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
@@ -30,11 +31,8 @@ STACK_PATTERNS = {
     "ruby_frame": r"([^\s/:]+):\d+:in [`']([^'\n]*)'",
 }
 
-# The mark is only set for a type or a stack trace. The keys of attributes are read without their values.
 # By the semantic conventions, an exception at the levels trace and debug is no problem.
-_HAS_EXCEPTION = (
-    "(bitAnd(marks, 64) != 0 OR has(attributes.keys, 'exception.message')) AND severity NOT BETWEEN 1 AND 8"
-)
+_HAS_EXCEPTION = f"{HAS_EXCEPTION} AND severity NOT BETWEEN 1 AND 8"
 
 # The same exception has the same type, with or without its module, or the same message: on spans, Node.js replaces
 # the type by the error's code. Web servers log it after its span has ended, so without a trace its second is compared.

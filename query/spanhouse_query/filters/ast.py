@@ -20,6 +20,7 @@ FieldName = Literal[
     "children",
     "library",
     "library_version",
+    "trace_state",
     "event",
     "event_offset",
     "linked_trace_id",

@@ -20,12 +20,13 @@ from spanhouse_query.filters.nested_values import (
 from spanhouse_query.filters.values import COLUMNS, LIST_COLUMNS, Bindings, number_of, value_of
 from spanhouse_query.store_access.time_range import DAYS_OF_LONG_SPANS, SPANS_IN_RANGE
 
-_LISTS: dict[FieldName, str] = {
-    **LIST_COLUMNS,
-    "event_offset": "arrayMap(t -> t::Int64 - toUnixTimestamp64Nano(ts) - clock_offset, events.time)",
-}
+EVENT_OFFSETS = "arrayMap(t -> t::Int64 - toUnixTimestamp64Nano(ts) - clock_offset, events.time)"
+_LISTS: dict[FieldName, str] = {**LIST_COLUMNS, "event_offset": EVENT_OFFSETS}
+FROM_TRACES = f"""FROM trace_index AS i WHERE tenant = {{tenant:String}}
+    AND day >= toDate(greatest(intDiv({{from:Int64}}, {DAY_NS}) - 1, 0)::UInt16)
+    AND (day <= toDate(least(intDiv({{to:Int64}}, {DAY_NS}) + 1, 65535)::UInt16) OR day IN ({DAYS_OF_LONG_SPANS}))"""
 # Expressions over the rows of a trace in `trace_index`.
-_TRACE_FIELDS: dict[FieldName, str] = {
+TRACE_FIELDS: dict[FieldName, str] = {
     "trace_duration": "greatest(toUnixTimestamp64Nano(max(ended)) - toUnixTimestamp64Nano(min(i.first)), 0)",
     "trace_spans": "sum(i.spans)::Int64",
     "trace_errors": "sum(i.errors)::Int64",
@@ -58,11 +59,9 @@ class Comparisons:
             return operation(COLUMNS[name], operator, bound)
         if name in _LISTS:
             return f"arrayExists(x -> {operation('x', operator, bound)}, {_LISTS[name]})"
-        if name in _TRACE_FIELDS:
-            return f"""trace_id IN (SELECT trace_id FROM trace_index AS i WHERE tenant = {{tenant:String}}
-    AND day >= toDate(greatest(intDiv({{from:Int64}}, {DAY_NS}) - 1, 0)::UInt16)
-    AND (day <= toDate(least(intDiv({{to:Int64}}, {DAY_NS}) + 1, 65535)::UInt16) OR day IN ({DAYS_OF_LONG_SPANS}))
-    GROUP BY trace_id HAVING {operation(_TRACE_FIELDS[name], operator, bound)})"""
+        if name in TRACE_FIELDS:
+            condition = operation(TRACE_FIELDS[name], operator, bound)
+            return f"trace_id IN (SELECT trace_id {FROM_TRACES} GROUP BY trace_id HAVING {condition})"
         return _children(operator, bound)
 
     def field_in(self, name: FieldName, values: tuple[Value, ...]) -> str:

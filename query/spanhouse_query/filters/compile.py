@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from spanhouse_query.filters.ast import (
@@ -27,7 +27,9 @@ from spanhouse_query.filters.ast import (
     depends_on_others,
 )
 from spanhouse_query.filters.comparisons import Comparisons, operation
+from spanhouse_query.filters.exception_events import asks_for_exception, has_exception_event
 from spanhouse_query.filters.log_fields import compare_log_field, moved_member
+from spanhouse_query.filters.nested_values import member_at
 from spanhouse_query.filters.related_spans import has_ancestor, has_relative, in_trace, spans_with
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
 from spanhouse_query.filters.text_search import (
@@ -37,7 +39,7 @@ from spanhouse_query.filters.text_search import (
     log_contains_text,
     resource_pattern,
 )
-from spanhouse_query.filters.values import COLUMNS, Bindings, number_of, value_of
+from spanhouse_query.filters.values import COLUMNS, EVENT_NAME, Bindings, number_of, value_of
 
 TextSearch = Callable[[str, Bindings], str]
 
@@ -69,6 +71,8 @@ class StoredAttributes:
     is_service_copied: whether the column `service` repeats SERVICE_NAME of all resources that have a name.
     resource_texts: the plain texts that resources of log records contain.
     has_lists: whether log records may have lists or maps.
+    paths: those of `nested_attributes` whose key may be a path into a map.
+    has_exception_events: whether spans have exceptions in log records. The condition then needs {from} and {to}.
     """
 
     resource_keys: Set[str] = frozenset()
@@ -77,6 +81,8 @@ class StoredAttributes:
     is_service_copied: bool = False
     resource_texts: Set[Contains] = frozenset()
     has_lists: bool = True
+    paths: Set[Attribute] = frozenset()
+    has_exception_events: bool = False
 
 
 def compile_filter(
@@ -107,6 +113,23 @@ class _Compiler:
         self._compare = Comparisons(bind)
 
     def compile(self, node: Node) -> str:
+        sql = self._node(node)
+        if self._attributes.has_exception_events and asks_for_exception(node):
+            return f"({sql} OR {has_exception_event(self._exception_event(node))})"
+        return sql
+
+    def _exception_event(self, leaf: Node) -> str:
+        """Translate a condition on the events of a span to one on a log record."""
+        match leaf:
+            case Compare(Field(), operator, value):
+                return f"arrayExists(x -> {operation('x', operator, self._bind(value))}, ['exception', {EVENT_NAME}])"
+            case Compare(Attribute(_, key)) | In(Attribute(_, key)):
+                leaf = replace(leaf, left=Attribute("log", key))
+            case Exists(Attribute(_, key)):
+                leaf = Exists(Attribute("log", key))
+        return _Compiler(self._bind, StoredAttributes(), LOG, None).compile(leaf)
+
+    def _node(self, node: Node) -> str:
         match node:
             case And():
                 return f"({' AND '.join(self._conjunction(conjuncts(node)))})"
@@ -284,8 +307,12 @@ class _Compiler:
         if attribute not in self._attributes.nested_attributes:
             return condition
         is_nested = f"substring(attribute_types::String, indexOf(mapKeys(attributes), {key}), 1) IN ('a', 'k', 'j')"
-        inside = nested_condition(f"if({is_nested}, attributes[{key}], '')")
-        return f"(mapContains(attributes, {key}) AND if({is_nested}, {inside}, {condition}))"
+        has_key, text = f"mapContains(attributes, {key})", f"if({is_nested}, attributes[{key}], '')"
+        if attribute not in self._attributes.paths:
+            return f"({has_key} AND if({is_nested}, {nested_condition(text)}, {condition}))"
+        text = f"if({has_key}, {text}, {member_at(key)})"
+        inside = f"arrayExists(member -> ({has_key} OR member != '') AND {nested_condition('member')}, [{text}])"
+        return f"if({has_key} AND NOT {is_nested}, {condition}, {inside})"
 
 
 def conjuncts(node: Node) -> list[Node]:

@@ -12,11 +12,12 @@ from spanhouse_storage import QueryCancelled, QueryTimeout, StoreError, StoreUna
 from spanhouse_query.filter_error import FilterError
 from spanhouse_query.filters.ast import Attribute, Compare, Contains, HasRelative, Node, leaves, names_in, walk
 from spanhouse_query.filters.compile import ATTRIBUTE_MAPS, SERVICE_NAME, Condition, StoredAttributes, compile_filter
+from spanhouse_query.filters.exception_events import asks_for_exception, has_exception_events
 from spanhouse_query.filters.grammar import parse
 from spanhouse_query.filters.lexer import FILTER, tokenize
 from spanhouse_query.filters.literals import PATTERNS, parse_literal
 from spanhouse_query.filters.log_lists import in_matching_minutes, may_have_lists, needs_whole_words
-from spanhouse_query.filters.nested_values import NESTED_TYPES
+from spanhouse_query.filters.nested_values import NESTED_TYPES, parent_keys
 from spanhouse_query.filters.search import Search
 from spanhouse_query.filters.subject import LOG, SPAN, Subject
 from spanhouse_query.filters.text_search import in_resource_sql, resource_pattern
@@ -70,12 +71,14 @@ async def node_condition(
     *,
     prefix: str = "q",
     indexed_records: Condition | None = None,
+    span_range: TimeRange | None = None,
 ) -> Condition:
     """Translate the syntax tree of a filter or TraceQL query to an SQL condition.
 
     text: the text of the query, to find the position of an error.
     prefix: start of the names of placeholders. Several conditions in an SQL statement need different ones.
     indexed_records: the time range and service in which indexes may narrow a search of the table `logs`.
+    span_range: the time range of a search of spans, which then also finds their exceptions in log records.
     Raises Problem (400) for an invalid regular expression or a query that is too large.
     """
     if len(list(islice(leaves(node), _MAX_CONDITIONS + 1))) > _MAX_CONDITIONS:
@@ -93,9 +96,11 @@ async def node_condition(
             if leaf.written_pattern is not None:
                 await _check_pattern(reader, text, leaf.written_pattern)
             await _check_pattern(reader, text, str(leaf.value))
-    stored = await _stored_attributes(reader, node, subject)
+    stored = await read_stored_attributes(reader, node, subject)
     if subject is LOG:
         stored = replace(stored, resource_texts=await _resource_texts(reader, node))
+    if span_range and any(map(asks_for_exception, leaves(node))):
+        stored = replace(stored, has_exception_events=await has_exception_events(reader, span_range))
     if indexed_records is None:
         return compile_filter(node, stored, subject, prefix=prefix)
     return await _indexed_condition(reader, node, stored, indexed_records, prefix)
@@ -133,11 +138,11 @@ async def _resource_texts(reader: Reader, node: Node) -> set[Contains]:
     return set(compress(texts, row["matches"]))
 
 
-async def _stored_attributes(reader: Reader, node: Node, subject: Subject) -> StoredAttributes:
+async def read_stored_attributes(reader: Reader, node: Node, subject: Subject) -> StoredAttributes:
     attributes = {name for name in names_in(node) if isinstance(name, Attribute)}
     if not attributes:
         return StoredAttributes()
-    keys = sorted({attribute.key for attribute in attributes})
+    keys = sorted({key for attribute in attributes for key in (attribute.key, *parent_keys(attribute.key))})
     has_resources = any(attribute.scope in ("any", "resource") for attribute in attributes)
     sql = _ALL_KEYS_SQL % subject.resources if has_resources else _SPAN_KEYS_SQL
     (row,) = await reader.cached_rows(["attribute_keys", subject.resources], sql, keys=keys)
@@ -145,11 +150,14 @@ async def _stored_attributes(reader: Reader, node: Node, subject: Subject) -> St
     attribute_types |= {
         (Attribute("resource", key), letter in NESTED_TYPES) for key, letter in row.get("resource_keys", [])
     }
-    names = {attribute for attribute, _ in attribute_types}
+    nested = {attribute for attribute, is_nested in attribute_types if is_nested}
+    paths = {Attribute(parent.scope, key) for parent in nested for key in keys if key.startswith(f"{parent.key}.")}
+    names = {attribute for attribute, _ in attribute_types} | paths
     service_types = {letter for key, letter in row.get("resource_keys", []) if key == SERVICE_NAME.key}
     return StoredAttributes(
         resource_keys={attribute.key for attribute in names if attribute.scope == "resource"},
-        nested_attributes={attribute for attribute, is_nested in attribute_types if is_nested},
+        nested_attributes=nested | paths,
+        paths=paths,
         absent_attributes={attribute for attribute in attributes - names if attribute.scope in ATTRIBUTE_MAPS},
         is_service_copied=subject is SPAN and service_types == {"s"},
     )

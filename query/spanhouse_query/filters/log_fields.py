@@ -7,7 +7,7 @@ from spanhouse_query.filters.comparisons import operation
 from spanhouse_query.filters.literals import SEVERITIES
 from spanhouse_query.filters.log_keys import LEVEL_KEYS, MESSAGE_KEYS
 from spanhouse_query.filters.log_patterns import fits_pattern
-from spanhouse_query.filters.values import LOG_COLUMNS, SEVERITY_LEVEL, Bindings
+from spanhouse_query.filters.values import EVENT_NAME, LOG_COLUMNS, SEVERITY_LEVEL, Bindings
 
 # The members that records of migration 0023 may have lost, which do not tell the key.
 _FORMER_MESSAGE_KEYS = {
@@ -23,7 +23,7 @@ _FORMER_MESSAGE_KEYS = {
 }
 _FORMER_LEVEL_KEYS = {"level", "severity", "levelname", "log.level", "@l", "Level", "LogLevel"}
 _HAS_LOST_KEYS = "bitAnd(marks, 16) > 0 AND message_key = '' AND level_key = ''"
-_EVENT = "multiIf(event_name != '', event_name, message_key = 'event', body, attributes['event'])"
+_EVENT = f"multiIf({EVENT_NAME} != '', {EVENT_NAME}, message_key = 'event', body, attributes['event'])"
 
 
 def moved_member(name: str, key: str, condition: str, *, needs_key: bool) -> str:

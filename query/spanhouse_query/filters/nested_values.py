@@ -88,6 +88,7 @@ def shown_value(typed_value: str) -> str:
 # Values of a list or map that are compared by order, as numbers or with a pattern; equality is tested with all. Each
 # step of the fold in `any_value_satisfies` takes the engine 0.2 ms, for a block of rows as for one row.
 _MAX_VALUES = 100
+_MAX_KEY_PARTS = 16
 
 # Tags of OTLP's messages: number of the field and wire type. Entries, keys and strings share one.
 _TEXT, _BOOL, _INTEGER, _MEMBER, _DOUBLE, _LIST, _MAP = 10, 16, 24, 18, 33, 42, 50
@@ -149,6 +150,48 @@ def any_value_satisfies(text: str, condition: Callable[[str], str]) -> str:
     return _with({"message": f"tryBase64Decode({text})"}, fold)
 
 
+def parent_keys(key: str) -> list[str]:
+    """Return the keys of the maps into which a key can be a path: `a` and `a.b` for `a.b.c`."""
+    parts = key.split(".", _MAX_KEY_PARTS)
+    return [".".join(parts[:count]) for count in range(1, len(parts))]
+
+
+def member_at(path: str) -> str:
+    """Return SQL for the member at a path into the maps among `attributes`, as a stored list of one value, or ''.
+
+    The SQL is a fold that reads one entry in each step. Its state has the member, and a stack of the maps on the path,
+    each with its unread entries and its own path. There can be several, because keys can contain dots too.
+    """
+    is_on_path = f"open -> open.1 != '' AND startsWith({path}, open.2)"
+    maps = f"""arrayFilter({is_on_path}, arrayMap(
+        (key, text, letter) -> (tryBase64Decode(if(letter = 'k', text, '')), concat(key, '.')),
+        mapKeys(attributes), mapValues(attributes), splitByString('', attribute_types::String)))"""
+    inner_entries = f"if(ascii(content) = {_MAP}, {_split_field('content')}.1, '')"
+    stack = f"arrayConcat(arrayPopBack(state.2), [(entry.2, top.2), ({inner_entries}, concat(place, '.'))])"
+    member = f"if(place = {path}, concat(char({_TEXT}), substring(pair.2, 2)), state.1)"
+    state = f"({member}, arrayFilter({is_on_path}, {stack}))"
+    for names in (
+        {"place": "concat(top.2, pair.1)", "content": f"{_split_field('pair.2')}.1"},
+        {"pair": _split_field("entry.1")},
+        {"entry": _split_field("top.1")},
+        {"top": "state.2[-1]"},
+    ):
+        state = _with(names, state)
+    # Each entry has the first tag, which is also a line break. It has the second unless it lacks a value.
+    entries = f"least(countSubstrings(open.1, char({_TEXT})), countSubstrings(open.1, char({_MEMBER})) + {_MAX_VALUES})"
+    steps = f"range(arraySum(open -> {entries}, maps))"
+    fold = f"arrayFold((state, n) -> if(empty(state.2), state, {state}), {steps}, ('', maps))"
+    return _with({"maps": maps}, f"base64Encode({fold}.1)")
+
+
+def _split_field(message: str) -> str:
+    """Return an SQL tuple: the content of a message's first field, which must have a length, and the other fields."""
+    parts = "(substring(head, begin, size), substring(head, begin + size))"
+    for names in ({"begin": f"1 + {_HEADER}", "size": _SIZE}, {"a": _byte(2), "b": _byte(3)}, {"head": message}):
+        parts = _with(names, parts)
+    return parts
+
+
 def is_json(text: str) -> str:
     """Return an SQL condition that a stored list or map is JSON text. Base64 has no brackets."""
     return f"ascii({text}) IN ({ord('[')}, {ord('{')})"
@@ -171,14 +214,14 @@ def _byte(position: int | str) -> str:
     return f"reinterpretAsUInt8(substring(head, {position}, 1))"
 
 
-# What the fold computes at each tag, the last first. A length has up to three bytes, because more is not stored.
+# The bytes of a tag and its length, and this length. It has up to three bytes, because more is not stored.
+_HEADER = "multiIf(a < 128, 2, b < 128, 3, 4)"
+_SIZE = f"multiIf(a < 128, a, b < 128, a - 128 + b * 128, a + (b - 129) * 128 + {_byte(4)} * 16384)"
+# What the fold of `any_value_satisfies` computes at each tag, the last first.
 _NAMES = (
     {"is_key": f"tag = {_TEXT} AND after < state.2"},
     {"is_entry": "state.1 = state.2", "after": "begin + size"},
-    {
-        "begin": "state.1 + multiIf(a < 128, 2, b < 128, 3, 4)",
-        "size": f"multiIf(a < 128, a, b < 128, a - 128 + b * 128, a + (b - 129) * 128 + {_byte(4)} * 16384)",
-    },
+    {"begin": f"state.1 + {_HEADER}", "size": _SIZE},
     {"tag": _byte(1), "a": _byte(2), "b": _byte(3)},
     {"head": "substring(message, state.1, 11)"},
 )

@@ -11,6 +11,7 @@ from spanhouse_storage.span_columns import IS_REQUEST, LONGEST_DURATION, START_N
 
 from spanhouse_query.filters.ast import Node, depends_on_others
 from spanhouse_query.filters.condition import node_condition, report_readings
+from spanhouse_query.filters.exception_events import FROM_EXCEPTION_EVENTS
 from spanhouse_query.filters.grammar import read_search
 from spanhouse_query.store_access.long_spans import NO_PERIODS, LaterPeriods, find_later_periods
 from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
@@ -47,6 +48,10 @@ class SpanFilter:
     per_span: bool = True
     later: LaterPeriods = NO_PERIODS
 
+    @property
+    def range(self) -> TimeRange:
+        return TimeRange(self.parameters["from"], self.parameters["to"])
+
 
 async def build_span_filter(
     reader: Reader,
@@ -79,7 +84,7 @@ async def build_span_filter(
     if node is None and q and q.strip():
         node = report_readings(reader, read_search(q))
     if node is not None:
-        condition = await node_condition(reader, node, q or "")
+        condition = await node_condition(reader, node, q or "", span_range=time_range)
         conditions.append(condition.sql)
         parameters |= condition.parameters
     per_span = node is None or not depends_on_others(node)
@@ -104,6 +109,8 @@ async def keep_on_shards(reader: Reader, where: SpanFilter) -> SpanFilter:
     span to its trace or its resource. The filter is returned unchanged if a trace may be on several shards.
     """
     if not reader.store.layout.is_cluster or WITHIN_SHARD in where.sql:
+        return where
+    if FROM_EXCEPTION_EVENTS in where.sql:  # a record can be on another shard than its span
         return where
     since = max(0, where.parameters["from"] - _MAX_REACH)
     if (await reader.pool.rows(_MAY_BE_SPLIT, {"since": since})).rows:

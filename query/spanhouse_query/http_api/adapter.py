@@ -6,7 +6,7 @@ import json
 import time
 from collections.abc import Callable, Iterable
 from typing import Any
-from urllib.parse import unquote
+from urllib.parse import parse_qsl, unquote
 
 import orjson
 from anyio import to_thread
@@ -35,6 +35,16 @@ from spanhouse_query.http_api.problems import (
     unknown_parameter,
 )
 from spanhouse_query.store_access.query_cache import QueryCache
+
+_FORM = "application/x-www-form-urlencoded"
+
+
+async def read_query_and_form(request: Request) -> list[tuple[str, str]]:
+    """Return the parameters in the URL, followed by those in the form of a POST request."""
+    pairs = request.query_params.multi_items()
+    if request.method == "POST" and request.headers.get("content-type", _FORM).startswith(_FORM):
+        pairs += parse_qsl((await request.body()).decode("utf-8", "replace"), keep_blank_values=True)
+    return pairs
 
 
 class EndpointAdapter:
@@ -122,6 +132,8 @@ class EndpointAdapter:
                 values.setdefault(name, []).append(value)
             elif name in self._endpoint.query_parameters:
                 values.setdefault(name, value)
+            elif name in self._endpoint.parameters.unsupported and value not in ("", "false"):
+                raise invalid_parameter(name, f"the parameter {name} is not supported")
         return self._endpoint.validate(values, now)
 
     async def _body_values(self, request: Request) -> dict[str, Any]:

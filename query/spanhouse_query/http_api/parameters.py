@@ -77,6 +77,8 @@ class Parameters(BaseModel):
 
     # Built with the first request: building all models would take a tenth of the time to start.
     model_config = ConfigDict(extra="forbid", frozen=True, populate_by_name=False, defer_build=True)
+    unsupported: ClassVar[tuple[str, ...]] = ()
+    """Parameters of another product's API that would change its answer. They are refused, unless they are false."""
 
     @property
     def more_signals(self) -> tuple[str, ...]:

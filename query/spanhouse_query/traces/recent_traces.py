@@ -12,6 +12,7 @@ from typing import Generic, TypeVar
 
 from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 
+from spanhouse_query.filters.exception_events import limit_events_to_window
 from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.http_api.cursor import TracePosition
 from spanhouse_query.store_access.reader import Reader
@@ -96,7 +97,7 @@ class _Search(Generic[T]):
     async def read_window(self, window: TimeRange, limit: int) -> int:
         """Find the latest traces in a time window, and return the time after which the search has found all."""
         reads_backwards = not self.lookup.needs_total and window.end - window.start <= 2 * _FIRST_WINDOW
-        sql = latest_sql(self.where, limit + 1, reads_backwards=reads_backwards)
+        sql = limit_events_to_window(latest_sql(self.where, limit + 1, reads_backwards=reads_backwards))
         read = self.reader.few_rows if reads_backwards else self.reader.rows
         rows = await read(sql, {**self.where.parameters, "since": window.start, "until": window.end})
         latest = [(row["trace_id"].hex(), int(row["seen"])) for row in rows[:limit]]

@@ -91,6 +91,18 @@ def test_rules_are_searched_and_limited(api):
     assert names(selected["data"]) == [("first", "Later")]
 
 
+def test_prometheus_rules_have_pages(api):
+    put(api, "first", HIGH, LATER)
+    put(api, "highway", LATER)
+    query = {"group_limit": 1, "rule_group[]": ["first", "highway"]}
+
+    first = api.get("/prometheus/api/v1/rules", query)["data"]
+    last = api.get("/prometheus/api/v1/rules", query | {"group_next_token": first["groupNextToken"]})["data"]
+
+    assert [group["name"] for group in first["groups"] + last["groups"]] == ["first", "highway"]
+    assert "groupNextToken" not in last
+
+
 @pytest.mark.parametrize(
     ("keys", "detail"),
     [

@@ -72,6 +72,7 @@ class TracesParameters(Parameters):
 
 
 class DependenciesParameters(Parameters):
+    service: str = Field("", description="Only calls from and to this service.")
     endTs: Instant = Field("now", validate_default=True, description="End of the time range, unix milliseconds.")
     lookback: int = Field(86_400_000, gt=0, le=1 << 40, description="Length of the time range in milliseconds.")
 
@@ -79,6 +80,7 @@ class DependenciesParameters(Parameters):
 class FindTracesParameters(Parameters):
     """A search for traces in which one span satisfies all conditions."""
 
+    unsupported = ("query.filter", "query.pagination.pageSize", "query.pagination.pageToken")
     service: str = Field("", alias="query.serviceName", description="Service of the span.")
     operation: str | None = Field(None, alias="query.operationName", description="Name of the span.")
     attributes: Tags = Field({}, alias="query.attributes", description=_ATTRIBUTES)

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import orjson
-
 from spanhouse_query.compat.jaeger.answers import JaegerServiceSummary, JaegerTraceSummary
 from spanhouse_query.compat.jaeger.parameters import FindTracesParameters
-from spanhouse_query.filters.formatting import format_name
+from spanhouse_query.filters.ast import And, Attribute, Compare, Field, Node, Or, Scope
 from spanhouse_query.filters.literals import KINDS
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -17,23 +15,31 @@ from spanhouse_query.traces.search import find_recent_traces, locate_recent_trac
 
 # Tags that Jaeger derives from fields of OTLP.
 _FIELD_TAGS = {
-    ("error", "true"): "status = error",
-    ("error", "false"): "status != error",
-    ("otel.status_code", "ERROR"): "status = error",
-    ("otel.status_code", "OK"): "status = ok",
-    **{("span.kind", kind): f"kind = {kind}" for kind in KINDS},
+    ("error", "true"): Compare(Field("status"), "=", "error"),
+    ("error", "false"): Compare(Field("status"), "!=", "error"),
+    ("otel.status_code", "ERROR"): Compare(Field("status"), "=", "error"),
+    ("otel.status_code", "OK"): Compare(Field("status"), "=", "ok"),
+    **{("span.kind", kind): Compare(Field("kind"), "=", kind) for kind in KINDS},
 }
+_TEXT_FIELDS = {
+    "otel.scope.name": Field("library"),
+    "otel.scope.version": Field("library_version"),
+    "otel.library.name": Field("library"),
+    "otel.library.version": Field("library_version"),
+    "otel.status_description": Field("status_message"),
+    "w3c.tracestate": Field("trace_state"),
+    "event": Field("event"),
+}
+_SCOPES: tuple[Scope, ...] = ("any", "event", "link", "instrumentation")
 
 
-def _tag_condition(key: str, value: str) -> str:
+def _tag_condition(key: str, value: str) -> Node:
     if condition := _FIELD_TAGS.get((key, value)):
         return condition
-    quoted_key = orjson.dumps(key).decode()
-    names = [f"{scope}.{quoted_key}" for scope in ("span", "resource", "event", "link", "instrumentation")]
-    if format_name("span", key) == key:
-        # A plain name stands for the attribute of the span or of its resource.
-        names = [key, *names[2:]]
-    return f"({' or '.join(f'{name} = {orjson.dumps(value).decode()}' for name in names)})"
+    names: list[Field | Attribute] = [Attribute(scope, key) for scope in _SCOPES]
+    if key in _TEXT_FIELDS:
+        names.append(_TEXT_FIELDS[key])
+    return Or(tuple(Compare(name, "=", value) for name in names))
 
 
 async def find_extents(context: RequestContext, query: FindTracesParameters) -> list[TraceExtent]:
@@ -47,12 +53,14 @@ async def _build_filter(context: RequestContext, query: FindTracesParameters) ->
         raise invalid_parameter("start", "the start of the time range must be earlier than its end")
     time_range = TimeRange(query.start, min(query.end, MAX_STORED_TIME))
     conditions = [_tag_condition(key, value) for key, value in query.attributes.items()]
-    conditions += [f"duration >= {query.min_duration}ns"] if query.min_duration else []
-    conditions += [f"duration <= {query.max_duration}ns"] if query.max_duration else []
+    if query.min_duration:
+        conditions.append(Compare(Field("duration"), ">=", query.min_duration))
+    if query.max_duration:
+        conditions.append(Compare(Field("duration"), "<=", query.max_duration))
     where = await build_span_filter(
         context.reader,
         time_range,
-        q=" and ".join(conditions),
+        And(tuple(conditions)) if conditions else None,
         service=query.service or None,
         operation=query.operation,
         or_started=True,

@@ -46,7 +46,8 @@ async def jaeger_operations(context: RequestContext, parameters: OperationsParam
 
 async def jaeger_dependencies(context: RequestContext, parameters: DependenciesParameters) -> JaegerDependencies:
     start = max(0, parameters.endTs - parameters.lookback * 1_000_000)
-    return JaegerDependencies(data=await service_dependencies(context, TimeRange(start, parameters.endTs)))
+    edges = await service_dependencies(context, TimeRange(start, parameters.endTs))
+    return JaegerDependencies(data=[edge for edge in edges if parameters.service in ("", edge.parent, edge.child)])
 
 
 async def jaeger_trace(context: RequestContext, parameters: TraceParameters) -> Response:

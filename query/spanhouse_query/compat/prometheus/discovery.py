@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 import promql_parser as nodes
 from spanhouse_runtime.units import DAY_MS, HOUR_MS
@@ -18,7 +18,7 @@ from spanhouse_query.compat.prometheus.parameters import (
     SeriesParameters,
     parse_timestamp,
 )
-from spanhouse_query.compat.prometheus.responses import to_seconds
+from spanhouse_query.compat.prometheus.responses import apply_limit, to_seconds
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.from_spans import metrics_of
 from spanhouse_query.metrics.promql import BadExpression, parse
@@ -29,8 +29,6 @@ from spanhouse_query.metrics.series.labels import Identity
 from spanhouse_query.metrics.series.prometheus_names import label_name, unescape_name
 from spanhouse_query.metrics.series.resource_labels import PROMETHEUS_LABELS, with_labels
 from spanhouse_query.metrics.series.selector import POINT_LABELS
-
-T = TypeVar("T")
 
 _TYPES = {
     "gauge": "gauge",
@@ -44,12 +42,12 @@ _PARTS_WITH_POINT_LABELS = ("bucket", "quantile")
 async def series(context: RequestContext, parameters: SeriesParameters) -> list[Labels]:
     if not parameters.match:
         raise BadExpression("no match[] parameter provided")
-    return _limit(sorted(await _label_sets(context, parameters), key=identity), parameters.limit)
+    return apply_limit(sorted(await _label_sets(context, parameters), key=identity), parameters.limit)
 
 
 async def labels(context: RequestContext, parameters: LabelsParameters) -> list[str]:
     label_sets = await _label_sets(context, parameters, PROMETHEUS_LABELS, with_point_labels=False)
-    return _limit(sorted({name for labels in label_sets for name in labels}), parameters.limit)
+    return apply_limit(sorted({name for labels in label_sets for name in labels}), parameters.limit)
 
 
 async def label_values(context: RequestContext, parameters: LabelValuesParameters) -> list[str]:
@@ -58,7 +56,7 @@ async def label_values(context: RequestContext, parameters: LabelValuesParameter
     prometheus_name = label_name(name)
     label_sets = await _label_sets(context, parameters, [prometheus_name], with_point_labels=name in POINT_LABELS)
     values = {labels.get(name) or labels.get(prometheus_name) for labels in label_sets}
-    return _limit(sorted(value for value in values if value), parameters.limit)
+    return apply_limit(sorted(value for value in values if value), parameters.limit)
 
 
 async def exemplars(context: RequestContext, parameters: ExemplarsParameters) -> list[dict[str, Any]]:
@@ -92,8 +90,8 @@ async def metadata(context: RequestContext, parameters: MetadataParameters) -> d
         description = {"type": type_, "unit": unit, "help": entry.description}
         if description not in entries.setdefault(entry.prometheus, []):
             entries[entry.prometheus].append(description)
-    names = _limit(list(entries), parameters.limit)
-    return {name: _limit(entries[name], parameters.limit_per_metric) for name in names}
+    names = apply_limit(list(entries), parameters.limit)
+    return {name: apply_limit(entries[name], parameters.limit_per_metric) for name in names}
 
 
 async def _label_sets(
@@ -147,7 +145,3 @@ def _parse_selector(text: str) -> Selector:
     if not isinstance(node, nodes.VectorSelector):
         raise BadExpression(f'invalid parameter "match[]": {text!r} is not a selector')
     return selector_of(node)
-
-
-def _limit(items: list[T], limit: int) -> list[T]:
-    return items[:limit] if limit else items

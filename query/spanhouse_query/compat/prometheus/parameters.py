@@ -26,6 +26,7 @@ Selectors = Annotated[list[str], Field(examples=[["up"]])]
 
 _FORMAT = "RFC 3339 or unix seconds."
 _TIMEOUT = Field("", description="Time limit of the query. The limit of the service applies too.", examples=["5s"])
+_STATS = Field("", description="Any value adds the time of the evaluation to the answer.")
 _LOOKBACK = Field("", description="Age up to which the newest sample of a series is its value. Default: 5m.")
 
 
@@ -34,6 +35,7 @@ class QueryParameters(Parameters):
     time: Timestamp = Field("", description=f"{_FORMAT} Default: now.")
     timeout: str = _TIMEOUT
     lookback_delta: str = _LOOKBACK
+    stats: str = _STATS
     limit: int = Field(0, ge=0, description="Maximum number of series; 0 is unlimited.")
 
 
@@ -44,6 +46,7 @@ class RangeQueryParameters(Parameters):
     step: str = Field(description=f"Seconds or a duration; at most {MAX_STEPS:,} steps.", examples=["15s"])
     timeout: str = _TIMEOUT
     lookback_delta: str = _LOOKBACK
+    stats: str = _STATS
     limit: int = Field(0, ge=0, description="Maximum number of series; 0 is unlimited.")
 
 

@@ -17,7 +17,7 @@ from spanhouse_query.compat.prometheus.parameters import (
     parse_steps,
     parse_timestamp,
 )
-from spanhouse_query.compat.prometheus.responses import instant_response, range_response, raw_response
+from spanhouse_query.compat.prometheus.responses import apply_limit, instant_response, range_response, raw_response
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.promql import LOOKBACK, BadExpression, parse, run_query
@@ -81,6 +81,8 @@ async def _run(
         lookback=lookback,
         max_seconds=min(timeout, max_timeout) if timeout > 0 else max_timeout,
     )
-    if parameters.limit and response["resultType"] in ("vector", "matrix"):
-        response["result"] = response["result"][: parameters.limit]
+    if response["resultType"] in ("vector", "matrix"):
+        response["result"] = apply_limit(response["result"], parameters.limit)
+    if parameters.stats:
+        response["stats"] = {"timings": dict.fromkeys(("evalTotalTime", "execTotalTime"), context.reader.elapsed)}
     return response

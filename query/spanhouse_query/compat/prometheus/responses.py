@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from operator import add
-from typing import Any
+from typing import Any, TypeVar
 
 import numpy as np
 import orjson
@@ -12,12 +12,23 @@ import orjson
 from spanhouse_query.metrics.promql.formatting import format_number, format_numbers, histograms_as_json
 from spanhouse_query.metrics.promql.values import Scalar, String, Value
 from spanhouse_query.metrics.series import Matrix, RawSeries, Steps, identity
+from spanhouse_query.metrics.series.annotations import add_warning
 from spanhouse_query.store_access import compute_budget
 from spanhouse_query.store_access.free_memory import require_memory
 
 _OPERATIONS_PER_VALUE = 1000
 """Cost for `compute_budget` of a value in a response, mostly for the memory of its text."""
 _BYTES_PER_VALUE = 100  # of its text, with the copies
+
+T = TypeVar("T")
+
+
+def apply_limit(items: list[T], limit: int) -> list[T]:
+    """Return the first items, with a warning if there are more. The limit 0 stands for all."""
+    if not 0 < limit < len(items):
+        return items
+    add_warning("results truncated due to limit")
+    return items[:limit]
 
 
 def instant_response(value: Value, steps: Steps) -> dict[str, Any]:

@@ -39,6 +39,8 @@ async def tempo_query_range(context: RequestContext, parameters: RangeParameters
     # In Tempo a step includes its end, but not its start.
     time_range = TimeRange(time_range.start + 1, time_range.end + 1)
     series, is_partial = await _series(context, query, time_range, step, parameters.q)
+    if 0 < parameters.maxSeries < len(series):
+        series, is_partial = series[: parameters.maxSeries], True
     series = _limit_exemplars(series, parameters.exemplars)
     return _answer(context, [_range_series(one, time_range.start, step) for one in series], is_partial)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Annotated, Any, Literal
 
-from pydantic import BeforeValidator, Field, WithJsonSchema, model_validator
+from pydantic import BeforeValidator, Field, ValidationInfo, WithJsonSchema, field_validator, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.units import HOUR_NS
@@ -26,6 +26,8 @@ def _logfmt(value: Any) -> dict[str, str]:
         match = _PAIR.match(text, position)
         if match is None:
             raise ValueError(f'expected key=value or key="two words" at position {position}')
+        if match[1] in tags:
+            raise ValueError(f"{match[1]} is given twice")
         tags[match[1]] = match[3] if match[2] is None else re.sub(r"\\(.)", r"\1", match[2])
         position = match.end()
     return tags
@@ -40,6 +42,8 @@ Tags = Annotated[
     dict[str, str], BeforeValidator(_logfmt), WithJsonSchema({"type": "string", "examples": ["service.name=cart"]})
 ]
 Step = Annotated[int, BeforeValidator(_step), WithJsonSchema({"type": "string", "examples": ["30s", "30"]})]
+_MODE = Field("all", description="Which stores to read; there is only one.")
+_SELECTION = Field(None, description="Only of spans that this query selects. Incomplete conditions are left out.")
 
 
 class WithinParameters(Parameters):
@@ -65,13 +69,15 @@ class WithinParameters(Parameters):
 
 
 class TraceParameters(Parameters):
-    """A trace. `start` and `end` are ignored: answers always have the whole trace."""
+    """A trace. `start` and `end` only tell Tempo where to look: answers always have the whole trace."""
 
+    unsupported = ("blockStart", "blockEnd", "q", "keep_hierarchy", "match_depth", "ancestor_depth", "span_pruning")
     trace_id: UnpaddedTraceId
+    mode: Literal["all"] = _MODE
 
 
 class SearchParameters(WithinParameters):
-    """A search by TraceQL, or by the older parameters `tags`, `minDuration` and `maxDuration`."""
+    """A search by TraceQL, and by the older parameters `tags`, `minDuration` and `maxDuration`."""
 
     q: str | None = Field(
         None,
@@ -95,14 +101,13 @@ class TagsParameters(WithinParameters):
     scope: Literal["span", "resource", "event", "link", "instrumentation", "intrinsic", "none"] = Field(
         "none", description="Scope of the attributes; none for all."
     )
+    q: str | None = _SELECTION
     limit: int = Field(5000, ge=1, le=100_000, description="Maximum number of names in each scope.")
 
 
 class ValuesParameters(WithinParameters):
     tag: str = Field(description="Its name in TraceQL, such as resource.service.name or status.")
-    q: str | None = Field(
-        None, description="Only values of spans that this query selects; ignored while it is incomplete."
-    )
+    q: str | None = _SELECTION
     limit: int = Field(5000, ge=1, le=100_000, description="Maximum number of values, those of the most spans.")
 
 
@@ -116,11 +121,21 @@ class InstantParameters(WithinParameters):
     def _read_alias(cls, values: dict[str, Any]) -> dict[str, Any]:
         return {"q": values["query"], **values} if "query" in values else values
 
+    @field_validator("since")
+    @classmethod
+    def _count_from_now(cls, since: int, info: ValidationInfo) -> int:
+        """As in Tempo, the part of the range that is in the future does not count."""
+        future: int = min(info.data.get("end", 0), MAX_STORED_TIME) - (info.context or {})["now"]
+        return since + max(0, future)
+
     @property
     def _length(self) -> int:
         return self.since
 
 
 class RangeParameters(InstantParameters):
+    unsupported = ("instant",)
+    mode: Literal["all"] = _MODE
+    maxSeries: int = Field(0, ge=0, description="Maximum number of series; 0 for the limit of the service.")
     step: Step | None = Field(None, description="Distance between points: a duration, or seconds.")
     exemplars: int = Field(100, ge=0, description="Maximum number of exemplars.")

@@ -22,7 +22,8 @@ from spanhouse_query.compat.tempo.answers import (
 )
 from spanhouse_query.compat.tempo.app import parse_query
 from spanhouse_query.compat.tempo.parameters import MAX_SPANS, SearchParameters
-from spanhouse_query.filters.ast import And, Attribute, Compare, Everything, Field, Node, names_in
+from spanhouse_query.compat.tempo.span_values import SpanValues
+from spanhouse_query.filters.ast import And, Attribute, Compare, Field, Node, names_in
 from spanhouse_query.filters.literals import STATUSES
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
 from spanhouse_query.filters.traceql import SearchQuery
@@ -83,18 +84,16 @@ async def tempo_search(context: RequestContext, parameters: SearchParameters) ->
 
 
 def _query(parameters: SearchParameters) -> SearchQuery:
-    """Return the TraceQL query of a request, or build it from older parameters such as `tags`."""
-    if parameters.q:
-        query = parse_query(parameters.q)
-        if not isinstance(query, SearchQuery):
-            raise invalid_parameter("q", "a query that ends in a metric belongs to /api/metrics/query_range")
-        return query
+    """Return the TraceQL query of a request, with the conditions of older parameters such as `tags`."""
+    query = parse_query(parameters.q or "{}")
+    if not isinstance(query, SearchQuery):
+        raise invalid_parameter("q", "a query that ends in a metric belongs to /api/metrics/query_range")
     conditions = [_tag_condition(key, value) for key, value in parameters.tags.items()]
-    if parameters.minDuration is not None:
+    if parameters.minDuration:
         conditions.append(Compare(Field("trace_duration"), ">=", parameters.minDuration))
-    if parameters.maxDuration is not None:
+    if parameters.maxDuration:  # as in Tempo, 0 is no limit
         conditions.append(Compare(Field("trace_duration"), "<=", parameters.maxDuration))
-    return SearchQuery(And((Everything(), *conditions)) if conditions else Everything())
+    return replace(query, spans=And((query.spans, *conditions))) if conditions else query
 
 
 def _tag_condition(key: str, value: str) -> Node:
@@ -130,8 +129,8 @@ def _in_traces(where: SpanFilter, traces: Sequence[TraceSummary]) -> SpanFilter:
     return replace(where, parameters={**where.parameters, **bounds})
 
 
-def spansets_sql(where: SpanFilter, by: Sequence[str], values: Sequence[str], spans: int) -> str:
-    """Return an SQL query for the matching spans of some traces, whose ids are the parameter {trace_ids}.
+def spansets_sql(source: str, by: Sequence[str], values: Sequence[str], spans: int) -> str:
+    """Return an SQL query for the matching spans of some traces, which `SpanValues.source` selects.
 
     Each row has a group of spans in a trace, with the earliest spans as (start, id, name, duration, values, resource).
     by: SQL expressions by which spans are grouped. values: SQL expressions for the attributes to return.
@@ -145,8 +144,7 @@ SELECT
     groupArraySorted({spans})((
         {START_NS}, span_id, name, duration, [{", ".join(values)}]::Array(String), resource_id
     )) AS spans
-FROM all_spans
-WHERE {where.sql} AND {TRACE_ID_IN}
+FROM {source}
 GROUP BY trace_id, keys
 ORDER BY keys
 LIMIT {_MAX_SPANSETS} BY trace_id
@@ -163,11 +161,13 @@ async def _spansets(
     names = list(dict.fromkeys([*_names_to_show(query.spans), *query.select]))
     bind = Bindings()
     by = [value_of(name, bind) for name in query.by]
+    span_values = SpanValues(bind, TRACE_ID_IN)
     # Attributes of resources are read from the cache, because each needs a subquery.
-    values = ["''" if _is_of_resource(name) else value_of(name, bind) for name in names]
+    span_names = [name for name in names if not _is_of_resource(name)]
+    values = await span_values.expressions(context.reader, where.range, span_names)
     if query.by:
         spans = min(spans, max(1, _MAX_SPANS_IN_ANSWER // (_MAX_SPANSETS * len(traces))))
-    sql = spansets_sql(where, by, values, spans)
+    sql = spansets_sql(span_values.source(f"{where.sql} AND {TRACE_ID_IN}"), by, values, spans)
     trace_ids = bind_trace_ids(trace.trace_id for trace in traces)
     rows = await context.reader.rows(sql, {**where.parameters, **bind.parameters}, trace_ids=trace_ids)
     resource_ids = {span[-1] for row in rows for span in row["spans"]} if any(map(_is_of_resource, names)) else set()
@@ -197,9 +197,10 @@ def _is_of_resource(name: Field | Attribute) -> TypeGuard[Attribute]:
 def _span(row: Sequence[Any], names: Sequence[Field | Attribute], resources: Mapping[int, StoredResource]) -> TempoSpan:
     start, span_id, name, duration, own_values, resource_id = row
     keys = [shown.key if isinstance(shown, Attribute) else format_name(shown) for shown in names]
+    remaining = iter(own_values)
     values = [
-        resources[resource_id].attributes.typed_value(shown.key) if _is_of_resource(shown) else value
-        for shown, value in zip(names, own_values, strict=True)
+        resources[resource_id].attributes.typed_value(shown.key) if _is_of_resource(shown) else next(remaining)
+        for shown in names
     ]
     return TempoSpan(
         spanID=span_id.hex(),

@@ -11,10 +11,11 @@ from numpy.typing import NDArray
 from spanhouse_query.compat.tempo.series import Grid, Series
 from spanhouse_query.filters.compile import Condition
 from spanhouse_query.filters.condition import node_condition
+from spanhouse_query.filters.exception_events import FROM_EXCEPTION_EVENTS
 from spanhouse_query.filters.span_filter import SpanFilter
 from spanhouse_query.filters.traceql.queries import Selection
 from spanhouse_query.http_api.problems import query_too_large
-from spanhouse_query.store_access.reader import Reader
+from spanhouse_query.store_access.reader import WITHIN_SHARD, Reader
 
 _MAX_POINTS = 500_000
 
@@ -85,12 +86,14 @@ async def comparison_series(
     For each of both and each attribute, the result has a series for each of the most frequent values, and a series for
     all values together.
     """
-    condition = await node_condition(reader, selection.spans, text, prefix="s")
+    condition = await node_condition(reader, selection.spans, text, prefix="s", span_range=where.range)
     if selection.between:
         condition.parameters.update(since=selection.between[0], until=selection.between[1])
         within = "toUnixTimestamp64Nano(ts) >= {since:Int64} AND toUnixTimestamp64Nano(ts) < {until:Int64}"
         condition = Condition(f"({condition.sql} AND {within})", condition.parameters)
     sql = comparison_sql(where, condition, selection.top)
+    if FROM_EXCEPTION_EVENTS in sql:
+        sql = sql.replace(WITHIN_SHARD, "")  # a record can be on another shard than its span
     rows = await reader.rows(sql, {**where.parameters, **condition.parameters}, step=grid.step)
     points = sum(len(row["most"]) + 2 for row in rows) * grid.count
     if points > _MAX_POINTS:

@@ -7,17 +7,20 @@ seconds.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 from spanhouse_calls.sketches import ZERO_BUCKET
 
 from spanhouse_query.compat.tempo.series import Exemplar, Grid, Series
+from spanhouse_query.compat.tempo.span_values import SpanValues
 from spanhouse_query.filters.ast import Field
+from spanhouse_query.filters.related_spans import in_trace
 from spanhouse_query.filters.span_filter import MAX_DURATION, SpanFilter
 from spanhouse_query.filters.traceql.names import format_name
 from spanhouse_query.filters.traceql.queries import Metric, MetricFunction
-from spanhouse_query.filters.values import Bindings, number_of, value_of
+from spanhouse_query.filters.values import Bindings, number_of
 from spanhouse_query.services.percentiles import SKETCH_FUNCTIONS
 from spanhouse_query.store_access.reader import Reader
 
@@ -35,13 +38,13 @@ _COUNTS = ("rate", "count_over_time", "histogram_over_time")
 _BUCKET = "concat('d', toString(if(x = 0, 0, exp2(ceil(log2(x)))) / {unit:Float64}))"
 
 
-def metric_sql(metric: Metric, where: SpanFilter, bind: Bindings) -> str:
+def metric_sql(metric: Metric, source: str, by: Sequence[str], bind: Bindings) -> str:
     """Return an SQL query that computes a TraceQL metric from spans. The groups with the most spans come first.
 
     Each row has a group of spans, with its time steps as (number, values, example span).
-    where: condition on the spans. bind: collects the parameters of the SQL query.
+    source, by: SQL from `SpanValues`. bind: collects the parameters of the SQL query.
     """
-    groups = f"[{', '.join(value_of(name, bind) for name in metric.by)}]::Array(String)"
+    groups = f"[{', '.join(by)}]::Array(String)"
     if metric.function == "histogram_over_time":
         groups = f"arrayConcat({groups}, [{_BUCKET}])"
     is_sketch = metric.function in ("quantile_over_time", "histogram_over_time")
@@ -63,8 +66,7 @@ FROM
             sum(weight) AS n, sum(x * weight) AS total, min(x) AS smallest, max(x) AS largest,
             {histogram if metric.function == "quantile_over_time" else "0"} AS histogram,
             argMax((trace_id, start, x), (start, span_id, trace_id)) AS latest
-        FROM all_spans
-        WHERE {where.sql} AND {_number(metric, bind)} {">= 0" if is_sketch else "IS NOT NULL"}
+        FROM {source} AND {_number(metric, bind)} {">= 0" if is_sketch else "IS NOT NULL"}
         GROUP BY groups, number
     )
 )
@@ -95,7 +97,9 @@ def _values(metric: Metric) -> str:
 async def metric_series(reader: Reader, metric: Metric, where: SpanFilter, grid: Grid, limit: int) -> list[Series]:
     """Compute a TraceQL metric for the `limit` groups with the most spans. Each quantile has its own series."""
     bind = Bindings()
-    sql = metric_sql(metric, where, bind)
+    values = SpanValues(bind, in_trace("true"))
+    by = await values.expressions(reader, where.range, metric.by)
+    sql = metric_sql(metric, values.source(where.sql), by, bind)
     unit = 1e9 if metric.of == Field("duration") else 1.0
     rows = await reader.rows(sql, {**where.parameters, **bind.parameters}, step=grid.step, series=limit, unit=unit)
     return [series for row in rows for series in _group_series(metric, row, grid)]

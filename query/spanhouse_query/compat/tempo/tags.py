@@ -2,27 +2,29 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 from spanhouse_query.compat.tempo.answers import TagNames, TagScope, TagScopes, TagValues, TypedValue, TypedValues
 from spanhouse_query.compat.tempo.parameters import TagsParameters, ValuesParameters
 from spanhouse_query.filters import FilterError
-from spanhouse_query.filters.ast import IS_ROOT, And, Attribute, Everything, Field, Node
+from spanhouse_query.filters.ast import IS_ROOT, And, Attribute, Everything, Field, InTrace, Node
 from spanhouse_query.filters.lexer import TRACEQL, tokenize
 from spanhouse_query.filters.literals import KINDS, STATUSES
 from spanhouse_query.filters.span_filter import build_span_filter
-from spanhouse_query.filters.traceql import SearchQuery, parse
+from spanhouse_query.filters.traceql import MetricsCalculation, parse
 from spanhouse_query.filters.traceql.names import INTRINSICS, parse_name
 from spanhouse_query.filters.values import has_value
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.problems import invalid_parameter
-from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, range_parameters
 from spanhouse_query.traces.attribute_sample import SAMPLE_SIZE, query_sample, sample_values
 
 _TYPES = {"i": "int", "b": "bool", "d": "float"}
 # Fields of the trace, and those of its root that they come from.
 _ROOT_FIELDS = {Field("root_service"): Field("service"), Field("root_operation"): Field("operation")}
 _WORDS = {Field("kind"): KINDS, Field("status"): STATUSES}
+
+_CONDITION = re.compile(r"""(?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^&{}])+""")
 
 _SCOPES = ("span", "event", "link", "instrumentation", "resource")
 NAMES_SQL = f"""
@@ -34,9 +36,9 @@ SELECT
     groupUniqArrayArray(mapKeys(scope_attributes)) AS instrumentation,
     (
         SELECT groupUniqArrayArray(mapKeys(attributes)) FROM resources
-        WHERE tenant = {{tenant:String}} AND last_seen >= fromUnixTimestamp64Nano({{since:Int64}}, 'UTC')
+        WHERE tenant = {{tenant:String}} AND last_seen >= fromUnixTimestamp64Nano({{since:Int64}}, 'UTC') AND %s
     ) AS resource
-FROM (SELECT attributes, events, links, scope_attributes FROM all_spans WHERE {SPANS_IN_RANGE} LIMIT {SAMPLE_SIZE})
+FROM (SELECT attributes, events, links, scope_attributes FROM all_spans WHERE %s LIMIT {SAMPLE_SIZE})
 """
 
 
@@ -46,11 +48,16 @@ async def tempo_tags(context: RequestContext, parameters: TagsParameters) -> Tag
 
 
 async def tempo_tags_v2(context: RequestContext, parameters: TagsParameters) -> TagScopes:
-    """Answer with the attributes of a sample of spans, and of all resources that were active in the time range."""
+    """Answer with the attributes of a sample of spans, and of their resources, or of all active ones without `q`."""
     tags: dict[str, Sequence[str]] = {"intrinsic": [*INTRINSICS]}
     if parameters.scope != "intrinsic":
-        bound = {**range_parameters(parameters.range), "since": parameters.range.start}
-        (names,) = await query_sample(context.reader, parameters.range, NAMES_SQL, bound)
+        node = _selected_spans(parameters.q)
+        where = await build_span_filter(context.reader, parameters.range, node, q=parameters.q)
+        resources = "true"
+        if node != Everything():
+            resources = f"id IN (SELECT resource_id FROM all_spans PREWHERE {where.sql} LIMIT {SAMPLE_SIZE})"
+        bound = {**where.parameters, "since": parameters.range.start}
+        (names,) = await query_sample(context.reader, parameters.range, NAMES_SQL % (resources, where.sql), bound)
         tags |= {scope: names[scope] for scope in _SCOPES}
     return TagScopes(
         scopes=[
@@ -82,11 +89,12 @@ async def tempo_tag_values_v2(context: RequestContext, parameters: ValuesParamet
 
 async def _values(context: RequestContext, parameters: ValuesParameters, name: Field | Attribute) -> list[str]:
     """Return the values of a field or attribute. Each is a string that begins with a letter for its type."""
-    if name in _WORDS:
-        return [f"s{word}" for word in _WORDS[name]]
     node = _selected_spans(parameters.q)
+    if name in _WORDS and node == Everything():
+        return [f"s{word}" for word in _WORDS[name]]
     if name in _ROOT_FIELDS:
-        name, node = _ROOT_FIELDS[name], And((node, IS_ROOT))
+        name = _ROOT_FIELDS[name]
+        node = IS_ROOT if node == Everything() else And((IS_ROOT, InTrace(node)))
     if isinstance(name, Field) and not has_value(name):
         return []
     where = await build_span_filter(context.reader, parameters.range, node, q=parameters.q)
@@ -95,9 +103,22 @@ async def _values(context: RequestContext, parameters: ValuesParameters, name: F
 
 
 def _selected_spans(text: str | None) -> Node:
-    """Return the condition on spans in a query, or one for all spans while users have not finished the query."""
-    try:
-        query = parse(text or "{}")
-    except FilterError:
+    """Return the condition on spans in a query. Editors send unfinished ones, whose complete conditions count."""
+    text = text or "{}"
+    if node := _parse_spans(text):
+        return node
+    # Each condition is only known to be required in a single spanset without alternatives and negated groups.
+    if text.count("{") > 1 or "||" in text or "!(" in text:
         return Everything()
-    return query.spans if isinstance(query, SearchQuery) else Everything()
+    conditions = [node for part in _CONDITION.findall(text) if part.strip() and (node := _parse_spans(f"{{{part}}}"))]
+    return And(tuple(conditions)) if conditions else Everything()
+
+
+def _parse_spans(text: str) -> Node | None:
+    try:
+        query = parse(text)
+    except FilterError:
+        return None
+    if isinstance(query, MetricsCalculation):
+        raise invalid_parameter("q", "a calculation with metrics cannot select tags")
+    return query.spans

@@ -274,8 +274,10 @@ def _presence(name: Field | Attribute, operator: Operator, token: Token) -> Node
         exists = Exists(name)
     elif name == Field("parent_id"):
         exists = Not(IS_ROOT)
-    elif name.name in ("event", "event_offset", "linked_trace_id", "linked_span_id"):
-        raise unsupported_error(token, f"{format_name(name)} {operator} nil", "a comparison with a value")
+    elif name.name in ("event", "event_offset"):
+        exists = Compare(Field("event"), ">=", "")  # true for any event
+    elif name.name in ("linked_trace_id", "linked_span_id"):
+        exists = Compare(name, ">=", "")
     elif operator == "=":
         raise token.error("a comparison with a value", hint=f"every span has a {format_name(name)}")
     return exists if operator == "!=" else Not(exists)

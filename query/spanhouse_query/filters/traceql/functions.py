@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 
 from spanhouse_query.filters.ast import Attribute, Field
 from spanhouse_query.filters.lexer import Token
@@ -32,7 +33,8 @@ def parse_metric(tokens: Tokens, function: MetricFunction) -> Metric:
         tokens.accept(",")
         quantiles = tokens.parse_list(lambda: _quantile(tokens), _MAX_QUANTILES)
     tokens.expect(")")
-    return Metric(function, of, quantiles, parse_value_names(tokens) if tokens.accept("by") else ())
+    by = parse_names(tokens, parse_any_name) if tokens.accept("by") else ()
+    return Metric(function, of, quantiles, by)
 
 
 def _selection(tokens: Tokens) -> Selection:
@@ -63,19 +65,25 @@ def parse_count(tokens: Tokens, limit: int = MAX_INT64) -> int:
     return int(token.text)
 
 
-def parse_value_names(tokens: Tokens) -> tuple[Field | Attribute, ...]:
+def parse_names(tokens: Tokens, parse_item: Callable[[Tokens], Field | Attribute]) -> tuple[Field | Attribute, ...]:
     """Parse the names after `by` in a TraceQL query: `( name, … )`."""
-    return tokens.parse_parentheses(lambda: tokens.parse_list(lambda: parse_value_name(tokens), MAX_NAMES))
+    return tokens.parse_parentheses(lambda: tokens.parse_list(lambda: parse_item(tokens), MAX_NAMES))
 
 
-def parse_value_name(tokens: Tokens) -> Field | Attribute:
-    """Parse the name of a field or attribute of spans. Raises FilterError for fields of the whole trace."""
+def parse_any_name(tokens: Tokens) -> Field | Attribute:
     token = tokens.take()
     name = parse_name(token)
     if name is None:
         raise token.error("a field", "an attribute such as span.http.route")
+    return name
+
+
+def parse_value_name(tokens: Tokens) -> Field | Attribute:
+    """Parse the name of a field or attribute of spans. Raises FilterError for fields of the whole trace."""
+    token = tokens.next
+    name = parse_any_name(tokens)
     if isinstance(name, Field) and not has_value(name):
-        raise unsupported_error(token, f"{format_name(name)} outside of braces", "a field or attribute of the span")
+        raise unsupported_error(token, f"{format_name(name)} here", "a field or attribute of the span")
     return name
 
 

@@ -38,12 +38,13 @@ from spanhouse_query.filters.traceql.functions import (
     ARITHMETIC,
     MAX_NAMES,
     calculate,
+    parse_any_name,
     parse_count,
     parse_metric,
+    parse_names,
     parse_number,
     parse_threshold,
     parse_value_name,
-    parse_value_names,
 )
 from spanhouse_query.filters.traceql.names import unsupported_error
 from spanhouse_query.filters.traceql.queries import (
@@ -196,7 +197,7 @@ class _Pipeline:
         if function := self._tokens.accept(*_AGGREGATES):
             self._aggregate(function)
         elif self._tokens.accept("by"):
-            self._by += parse_value_names(self._tokens)
+            self._by += parse_names(self._tokens, parse_value_name)
         elif self._tokens.accept("coalesce"):
             self._tokens.expect("(")
             self._tokens.expect(")")
@@ -210,7 +211,7 @@ class _Pipeline:
         if numbering := self._tokens.accept(*_NUMBERINGS):
             self._numbers += (numbering,)
         else:
-            self._values += (parse_value_name(self._tokens),)
+            self._values += (parse_any_name(self._tokens),)
 
     def _aggregate(self, function: Function) -> None:
         self._tokens.expect("(")

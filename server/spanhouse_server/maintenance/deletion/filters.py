@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Set
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -79,12 +79,13 @@ def _refuse_negated_trace_names(node: Node) -> None:
             raise invalid_body(f"a deletion cannot refer to other spans of a trace; {advice}", "where")
 
 
-def select_filtered(tenant: str, filters: Filters) -> Selection:
+def select_filtered(tenant: str, filters: Filters, paths: Set[Attribute]) -> Selection:
+    """Translate filters to SQL. paths: see `StoredAttributes`; for all keys, the SQL would be three times as long."""
     bind = Bindings("d")
     item_filters = dict(filters)
     if "logs" in filters:
         item_filters["logs"] = _include_renamed_members(filters["logs"])
-    items = {signal: _compile(node, SUBJECTS[signal], bind) for signal, node in item_filters.items()}
+    items = {signal: _compile(node, SUBJECTS[signal], bind, paths) for signal, node in item_filters.items()}
     spans, any_node = filters.get("traces"), next(iter(filters.values()))
     quotes = " OR ".join(
         " AND ".join(f"match(quotes, {bind(encoded_text_pattern(text))})" for text in texts)
@@ -95,7 +96,7 @@ def select_filtered(tenant: str, filters: Filters) -> Selection:
         spans=items.get("traces", NOTHING),
         logs=items.get("logs", NOTHING),
         names=_implied(spans, partial(_in_names, bind)) if spans else NOTHING,
-        resources=_implied(any_node, partial(_in_resource, bind)),
+        resources=_implied(any_node, partial(_in_resource, bind, paths)),
         quotes=quotes or NOTHING,
         parameters=bind.parameters,
     )
@@ -140,11 +141,11 @@ def _parse_all(parse_for: Callable[[str, Subject], Node], text: str) -> dict[str
     return filters
 
 
-def _compile(node: Node, subject: Subject, bind: Bindings) -> str:
+def _compile(node: Node, subject: Subject, bind: Bindings, paths: Set[Attribute]) -> str:
     """Compile without the shortcuts from `attribute_keys`, whose rows expire before the copies of important traces."""
     keys = {name.key for name in names_in(node) if isinstance(name, Attribute)}
     nested = {Attribute(scope, key) for scope in subject.scopes for key in keys}
-    attributes = StoredAttributes(keys, nested, paths={name for name in nested if "." in name.key})
+    attributes = StoredAttributes(keys, nested, paths=paths)
     search = partial(_contains_anywhere, subject)
     condition = compile_filter(node, attributes, subject, prefix=f"f{len(bind.parameters)}_", search=search)
     bind.parameters |= condition.parameters
@@ -197,13 +198,14 @@ def _in_names(bind: Bindings, node: Node) -> str:
     return NOTHING
 
 
-def _in_resource(bind: Bindings, node: Node) -> str:
+def _in_resource(bind: Bindings, paths: Set[Attribute], node: Node) -> str:
     # A resource has the columns `attributes` and `attribute_types`, as a log record does.
+    paths = {Attribute("log", path.key) for path in paths if path.scope == "resource"}
     match node:
         case Contains(text):
             return _text_in_resource(text, bind(encoded_text_pattern(text)), bind)
         case Compare(Attribute("any" | "resource", key)) | In(Attribute("any" | "resource", key)):
-            return _compile(replace(node, left=Attribute("log", key)), LOG, bind)
+            return _compile(replace(node, left=Attribute("log", key)), LOG, bind, paths)
         case Exists(Attribute("any" | "resource", key)):
-            return _compile(Exists(Attribute("log", key)), LOG, bind)
+            return _compile(Exists(Attribute("log", key)), LOG, bind, paths)
     return NOTHING

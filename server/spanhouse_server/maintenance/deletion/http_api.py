@@ -15,7 +15,7 @@ from spanhouse_alerting.commits import quotes
 from spanhouse_collector import Collector
 from spanhouse_collector.signals import SIGNALS
 from spanhouse_query.filters import ast
-from spanhouse_query.filters.condition import node_condition
+from spanhouse_query.filters.condition import node_condition, read_stored_attributes
 from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.parameters import Parameters
@@ -156,12 +156,14 @@ async def _select(context: RequestContext, request: DeletionRequest) -> tuple[Se
     tenant = context.reader.tenant
     if request.where is not None:
         filters = parse_filters(request.where)
+        paths: set[ast.Attribute] = set()
         try:
             for signal, node in filters.items():  # checks its size and its regular expressions
                 await node_condition(context.reader, node, request.where, SUBJECTS[signal])
+                paths.update((await read_stored_attributes(context.reader, node, SUBJECTS[signal])).paths)
         except Problem as problem:
             raise invalid_body(f"invalid filter: {problem.detail}", "where") from None
-        return select_filtered(tenant, filters), QuarantineSearch(tenant, filters, find_texts(filters))
+        return select_filtered(tenant, filters, paths), QuarantineSearch(tenant, filters, find_texts(filters))
     if request.traces is not None:
         filters = dict.fromkeys(SUBJECTS, ast.In(ast.Field("trace_id"), tuple(request.traces)))
         ids = [[bytes.fromhex(trace_id)] for trace_id in request.traces]

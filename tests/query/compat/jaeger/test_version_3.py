@@ -56,6 +56,14 @@ def test_lists_services_operations_and_dependencies(shop):
     assert {"parent": "web", "child": "cart", "callCount": 2} in dependencies
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "children"), [("cart", ["cart"]), ("other", [])])
+def test_version_1_selects_dependencies_of_a_service(shop, name, children):
+    edges = shop.get("/api/dependencies", {"service": name}, tenant="shop")["data"]
+
+    assert [edge["child"] for edge in edges] == children
+
+
 def test_services_need_a_valid_span(service, tenant):
     invalid = span(trace_id=b"\x12\x34")
     service.feed([request({"ghost": [invalid], "web": [span(), invalid]})], tenant=tenant)

@@ -187,7 +187,7 @@ def test_comparison_marks_attributes_with_more_values_than_the_limit(shop):
     ("parameters", "words"),
     [
         ({"q": "{}"}, "/api/search"),
-        ({"q": "{} | rate() by (traceDuration)"}, "traceDuration outside of braces"),
+        ({"q": "{} | max_over_time(traceDuration)"}, "traceDuration here"),
         ({}, "q is required"),
         ({"q": "{} | rate()", "step": "x"}, "step"),
         ({"q": "{} | rate()", "since": "400d", "step": "1s"}, "steps"),

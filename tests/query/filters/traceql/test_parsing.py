@@ -234,7 +234,7 @@ def test_parses_arithmetic_between_metrics(text, query):
         ("{ parent.a = span.b }", 2, "parent.a compared with a field"),
         ("{ nestedSetLeft = 1 }", 2, "nestedSetLeft"),
         ("{} | ({} > {})", 5, "( after |"),
-        ("{} | by(traceDuration)", 8, "traceDuration outside of braces"),
+        ("{} | by(traceDuration)", 8, "traceDuration here"),
         ("{} " + "&>> {} " * 20, 45, "too many conditions"),
         (">>".join(["{}"] * 10), 34, "at most 8 relations"),
         ("{ " + "(" * 50, 41, "levels"),
