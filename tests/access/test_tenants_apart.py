@@ -51,6 +51,7 @@ PARAMETERS = {
     "/loki/api/v1/query_range": {"query": "{}", **SECONDS},
     "/loki/api/v1/query": {"query": "sum by (owner) (count_over_time({}[1d]))"},
     "/loki/api/v1/labels": SECONDS,
+    "/loki/api/v1/label": SECONDS,
     "/loki/api/v1/series": SECONDS,
     "/loki/api/v1/label/{name}/values": SECONDS,
     "/loki/api/v1/index/volume": {"query": '{owner=~".+"}', **SECONDS},

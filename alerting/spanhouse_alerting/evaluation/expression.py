@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 import promql_parser as nodes
-from spanhouse_query.interface.logql import LOG_RANGE, Language, parse_rule
+from spanhouse_query.interface.logql import LOG_RANGE, Language, LogqlEvaluator, parse_rule
 from spanhouse_query.interface.metric_sources import ANALYSIS_GAUGE, SPAN_METRICS
 from spanhouse_query.interface.promql import (
     COMPARISON,
@@ -57,6 +57,7 @@ class Expression:
     written_labels: tuple[str, ...]
     has_fixed_times: bool
     may_read_logs: bool
+    evaluator: type[Evaluator]
 
     @classmethod
     def parse(cls, text: str, preferred: Language = "promql") -> Expression:
@@ -77,12 +78,13 @@ class Expression:
             written_labels=tuple(target.val for target in targets),
             has_fixed_times=any(map(_has_fixed_times, parts)),
             may_read_logs=not all(names) or not _LOG_NAMES.isdisjoint(names),
+            evaluator=LogqlEvaluator if LOG_RANGE in names else Evaluator,
         )
 
     def evaluate(self, selectors: SelectorReader, steps: Steps) -> tuple[Matrix, Reading | None]:
         """Return the series, and the reading at the last step if there is a threshold. Blocks; raises QueryError."""
         with np.errstate(all="ignore"):
-            value, readings = _evaluate(Evaluator(selectors, FUNCTIONS, steps), self.tree, steps)
+            value, readings = _evaluate(self.evaluator(selectors, FUNCTIONS, steps), self.tree, steps)
         return as_matrix(value), max(readings, default=None)
 
 

@@ -34,6 +34,13 @@ def sent_line_sql(otherwise: str = "body") -> str:
     return f"if({HAS_LAYOUT}, {line}, {otherwise})"
 
 
+def sent_number_sql(key: str) -> str:
+    """Return SQL for a member that is a number, as a row with a layout spells it. The line is not restored."""
+    around = rf"arraySlice(splitByChar('\x01', layout), indexOf(mapKeys(attributes), {key}) - first_member, 2)"
+    start = rf"if(endsWith(pieces[1], '\x06'), '', attributes[{key}])"
+    return f"arrayMap(pieces -> concat({start}, extract(pieces[2], '^[0-9.eE+-]*')), [{around}])[1]"
+
+
 def _escape(text: str) -> str:
     for character, escape in _ESCAPES.items():
         text = f"replaceAll({text}, '{character}', '{escape}')"

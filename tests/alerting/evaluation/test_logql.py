@@ -20,11 +20,13 @@ async def test_rules_fire_recover_and_record(scenario, store, tenant):
         {"alert": "Silent", "expr": 'absent_over_time({service_name="cart"}[3m])'},
         {"record": "cart:errors", "expr": ERRORS},
         {"alert": "Recorded", "expr": "cart:errors == 3"},
+        {"alert": "DividedByZero", "expr": f"{ERRORS} / 0 > 0.1"},
     )
 
     await scenario.evaluate(1, 2, 3, 4)
 
-    assert [rule.error for rule in scenario.rules().values()] == [""] * 5
+    assert [rule.error for rule in scenario.rules().values()] == [""] * 6
+    assert scenario.episodes("DividedByZero") == []
     assert [scenario.episodes(name) for name in ("Errors", "Stream", "Silent")] == [
         [(1, 1, 3)],
         [(1, 1, 2)],

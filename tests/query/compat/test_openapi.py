@@ -42,6 +42,7 @@ LOKI = {
     "/loki/api/v1/query_range": {"query": "{}"},
     "/loki/api/v1/query": {"query": "vector(1)+vector(1)"},
     "/loki/api/v1/labels": {},
+    "/loki/api/v1/label": {},
     "/loki/api/v1/series": {},
     "/loki/api/v1/label/{name}/values": {},
 }

@@ -11,6 +11,7 @@ from spanhouse_query.filters.durations import seconds_sql
 from spanhouse_query.metrics.series import Matcher
 
 _MAX_EXACT_INTEGER = 1 << 53
+_ADDRESS = r"\d+(?:\.\d+){3}|[0-9a-fA-F]{0,4}(?::[0-9a-fA-F]{0,4}){2,7}(?:(?:\.\d+){3})?"
 
 
 def matches(matcher: Matcher, text: str) -> bool:
@@ -35,20 +36,24 @@ def number_sql(statement: Statement, text: str, unit: Unit) -> str:
     units = statement.bind([*BYTE_UNITS], "Array(String)")
     factors = statement.bind([*BYTE_UNITS.values()], "Array(Float64)")
     factor = f"nullIf(transform(lower(trimLeft(text, '0123456789. ')), {units}, {factors}, 0.), 0)"
-    return let("text", text, f"toFloat64OrNull(extract(text, '^[0-9.]+')) * {factor}")
+    return let("text", f"replaceAll({text}, ',', '')", f"floor(toFloat64OrNull(extract(text, '^[0-9.]+')) * {factor})")
 
 
 def comparison_sql(statement: Statement, comparison: Comparison, text: str) -> str:
     """Return SQL that is false for a missing label, and true for one that is not a number."""
     literal, operator = statement.bind(comparison.value), comparison.operator
     left, right = (number_sql(statement, side, comparison.unit) for side in ("label", literal))
+    if comparison.unit == "duration":
+        right = f"toFloat64({literal}) / 1e9"
     results = [f"{left} {operator} {right}", "label != ''"]
-    if comparison.value.removeprefix("-").isdecimal() and abs(float(comparison.value)) >= _MAX_EXACT_INTEGER:
+    is_integer = comparison.unit == "number" and comparison.value.removeprefix("-").isdecimal()
+    if is_integer and abs(float(comparison.value)) >= _MAX_EXACT_INTEGER:
         results.insert(0, f"toInt128OrNull(label) {operator} toInt128OrNull({literal})")
     return let("label", text, f"coalesce({', '.join(results)})")
 
 
-def in_range_sql(statement: Statement, addresses: IpRange, text: str) -> str:
-    """Return SQL for whether a text is an address of a range. It is NULL for other texts than addresses."""
+def has_address_sql(statement: Statement, addresses: IpRange, text: str) -> str:
+    """Return SQL for whether an address of a range occurs in a text."""
     first, last = (f"toIPv6({statement.bind(address)})" for address in addresses)
-    return let("address", f"toIPv6OrNull({text})", f"address >= {first} AND address <= {last}")
+    is_in_range = f"ifNull(toIPv6OrNull(word) BETWEEN {first} AND {last}, false)"
+    return f"arrayExists(word -> {is_in_range}, extractAll({text}, {statement.bind(_ADDRESS)}))"

@@ -1,6 +1,6 @@
 """SQL for the lines of records, and for line filters.
 
-Of a JSON line, only the members are stored. Its text is built from them again: the level and the message come first.
+A JSON line is restored from its layout. Without one, it is rebuilt from its members, with the level and message first.
 The spaces are unknown, and so is whether a key with dots was nested, so a search tries each of these spellings.
 """
 
@@ -9,11 +9,12 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from spanhouse_query.compat.loki.conditions import in_range_sql
-from spanhouse_query.compat.loki.labels import IDS
+from spanhouse_query.compat.loki.conditions import has_address_sql
+from spanhouse_query.compat.loki.metadata import IDS
 from spanhouse_query.compat.loki.statement import Statement, any_of, let
 from spanhouse_query.compat.loki.syntax import IpRange, LineFilter
 from spanhouse_query.filters.log_keys import ID_KEYS, LEVEL_KEYS, MESSAGE_KEYS
+from spanhouse_query.filters.log_lines import HAS_LAYOUT, sent_line_sql
 
 IS_STRUCTURED = "bitTest(marks, 4)"
 _IS_JSON_TEXT = "match(body, '^ *[{] *\"')"
@@ -21,7 +22,7 @@ _IS_JSON_TEXT = "match(body, '^ *[{] *\"')"
 HAS_MESSAGE = f"""({IS_STRUCTURED} AND NOT {_IS_JSON_TEXT}
     AND (message_key != '' OR position(body, concat(mapKeys(attributes)[-1], '=')) = 0))"""
 HAS_LEVEL = f"(level_key != '' OR ({IS_STRUCTURED} AND message_key = '' AND bitTest(marks, 2)))"
-_IS_REBUILT = f"({IS_STRUCTURED} AND NOT {_IS_JSON_TEXT})"
+IS_REBUILT = f"({IS_STRUCTURED} AND NOT {HAS_LAYOUT} AND NOT {_IS_JSON_TEXT})"
 _KEYS, _VALUES = (f"arraySlice({part}(attributes), first_member + 1)" for part in ("mapKeys", "mapValues"))
 _LETTERS = "splitByString('', substring(attribute_types::String, first_member + 1))"
 _ID_TEXTS = ", ".join(f"if(bitTest(marks, 5), {text}, '')" for text in IDS.values())
@@ -52,21 +53,30 @@ _NESTED = f"""concat(substring(arrayStringConcat(arrayMap(
 _SPACED = "replaceAll(replaceAll(json, '\":', '\": '), ',\"', ', \"')"
 _SPANS_MEMBERS = re.compile(r'["\\{}\[\]]|^[:,]|[:,] ?$|null')
 _SPANS_MEMBERS_IN_REGEX = re.compile(r'["\\{}\[\]:,.^$]')
-_ADDRESS = r"\d{1,3}(?:\.\d{1,3}){3}|[0-9a-fA-F]{0,4}(?::[0-9a-fA-F]{0,4}){2,7}"
+# Has each word of a restored line, apart from ids and the letters of escapes.
+_LAYOUT_WORDS = f"concat(layout, body, severity_text::String, arrayStringConcat({_VALUES}))"
+_WORD_OUTSIDE_OF_IDS = re.compile(r"(?![nrt])[a-f]*+[A-Zg-z][A-Za-z]*")
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """text: SQL for what a list shows. is_stored: whether no stage has replaced the line of the record."""
+    """The line after some stages.
+
+    text: SQL for it, but only for the message of a stored JSON line. is_stored: whether no stage has replaced it.
+    """
 
     statement: Statement
     text: str = "body"
     is_stored: bool = True
 
+    def listed(self) -> str:
+        """Return SQL for what a list shows, which is the message instead of a rebuilt line."""
+        return sent_line_sql(self.text) if self.is_stored else self.text
+
     def as_sent(self) -> str:
         if not self.is_stored:
             return self.text
-        return f"if({_IS_REBUILT}, {let('members', self.members(), _object(_NESTED))}, {self.text})"
+        return f"if({IS_REBUILT}, {let('members', self.members(), _object(_NESTED))}, {self.listed()})"
 
     def fitting(self, regex: str) -> str:
         """Return SQL for the first spelling of the line that matches a regular expression, or else for its text."""
@@ -76,7 +86,7 @@ class Line:
         if '"' not in regex:
             spellings = f"arrayPushFront({spellings}, {self.text})"
         fitting = f"arrayFilter(line -> match(line, {self.statement.bind(regex)}), {spellings})"
-        return f"if({_IS_REBUILT}, arrayPushBack({fitting}, {self.text})[1], {self.text})"
+        return f"if({IS_REBUILT}, arrayPushBack({fitting}, {self.text})[1], {self.listed()})"
 
     def members(self, query: str = "", value: str = _JSON_VALUE) -> str:
         """Return SQL for the keys and values of a JSON line. query: tells the keys that were not stored."""
@@ -106,7 +116,9 @@ class Line:
         if not text:
             return "true"
         bind = self.statement.bind
-        occurs = f"match(%s, {bind(text)})" if is_regex else f"position(%s, {bind(text)}) > 0"
+        occurs = f"position(%s, {bind(text)}) > 0"
+        if is_regex:  # by default, ClickHouse's dot also matches a line break
+            occurs = f"match(%s, {bind(f'(?-s){text}' if '.' in text else text)})"
         if not self.is_stored:
             return occurs % self.text
         in_members = occurs % _WORDS
@@ -116,15 +128,18 @@ class Line:
             words = [word for word in re.findall(r"\w+", text, re.ASCII) if word not in unstored]
             if words and not is_regex and "\\" not in text:
                 in_members = f"position({_WORDS}, {bind(words[-1])}) > 0 AND {in_members}"
-        conditions = [occurs % self.text, f"({_IS_REBUILT} AND {in_members})", f"({_IS_LIST} AND {occurs % _LIST})"]
+        in_restored = occurs % self.listed()
+        if not is_regex and (letters := _WORD_OUTSIDE_OF_IDS.findall(text)):  # most lines then need no restoring
+            in_restored = f"position({_LAYOUT_WORDS}, {bind(max(letters, key=len))}) > 0 AND {in_restored}"
+        in_line = f"if({HAS_LAYOUT}, {in_restored}, {occurs % self.text})"
+        conditions = [in_line, f"({IS_REBUILT} AND {in_members})", f"({_IS_LIST} AND {occurs % _LIST})"]
         if re.fullmatch("[0-9a-f]{16}|[0-9a-f]{32}", text) and text.strip("0"):
             conditions.append(f"{'trace_id' if len(text) == 32 else 'span_id'} = unhex({bind(text)})")
         return any_of(*conditions)
 
     def _has_address(self, addresses: IpRange) -> str:
-        line = f"if({_IS_REBUILT}, {_WORDS}, {self.text})" if self.is_stored else self.text
-        is_in_range = f"ifNull({in_range_sql(self.statement, addresses, 'word')}, false)"
-        return f"arrayExists(word -> {is_in_range}, extractAll({line}, {self.statement.bind(_ADDRESS)}))"
+        line = f"if({IS_REBUILT}, {_WORDS}, {self.listed()})" if self.is_stored else self.text
+        return has_address_sql(self.statement, addresses, line)
 
     def _spellings(self, query: str) -> str:
         """Return SQL for the JSON texts that a line can have had, as far as a query can tell them apart."""

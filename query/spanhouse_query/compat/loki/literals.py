@@ -8,6 +8,7 @@ import re
 from spanhouse_runtime.durations import parse_duration_ns
 from spanhouse_runtime.regex import compile_regex
 
+from spanhouse_query.compat.loki.differences import warn_of_extension
 from spanhouse_query.compat.loki.syntax import Captures, IpRange, JsonPath, Unit
 from spanhouse_query.compat.loki.template_functions import BYTE_UNITS
 
@@ -56,7 +57,9 @@ def parse_pattern_stage(text: str) -> Captures:
 
 def parse_pattern_filter(text: str) -> str:
     """Return the regular expression for the lines that a pattern matches as a whole."""
-    literals, _ = _split_pattern(text)
+    literals, names = _split_pattern(text)
+    if set(names) - {"_"}:
+        warn_of_extension("a named capture in a line filter")
     return parse_regex("(?s)^" + ".*".join(map(re.escape, literals)) + "$")
 
 
@@ -90,8 +93,10 @@ def parse_quantity(text: str) -> tuple[str, Unit]:
     match = _QUANTITY.fullmatch(text)
     if match and (not match[2] or (match[2].lower() in BYTE_UNITS and match[2] != "m")):
         float(match[1])
+        if match[2].startswith("m"):
+            warn_of_extension("m for megabytes")
         return text, "bytes" if match[2] else "number"
-    return f"{parse_duration_ns(text)}ns", "duration"
+    return str(parse_duration_ns(text)), "duration"
 
 
 def parse_milliseconds(text: str) -> int:

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from spanhouse_query.compat.loki import literals, syntax
+from spanhouse_query.compat.loki.differences import warn_of_difference, warn_of_extension
 from spanhouse_query.compat.loki.templates import LineTemplate
 from spanhouse_query.filters.lexer import STRING, Dialect, Token
 from spanhouse_query.filters.parser import Tokens
@@ -36,6 +37,8 @@ _UNITS: dict[str, syntax.Unit] = {"duration": "duration", "duration_seconds": "d
 _LINE_FUNCTIONS = ("count_over_time", "rate", "bytes_over_time", "bytes_rate", "absent_over_time")
 _STATISTICS = ("sum", "avg", "min", "max", "first", "last", "stddev", "stdvar", "quantile")
 RANGE_FUNCTIONS = (*_LINE_FUNCTIONS, "rate_counter", *(f"{name}_over_time" for name in _STATISTICS))
+_WITHOUT_GROUPING = (*_LINE_FUNCTIONS, "rate_counter", "sum_over_time")
+_WITHOUT_UNWRAP = ("count_over_time", "bytes_over_time", "bytes_rate")
 _MAX_ITEMS = 100
 
 
@@ -59,11 +62,16 @@ class Grammar:
         logs, window, offset = self._logs(has_range=True)
         if not window:
             raise self.tokens.next.error("|", "a line filter", "a range such as [5m]")
-        if function not in _LINE_FUNCTIONS and not any(isinstance(stage, syntax.Unwrap) for stage in logs.stages):
+        has_unwrap = any(isinstance(stage, syntax.Unwrap) for stage in logs.stages)
+        if function in _WITHOUT_UNWRAP and has_unwrap:
+            warn_of_extension(f"unwrap in {function}")
+        if function not in _LINE_FUNCTIONS and not has_unwrap:
             raise self.tokens.next.error("| unwrap and a label", hint=f"{function} needs the values of a label")
         self.tokens.expect(")")
         by = self.label_list() if self._keyword("by") else None
         without = self.label_list() if by is None and self._keyword("without") else ()
+        if function in _WITHOUT_GROUPING and (by is not None or without):
+            warn_of_extension(f"a grouping after {function}")
         return syntax.RangeCall(function, logs, window, offset, quantile, by, without)
 
     def label_list(self) -> tuple[str, ...]:
@@ -123,6 +131,8 @@ class Grammar:
                 return syntax.Json(self._extractions("a path", literals.parse_json_path))
             case "logfmt":
                 flags = [*iter(lambda: self.tokens.accept("--strict", "--keep-empty"), None)]
+                if "--keep-empty" in flags:
+                    warn_of_difference("empty labels are left out, also with --keep-empty")
                 return syntax.Logfmt(self._extractions("a key", str), "--strict" in flags)
             case "pattern":
                 return self._literal("a pattern", literals.parse_pattern_stage)
@@ -185,6 +195,7 @@ class Grammar:
         if value.text == "ip" and sign in ("=", "!="):
             return syntax.IpFilter(name, self._ip_range(), is_negated=sign == "!=")
         if value.kind == "string" and sign == "==":
+            warn_of_extension("== before a string")
             return Matcher(name, "=", self._string())
         minus = self.tokens.accept("-") or ""
         if (token := self.tokens.take()).kind != "number":

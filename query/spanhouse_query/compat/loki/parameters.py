@@ -2,20 +2,33 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal, Self
+from typing import Annotated, Any, Literal, Self
 
-from pydantic import BaseModel, Field, model_validator
+from pydantic import BaseModel, BeforeValidator, Field, ValidationInfo, model_validator
 from pydantic_core import PydanticCustomError
 
 from spanhouse_query.compat.tempo.parameters import Step, WithinParameters
 from spanhouse_query.http_api.parameters import Duration, Instant, Parameters
 from spanhouse_query.logs.records import RecordLimit
 
+_PARTS_OF_STORAGE = ("shards", "storeChunks")
 _QUERY = Field(description="LogQL.", examples=['sum by (level) (count_over_time({service_name="cart"}[5m]))'])
 
 
 class LokiRange(WithinParameters):
-    since: Duration = Field("1h", validate_default=True, description="Length of the range if there is no `start`.")
+    unsupported = _PARTS_OF_STORAGE
+
+    since: Duration = Field(
+        "1h", validate_default=True, description="Without `start`, the time before `end` or now, whichever is earlier."
+    )
+
+    _in_future: int = 0
+
+    @model_validator(mode="after")
+    def _note_future_end(self, info: ValidationInfo) -> Self:
+        if info.context:
+            self._in_future = max(0, self.range.end - info.context["now"])
+        return self
 
     @model_validator(mode="after")
     def _check_order(self) -> Self:
@@ -25,19 +38,22 @@ class LokiRange(WithinParameters):
 
     @property
     def _length(self) -> int:
-        return self.since
+        return self.since + self._in_future
 
 
 class LokiRangeParameters(LokiRange):
     query: str = _QUERY
     limit: RecordLimit = 100
-    direction: Literal["backward", "forward", "BACKWARD", "FORWARD"] = Field(
+    direction: Annotated[Literal["backward", "forward"], BeforeValidator(str.lower)] = Field(
         "backward", description="Whether the newest or the oldest records are returned."
     )
     step: Step | None = Field(None, description="Distance between points: a duration, or seconds.")
+    interval: Step | None = Field(None, description="Must be 0 for a list of records, which cannot be sampled.")
 
 
 class LokiInstantParameters(Parameters):
+    unsupported = _PARTS_OF_STORAGE
+
     query: str = _QUERY
     time: Instant = Field("now", validate_default=True, description="End of the ranges in brackets.")
 

@@ -5,13 +5,18 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from spanhouse_query.compat.loki.labels import IDS, StoredLabels, label_of, label_sql
-from spanhouse_query.compat.loki.lines import HAS_LEVEL, HAS_MESSAGE, IS_STRUCTURED, Line
+from spanhouse_query.compat.loki.labels import label_of, label_sql
+from spanhouse_query.compat.loki.lines import HAS_LEVEL, HAS_MESSAGE, IS_REBUILT, IS_STRUCTURED, Line
+from spanhouse_query.compat.loki.metadata import IDS
+from spanhouse_query.compat.loki.pairs import EXTRACTED, value_of
 from spanhouse_query.compat.loki.statement import Statement, first_text, let
+from spanhouse_query.compat.loki.stored_labels import StoredLabels
 from spanhouse_query.compat.loki.syntax import Captures, JsonPath
 from spanhouse_query.filters.log_keys import ID_KEYS, LEVEL_KEYS, MESSAGE_KEYS, STACK_KEYS
 
 _MAX_JSON_DEPTH = 10
+# The end of a key, and its number. The first character rules out a quote that is escaped or opens a string.
+_NUMBER_MEMBER = r'([^\\:,\[{\s]"\s*:\s*)(-?\d[\d.eE+-]*)'
 # A lambda that used `pair` would get a copy of the whole object for each member.
 _CHILDREN = let(
     "children",
@@ -39,22 +44,42 @@ class JsonText:
 
     def value(self, name: str) -> str:
         if "_" not in name:
-            raw = f"JSONExtractRaw({self.text}, {self.statement.bind(name)})"
-            return let("raw", raw, "if(startsWith(raw, '{'), '', JSONExtractString(raw))")
-        return f"arrayFirst(pair -> pair.1 = {self.statement.bind(name)}, {self.pairs()}).2"
+            raw = f"JSONExtractRaw({self._quote_numbers(self.text)}, {self.statement.bind(name)})"
+            return let("raw", raw, "if(substring(raw, 1, 1) IN ('[', '{'), '', JSONExtractString(raw))")
+        return value_of(self.statement.bind(name), self.pairs())
 
     def at(self, path: JsonPath) -> str:
-        steps = (str(step + 1) if isinstance(step, int) else self.statement.bind(step) for step in path)
-        return f"JSONExtractString({self.text}, {', '.join(steps)})"
+        steps = ", ".join(str(step + 1) if isinstance(step, int) else self.statement.bind(step) for step in path)
+        source = f"if(JSONType(json, {steps}) = 'Double', {self._quote_numbers('json')}, json)"
+        return let("json", self.text, f"JSONExtractString({source}, {steps})")
 
     def pairs(self) -> str:
         deeper = f"arrayFlatten(arrayMap(pair -> if(startsWith(pair.2, '{{'), {_CHILDREN}, [pair]), pairs))"
-        members = f"JSONExtractKeysAndValuesRaw({self.text})"
+        members = f"JSONExtractKeysAndValuesRaw({self._quote_numbers(self.text)})"
         leaves = f"arrayFold((pairs, depth) -> {deeper}, range({_MAX_JSON_DEPTH - 1}), {members})"
-        return f"arrayMap(pair -> ({label_sql('pair.1')}, JSONExtractString(pair.2)), {leaves})"
+        return _decode_members(f"arrayFilter(pair -> NOT startsWith(pair.2, '['), {leaves})")
 
     def fails(self) -> str:
         return f"JSONType({self.text}) != 'Object'"
+
+    def _quote_numbers(self, text: str) -> str:
+        """Turn numbers into strings, because ClickHouse would write 19.90 as 19.9."""
+        return rf"""replaceRegexpAll({text}, {self.statement.bind(_NUMBER_MEMBER)}, '\\1"\\2"')"""
+
+
+class PackedText(JsonText):
+    """The labels that Promtail's stage `pack` has put beside a line. They are strings."""
+
+    def value(self, name: str) -> str:
+        return value_of(self.statement.bind(name), self.pairs())
+
+    def pairs(self) -> str:
+        members = let("json", self.text, "JSONExtractKeysAndValuesRaw(if(JSONHas(json, '_entry'), json, ''))")
+        return _decode_members(f"""arrayFilter(pair -> startsWith(pair.2, '"') AND pair.1 != '_entry', {members})""")
+
+
+def _decode_members(members: str) -> str:
+    return f"arrayMap(pair -> ({label_sql('pair.1')}, JSONExtractString(pair.2)), {members})"
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,9 +102,11 @@ class StoredJson:
             if isinstance(step, int):
                 break
             key = f"{key}.{step}" if key else step
-            rest = path[depth:]
-            texts.append(self._json_in(key).at(rest) if rest else self.labels.attribute_of_key(key))
+            if rest := path[depth:]:
+                texts.append(self._json_in(key).at(rest))
         else:
+            # A member is stored with the suffix if metadata has its key.
+            texts += (f"attributes[{self.line.statement.bind(key + EXTRACTED)}]", self.labels.member_of_key(key))
             texts += self._moved(label_of(key))
             if any(stored.startswith(f"{key}.") for stored in self.labels.keys.records):
                 texts.append(JsonText(self.line.statement, self.line.as_sent()).at(path))
@@ -88,7 +115,8 @@ class StoredJson:
 
     def pairs(self) -> str:
         members = self.line.members(value="if(letter IN ('a', 'k'), '', text)")
-        return f"arrayMap(pair -> ({label_sql('pair.1')}, pair.2), if({IS_STRUCTURED}, {members}, []))"
+        stored = f"arrayMap(pair -> ({label_sql('pair.1')}, pair.2), {members})"
+        return f"if({IS_REBUILT}, {stored}, {JsonText(self.line.statement, self.line.listed()).pairs()})"
 
     def fails(self) -> str:
         return f"NOT ({IS_STRUCTURED} OR body = '{{}}' OR {_HAD_JSON_WRAPPER})"
@@ -125,6 +153,8 @@ class LogfmtText:
     def value(self, name: str) -> str:
         bind = self.statement.bind
         key = re.sub("_", lambda _: r'[^a-zA-Z0-9\s="]', label_of(name))
+        if re.match(r"_?\d", name):  # `label_of` may have added the first character
+            key = key.replace("]", "]?", 1)
         # To search for one key is six times faster than to read all pairs, but it must not be found within quotes.
         may_be_quoted = bind(rf'="(?:[^"\\]|\\.)*(?:\s|\\\s){key}=')
         pairs = self._raw_pairs(f"if(match(line, {may_be_quoted}), line, '')")

@@ -32,6 +32,9 @@ _EXAMPLE_BYTES = 512
 _ANY = "<_>"
 # A pattern cannot escape text that looks like a capture, and cannot have two captures in a row.
 _CAPTURES = re.compile(r"(?:<\w+>|\N{REPLACEMENT CHARACTER})+")
+# Beside a wildcard, other lines of the same shape can have a value between empty brackets or quotes.
+_EMPTY = r"""(?:\(\)|\[\]|""|'')"""
+_WITH_EMPTY_VALUES = re.compile(f"(?:{_EMPTY} ?)*{_ANY}(?: ?{_EMPTY})*")
 _ESCAPED_IN_JSON = re.compile(r"""[^ -~]|["<>&]""")
 _SHAPE_KEY = "cityHash64(service, shape, severity)"
 _SAMPLES_SQL = f"""
@@ -110,7 +113,8 @@ def _write_pattern(shape: Shape) -> str:
         parts = ["", *(_ESCAPED_IN_JSON.sub(_ANY, part) for part in parts), ""]
     if line_break or len(first_line.encode()) >= _EXAMPLE_BYTES:
         parts.append("")
-    literals = _CAPTURES.split(_ANY.join(parts))
+    pattern = _WITH_EMPTY_VALUES.sub(_ANY, _ANY.join(parts))
+    literals = _CAPTURES.split(pattern)
     if len(literals) > _MAX_WILDCARDS:
         literals[_MAX_WILDCARDS:] = [""]
     return _ANY.join(literals)

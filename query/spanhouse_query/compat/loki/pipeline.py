@@ -7,11 +7,14 @@ from dataclasses import replace
 from typing import TypeVar
 
 from spanhouse_query.compat.loki import syntax
-from spanhouse_query.compat.loki.conditions import comparison_sql, in_range_sql, matches, matches_sql, number_sql
-from spanhouse_query.compat.loki.labels import IDS, LEVEL, StoredKeys, StoredLabels
+from spanhouse_query.compat.loki.conditions import comparison_sql, has_address_sql, matches, matches_sql, number_sql
+from spanhouse_query.compat.loki.labels import LEVEL
 from spanhouse_query.compat.loki.lines import Line
-from spanhouse_query.compat.loki.parsers import CapturedText, JsonText, LogfmtText, ParsedText, StoredJson
+from spanhouse_query.compat.loki.metadata import IDS
+from spanhouse_query.compat.loki.pairs import EXTRACTED, NO_PAIRS, first_of_each_name, rename_clashes, value_of
+from spanhouse_query.compat.loki.parsers import CapturedText, JsonText, LogfmtText, PackedText, ParsedText, StoredJson
 from spanhouse_query.compat.loki.statement import Statement, any_of, first_text, let, limit_length
+from spanhouse_query.compat.loki.stored_labels import StoredKeys, StoredLabels
 from spanhouse_query.compat.loki.templates import FAILED, LINE, TIMESTAMP, LineTemplate
 from spanhouse_query.filters.compile import Condition
 from spanhouse_query.metrics.series import Matcher
@@ -27,16 +30,15 @@ ERRORS = {
     "SampleExtractionErr": "the label after unwrap does not have the expected number, duration or size",
     "TemplateFormatErr": "a template has failed",
 }
-EXTRACTED = "_extracted"
 _COLOR = r"\x1b\[[0-9;:]*[a-zA-Z]"
 
 
 class Pipeline:
     """The state after the stages of a query, in SQL.
 
-    assigned: the labels that stages have set or dropped. parsers: provide further labels. captured: the labels of
-    `regexp` and `pattern`, which hide attributes. errors: their conditions and names. has_stored_labels: false after
-    `keep`. sample: the number from `unwrap`. is_filtering: false for records that are known to pass.
+    assigned: the labels that stages have set or dropped. parsers: provide further labels. errors: their
+    conditions and names. has_stored_labels: false after `keep`. sample: the number from `unwrap`. is_filtering: false
+    for records that are known to pass.
     """
 
     def __init__(
@@ -48,11 +50,15 @@ class Pipeline:
         self.line = Line(self.statement)
         self.assigned: dict[str, str] = {}
         self.parsers: list[ParsedText] = []
-        self.captured: set[str] = set()
         self.errors: list[tuple[str, str]] = []
         self.has_stored_labels = True
         self.sample: str | None = None
-        for stage in (*query.selector, *query.stages):
+        for matcher in query.selector:
+            self.apply(matcher)
+        # A query with a parser decides itself which parts of a line become labels, and when.
+        if any(isinstance(stage, syntax.Parser) for stage in query.stages):
+            self.stored.members = "hidden"
+        for stage in query.stages:
             self.apply(stage)
             limit_length("".join((*self.statement.conditions, *self.assigned.values())))
 
@@ -73,18 +79,23 @@ class Pipeline:
             return limit_length(f"multiIf({''.join(cases)}'')") if self.errors else "''"
         if self._hides_attribute(name):
             return self._before_parser(name)
-        texts = [self._before_parser(name), self.stored.record(name)]
-        if name == "level" and self.parsers:
-            texts[1] = f"if(severity = 0, '', {LEVEL})"
         if name.endswith(EXTRACTED):
-            base = name.removesuffix(EXTRACTED)
-            texts += [*(parser.value(base) for parser in self.parsers), self.stored.attribute(base)]
-        return first_text(*texts)
+            if self.parsers:
+                return first_text(self.stored.stream(name), value_of(self.statement.bind(name), self.record_pairs()))
+            renamed = self.stored.attribute(name.removesuffix(EXTRACTED))
+            return first_text(self.stored.stream(name), self.stored.attribute(name), renamed)
+        earlier = self._before_parser(name) if self.parsers else self.stored.stream(name)
+        return first_text(earlier, self.stored.record(name))
 
-    def parsed_pairs(self) -> str:
-        """Return SQL for the names and values from `parsers`. Of equal names, the first counts."""
-        pairs = ", ".join(parser.pairs() for parser in self.parsers)
-        return f"arrayFilter(pair -> pair.2 != '', arrayConcat({pairs}))" if pairs else "[]"
+    def record_pairs(self) -> str:
+        """Return SQL for the names and values of the labels from metadata and from `parsers`."""
+        parsed = NO_PAIRS
+        if self.parsers:
+            parsed = first_of_each_name(f"arrayConcat({', '.join(parser.pairs() for parser in self.parsers)})")
+        if not self.has_stored_labels:
+            return parsed
+        metadata = first_of_each_name(self.stored.metadata_pairs())
+        return rename_clashes(self.stored.stream_label_names(), f"arrayConcat({metadata}, {parsed})")
 
     @property
     def changes_records(self) -> bool:
@@ -100,7 +111,7 @@ class Pipeline:
                 plain = f"replaceRegexpAll({self.line.text}, {self.statement.bind(_COLOR)}, '')"
                 self.line = replace(self.line, text=plain)
             case syntax.LineFormat(template):
-                self.line = Line(self.statement, self._format(template, self.line.text), is_stored=False)
+                self.line = Line(self.statement, self._format(template, self.line.listed()), is_stored=False)
             case syntax.LabelFormat(assignments):
                 for name, source in assignments:
                     self._assign(name, source)
@@ -124,21 +135,28 @@ class Pipeline:
             self.statement.conditions.append(f"({condition})")
 
     def _hides_attribute(self, name: str) -> bool:
-        return name in self.assigned or name in self.captured or not self.has_stored_labels
+        return name in self.assigned or not self.has_stored_labels
 
     def _before_parser(self, name: str) -> str:
         """Return the SQL for the value that a further parser does not replace."""
         if name in self.assigned:
             return self.assigned[name]
-        stream = self.stored.stream(name) if self.has_stored_labels else "''"
-        return first_text(stream, *(parser.value(name) for parser in self.parsers))
+        parsed = [parser.value(name) for parser in self.parsers]
+        if self.has_stored_labels and self.parsers and isinstance(self.parsers[0], StoredJson):
+            return first_text(self.stored.stream(name), *parsed)  # the attributes that it reads include the metadata
+        return first_text(self._sent(name), *parsed)
+
+    def _sent(self, name: str) -> str:
+        """Return the SQL for a label of the stream or of the metadata."""
+        if not self.has_stored_labels:
+            return "''"
+        return first_text(self.stored.stream(name), self.stored.metadata(name))
 
     def _parse(self, stage: syntax.Parser) -> None:
         statement, line = self.statement, self.line
         json = StoredJson(line, self.stored) if line.is_stored else JsonText(statement, line.text)
         match stage:
-            case syntax.Captures(groups=groups):
-                self.captured.update(name for name, _ in groups)
+            case syntax.Captures():
                 self._extract_all(CapturedText(line, stage))
             case syntax.Logfmt(keys, is_strict):
                 logfmt = LogfmtText(statement, line.text)
@@ -151,16 +169,19 @@ class Pipeline:
                 self.errors.append((json.fails(), "JSONParserErr"))
                 for name, path in paths:
                     self._extract(name, json.at(path))
-            case _:
+            case syntax.Json():
                 self.errors.append((json.fails(), "JSONParserErr"))
+                if line.is_stored:
+                    self.stored.members = "parsed"
                 self._extract_all(json)
-        if isinstance(stage, syntax.Unpack):
-            self.line = Line(statement, first_text(json.at(("_entry",)), line.as_sent()), is_stored=False)
-            self.assigned["_entry"] = "''"
+            case syntax.Unpack():
+                self.errors.append((json.fails(), "JSONParserErr"))
+                self._extract_all(PackedText(statement, line.as_sent()))
+                self.line = Line(statement, first_text(json.at(("_entry",)), line.as_sent()), is_stored=False)
 
     def _extract(self, name: str, text: str) -> None:
-        if self.has_stored_labels and (stream := self.stored.stream(name)) != "''":
-            self.assigned[name + EXTRACTED] = f"if({stream} = '', '', {text})"
+        if (sent := self._sent(name)) != "''":
+            self.assigned[name + EXTRACTED] = f"if({sent} = '', '', {text})"
         self.assigned[name] = first_text(self._before_parser(name), text)
 
     def _extract_all(self, parser: ParsedText) -> None:
@@ -209,17 +230,32 @@ class Pipeline:
 
     def _passes(self, condition: syntax.LabelFilter) -> str:
         match condition:
-            case syntax.Connective(operator, operands):
-                return limit_length(f"({f' {operator} '.join(map(self._passes, operands))})")
+            case syntax.Connective("OR", operands):
+                return self._passes_any(operands)
+            case syntax.Connective(_, operands):
+                return limit_length(f"({' AND '.join(map(self._passes, operands))})")
             case syntax.IpFilter(name, addresses, is_negated):
-                is_in_range = f"ifNull({in_range_sql(self.statement, addresses, 'label')}, false)"
-                return let("label", self.value(name), f"label != '' AND {'NOT ' * is_negated}{is_in_range}")
+                has_address = has_address_sql(self.statement, addresses, "label")
+                passes = let("label", self.value(name), f"label != '' AND {'NOT ' * is_negated}{has_address}")
+                return any_of(passes, *(fails for fails, _ in self.errors))  # Loki keeps each record with an error
+            case syntax.Comparison("__error__" | "__error_details__"):
+                return "false"
             case syntax.Comparison(name, unit=unit):
                 text = self.value(name)
                 is_invalid = let("label", text, f"label != '' AND isNull({number_sql(self.statement, 'label', unit)})")
                 self.errors.append((is_invalid, "LabelFilterErr"))
                 return comparison_sql(self.statement, condition, text)
         return "NOT " * condition.operator.startswith("!") + f"({self._matches(condition)})"
+
+    def _passes_any(self, operands: Sequence[syntax.LabelFilter]) -> str:
+        """Return the SQL for `or`. An operand causes no error in a record that has passed an earlier one."""
+        passed = self._passes(operands[0])
+        for operand in operands[1:]:
+            known = len(self.errors)
+            passes = self._passes(operand)
+            self.errors[known:] = [(f"(NOT ({passed}) AND {fails})", error) for fails, error in self.errors[known:]]
+            passed = limit_length(f"{passed} OR {passes}")
+        return f"({passed})"
 
     def _matches(self, matcher: Matcher) -> str:
         name, text = matcher.name, self.value(matcher.name)
@@ -228,10 +264,10 @@ class Pipeline:
         stream = self.stored.stream(name)
         is_stored = text == first_text(stream, self.stored.record(name))
         conditions = [self.stored.matches(matcher) if is_stored else matches_sql(self.statement, matcher, text)]
-        if name == "level" and not matches(matcher, ""):  # both the usual name and the one that was sent
+        if name == "level" and not matches(matcher, ""):  # a derived level has its usual name and that of the line
             levels = (LEVEL, "severity_text", self.stored.attribute(name))
             spellings = (matches_sql(self.statement, matcher, level) for level in levels)
-            conditions.append(f"({stream} = '' AND {any_of(*spellings)})")
+            conditions.append(f"({self._before_parser(name)} = '' AND {any_of(*spellings)})")
         if name in IDS and not is_stored and not matches(matcher, ""):  # also without leading zeros
             conditions.append(self.stored.matches(matcher))
         return any_of(*conditions)

@@ -12,6 +12,7 @@ from spanhouse_runtime.regex import compile_regex
 from spanhouse_runtime.units import MILLISECOND_NS, SECOND_NS
 
 from spanhouse_query.compat.loki.empty_results import explain_empty_result
+from spanhouse_query.compat.loki.evaluator import LogqlEvaluator
 from spanhouse_query.compat.loki.parameters import LokiAnswer, LokiInstantParameters, LokiRangeParameters
 from spanhouse_query.compat.loki.ranges import read_log_range
 from spanhouse_query.compat.loki.streams import read_streams
@@ -22,7 +23,6 @@ from spanhouse_query.http_api.parameters import MAX_POINTS
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.metrics.clickhouse.matchers import match_groups
 from spanhouse_query.metrics.promql import LOOKBACK, BadExpression
-from spanhouse_query.metrics.promql.evaluator import Evaluator
 from spanhouse_query.metrics.promql.formatting import format_numbers
 from spanhouse_query.metrics.promql.functions import FUNCTIONS
 from spanhouse_query.metrics.promql.parser import selector_of, selectors_in
@@ -30,7 +30,7 @@ from spanhouse_query.metrics.promql.selectors import SelectorReader
 from spanhouse_query.metrics.promql.values import Scalar, String
 from spanhouse_query.metrics.promql.worker_thread import EventLoopCaller, run_in_worker
 from spanhouse_query.metrics.series import Grouping, Matrix, Steps, WindowQuery, identity
-from spanhouse_query.metrics.series.annotations import collect_annotations
+from spanhouse_query.metrics.series.annotations import Annotations, collect_annotations
 from spanhouse_query.store_access.time_range import MAX_STORED_TIME, TimeRange
 
 _DEFAULT_POINTS = 250
@@ -38,28 +38,48 @@ _MAX_SERIES = 500
 
 
 async def loki_query_range(context: RequestContext, parameters: LokiRangeParameters) -> LokiAnswer:
-    query, time_range = parse_logql(parameters.query), parameters.range
-    context.reader.time_range = time_range
-    if isinstance(query, LogQuery):
-        is_descending = parameters.direction.lower() == "backward"
-        result, is_late = await read_streams(context, query, time_range, parameters.limit, is_descending=is_descending)
-        warnings = ["query_timeout ended the search before the end of the time range"] * is_late
-        if not result and not is_late:
-            warnings = await explain_empty_result(context, [query])
-        return _answer(context, "streams", result, warnings)
-    step = parameters.step or max(1, (time_range.end - time_range.start) // _DEFAULT_POINTS // SECOND_NS) * SECOND_NS
-    if step < MILLISECOND_NS or (time_range.end - time_range.start) // step > MAX_POINTS:
-        raise invalid_parameter("step", f"a query can have at most {MAX_POINTS:,} steps, each of at least 1ms")
-    steps = Steps(*(time // MILLISECOND_NS for time in (time_range.start, time_range.end, step)))
-    return await _evaluate(context, query, steps, is_instant=False)
+    context.reader.time_range = parameters.range
+    with collect_annotations() as annotations:
+        query = parse_logql(parameters.query)
+        if isinstance(query, LogQuery):
+            answer = await _list_records(context, query, parameters)
+        else:
+            answer = await _evaluate(context, query, _steps(parameters), is_instant=False)
+    return _with_warnings(context, answer, annotations)
 
 
 async def loki_query(context: RequestContext, parameters: LokiInstantParameters) -> LokiAnswer:
-    query, time = parse_logql(parameters.query), min(parameters.time, MAX_STORED_TIME)
-    if isinstance(query, LogQuery):
-        raise invalid_parameter("query", "a list of records needs a time range; send the query to query_range")
+    time = min(parameters.time, MAX_STORED_TIME)
     context.reader.time_range = TimeRange(time, time)
-    return await _evaluate(context, query, Steps.at(time // MILLISECOND_NS), is_instant=True)
+    with collect_annotations() as annotations:
+        query = parse_logql(parameters.query)
+        if isinstance(query, LogQuery):
+            raise invalid_parameter("query", "a list of records needs a time range; send the query to query_range")
+        answer = await _evaluate(context, query, Steps.at(time // MILLISECOND_NS), is_instant=True)
+    return _with_warnings(context, answer, annotations)
+
+
+async def _list_records(context: RequestContext, query: LogQuery, parameters: LokiRangeParameters) -> LokiAnswer:
+    if parameters.interval:
+        raise invalid_parameter("interval", "interval is not supported; to get fewer records, use limit or a filter")
+    is_descending = parameters.direction == "backward"
+    result, is_late = await read_streams(
+        context, query, parameters.range, parameters.limit, is_descending=is_descending
+    )
+    warnings = []
+    if is_late:
+        warnings = ["query_timeout ended the search before the end of the time range"]
+    elif not result:
+        warnings = await explain_empty_result(context, [query])
+    return LokiAnswer(data={"resultType": "streams", "result": result}, warnings=warnings)
+
+
+def _steps(parameters: LokiRangeParameters) -> Steps:
+    time_range = parameters.range
+    step = parameters.step or max(1, (time_range.end - time_range.start) // _DEFAULT_POINTS // SECOND_NS) * SECOND_NS
+    if step < MILLISECOND_NS or (time_range.end - time_range.start) // step > MAX_POINTS:
+        raise invalid_parameter("step", f"a query can have at most {MAX_POINTS:,} steps, each of at least 1ms")
+    return Steps(*(time // MILLISECOND_NS for time in (time_range.start, time_range.end, step)))
 
 
 class _LogRanges(SelectorReader):
@@ -84,7 +104,7 @@ class _LogRanges(SelectorReader):
 
 async def _evaluate(context: RequestContext, tree: Expr, steps: Steps, *, is_instant: bool) -> LokiAnswer:
     def evaluate(call: EventLoopCaller) -> tuple[str, Any]:
-        value = Evaluator(_LogRanges(context, call), FUNCTIONS, steps).evaluate(tree, steps)
+        value = LogqlEvaluator(_LogRanges(context, call), FUNCTIONS, steps).evaluate(tree, steps)
         if isinstance(value, String):
             raise BadExpression('a string is not a query; search for it as in {app="shop"} |= "text"')
         series = _format(Matrix.from_scalar(value.values) if isinstance(value, Scalar) else value.drop_empty(), steps)
@@ -95,13 +115,12 @@ async def _evaluate(context: RequestContext, tree: Expr, steps: Steps, *, is_ins
             return "scalar", series[0][1][0]
         return "vector", [{"metric": labels, "value": point} for labels, (point,) in series]
 
-    with collect_annotations() as annotations:
-        result_type, result = await run_in_worker(evaluate)
-    warnings = annotations.as_lists().get("warnings", [])
+    result_type, result = await run_in_worker(evaluate)
+    warnings = []
     if not result:
         queries = (LogRange.of(selector).call.logs for selector in selectors_in(tree))
-        warnings = [*warnings, *await explain_empty_result(context, queries)]
-    return _answer(context, result_type, result, warnings)
+        warnings = await explain_empty_result(context, queries)
+    return LokiAnswer(data={"resultType": result_type, "result": result}, warnings=warnings)
 
 
 def _format(matrix: Matrix, steps: Steps) -> list[tuple[dict[str, str], list[tuple[float, str]]]]:
@@ -114,7 +133,8 @@ def _format(matrix: Matrix, steps: Steps) -> list[tuple[dict[str, str], list[tup
     return series
 
 
-def _answer(context: RequestContext, result_type: str, result: Any, warnings: list[str]) -> LokiAnswer:
-    damage = context.reader.find_damage()
-    all_warnings = [*warnings, damage.message] if damage else warnings
-    return LokiAnswer(data={"resultType": result_type, "result": result}, warnings=all_warnings)
+def _with_warnings(context: RequestContext, answer: LokiAnswer, annotations: Annotations) -> LokiAnswer:
+    answer.warnings += annotations.as_lists().get("warnings", [])
+    if damage := context.reader.find_damage():
+        answer.warnings.append(damage.message)
+    return answer

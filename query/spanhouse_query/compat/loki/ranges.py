@@ -16,9 +16,11 @@ from anyio import to_thread
 from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_query.compat.loki import syntax
+from spanhouse_query.compat.loki.differences import warn_of_missing_parser
 from spanhouse_query.compat.loki.labels import SERVICE, label_sql, stream_labels
+from spanhouse_query.compat.loki.metadata import is_from_line
 from spanhouse_query.compat.loki.pipeline import ERROR, ERRORS, Pipeline
-from spanhouse_query.compat.loki.statement import let
+from spanhouse_query.compat.loki.statement import any_of
 from spanhouse_query.compat.loki.streams import merge_labels, records_within
 from spanhouse_query.compat.loki.translation import LogRange
 from spanhouse_query.filters import LOG
@@ -40,8 +42,9 @@ _MAX_SERIES = 100_000
 _MAX_BUCKETS = 2_000_000
 _ORDER = "(ts, arrived, position)"
 _CONVERSION_ERRORS = ("LabelFilterErr", "SampleExtractionErr")
+_MISSING_PARSER = "missing parser"
 # The worst comes last. Errors of templates are left out, because a template that no label needs is not expanded.
-_REPORTED_ERRORS = ("", "JSONParserErr", "LogfmtParserErr", *_CONVERSION_ERRORS)
+_REPORTED_ERRORS = ("", _MISSING_PARSER, "JSONParserErr", "LogfmtParserErr", *_CONVERSION_ERRORS)
 
 
 class _Function(NamedTuple):
@@ -72,7 +75,7 @@ _FUNCTIONS = {
 
 
 class _Row(NamedTuple):
-    """A series with its buckets. resource_id: any of its stream. parsed: see Pipeline. texts: of named labels.
+    """A series with its buckets. resource_id: any of its stream. parsed: see `record_pairs`. texts: of named labels.
 
     error: an index in _REPORTED_ERRORS.
     """
@@ -152,6 +155,8 @@ def _outputs(log_range: LogRange, pipeline: Pipeline) -> _Outputs:
         stream, parsed = _other_labels(pipeline, names)
     texts = f"[{', '.join(map(pipeline.value, names))}]::Array(String)"
     errors = [(sql, error) for sql, error in pipeline.errors if error in _REPORTED_ERRORS and ERROR not in names]
+    if keys := pipeline.stored.unparsed_keys():
+        errors.append((any_of(*(is_from_line(pipeline.statement.bind(key)) for key in keys)), _MISSING_PARSER))
     ranks = "".join(f", if({sql}, {_REPORTED_ERRORS.index(error)}, 0)" for sql, error in errors)
     return _Outputs(names, texts, stream, parsed, f"toFloat64({sample or 1})", f"greatest(0{ranks})")
 
@@ -162,8 +167,7 @@ def _other_labels(pipeline: Pipeline, names: Sequence[str]) -> tuple[str, str]:
     pairs = f"arrayMap((key, text) -> ({label_sql('key')}, text), mapKeys(attributes), mapValues(attributes))"
     digest = f"toString(cityHash64(arraySort(arrayFilter(pair -> {is_other} AND pair.2 != '', {pairs}))))"
     stream = pipeline.stored.of_resource(digest) if pipeline.has_stored_labels else ""
-    first_pairs = f"arrayFilter((pair, number) -> number = 1 AND {is_other}, pairs, arrayEnumerateUniq(pairs.1))"
-    return stream, let("pairs", pipeline.parsed_pairs(), f"arraySort({first_pairs})") if pipeline.parsers else "[]"
+    return stream, f"arraySort(arrayFilter(pair -> {is_other}, {pipeline.record_pairs()}))"
 
 
 def _statement(call: syntax.RangeCall, outputs: _Outputs, condition: str) -> str:
@@ -207,6 +211,9 @@ def _check(rows: Sequence[_Row], steps: Steps) -> None:
         )
     Budget().check_cells(len(rows), steps.count)
     for error in sorted({_REPORTED_ERRORS[row.error] for row in rows if row.error}):
+        if error == _MISSING_PARSER:
+            warn_of_missing_parser()
+            continue
         message = f'{error}: in some records, {ERRORS[error]}; add | {ERROR}="" to leave them out'
         if error in _CONVERSION_ERRORS:
             raise BadExpression(message)
@@ -224,7 +231,7 @@ def _matrix(call: syntax.RangeCall, labels: Sequence[Labels], rows: Sequence[_Ro
     counts = np.array([count for row in rows for count in row.counts], np.float64)
     name, window = (function.window, call.window) if function.window else ("last_over_time", 1)
 
-    def reduce(values: Any) -> Any:
+    def reduce(values: Any, name: str = name) -> Any:
         has_sample = counts > 0
         samples = Samples.from_unsorted(len(rows), numbers[has_sample], times[has_sample], values[has_sample])
         return apply_range_function(name, samples, steps, window)
@@ -234,6 +241,9 @@ def _matrix(call: syntax.RangeCall, labels: Sequence[Labels], rows: Sequence[_Ro
         values = values / np.maximum(reduce(counts)[0], 1)
     elif call.function in ("rate", "bytes_rate"):
         values = values / (call.window / 1000)
+    elif call.function == "rate_counter":  # a single sample has the rate 0
+        values = np.where(present, values, 0)
+        present = reduce(counts, "count_over_time")[1]
     matrix = Matrix(labels, values, present).drop_empty()
     # A label can come from the stream in one series, and from the line in another.
     if function.aggregation and call.by is None:

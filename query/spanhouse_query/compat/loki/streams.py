@@ -10,8 +10,17 @@ import orjson
 from anyio import to_thread
 
 from spanhouse_query.compat.loki import syntax
-from spanhouse_query.compat.loki.labels import SERVICE, record_labels, stream_labels, without_empty
-from spanhouse_query.compat.loki.pipeline import ERROR, ERROR_DETAILS, EXTRACTED, Pipeline
+from spanhouse_query.compat.loki.differences import warn_of_missing_parser
+from spanhouse_query.compat.loki.labels import (
+    SERVICE,
+    label_of,
+    member_labels,
+    record_labels,
+    stream_labels,
+    without_empty,
+)
+from spanhouse_query.compat.loki.pairs import EXTRACTED
+from spanhouse_query.compat.loki.pipeline import ERROR, ERROR_DETAILS, Pipeline
 from spanhouse_query.compat.loki.words import find_requirements
 from spanhouse_query.filters import LOG
 from spanhouse_query.filters.compile import Condition
@@ -31,7 +40,7 @@ _RESULT_COPIES = 8
 
 @dataclass(frozen=True, slots=True)
 class _Output:
-    """What the stages have made of a record. parsed, assigned: see Pipeline."""
+    """What the stages have made of a record. parsed: see `Pipeline.record_pairs`."""
 
     line: str
     parsed: Sequence[tuple[str, str]] = ()
@@ -54,10 +63,14 @@ async def read_streams(
     within = await records_within(reader, query, time_range)
     pipeline, _ = await Pipeline.prepare(reader, query, within, _outputs_sql)
     page = await find_records(reader, await pipeline.statement.where(reader), limit, is_descending=is_descending)
-    outputs = {log.key: _Output(log.body) for log in page.logs}
+    outputs = {log.key: _Output(log.line or log.body) for log in page.logs}
     if page.logs and pipeline.changes_records:
         outputs = await _read_outputs(reader, query, within, pipeline, page.logs)
     resources = await read_resources(context, {log.resource_id for log in page.logs}, LOG.resources)
+    has_members = pipeline.stored.members == "stored"
+    unparsed = set(map(label_of, pipeline.stored.unparsed_keys()))
+    if unparsed and any(unparsed & member_labels(log) for log in page.logs):
+        warn_of_missing_parser()
 
     def group() -> list[dict[str, Any]]:
         of_resources = {resource_id: stream_labels(resource) for resource_id, resource in resources.items()}
@@ -65,13 +78,17 @@ async def read_streams(
         for log in page.logs:
             if output := outputs.get(log.key):  # unless it has just been deleted
                 stream = of_resources[log.resource_id] | {SERVICE: log.service}
-                hidden = pipeline.captured | (stream.keys() & {"level", "detected_level"})
-                record = {name: text for name, text in record_labels(log).items() if name not in hidden}
+                hidden = stream.keys() & {"level", "detected_level"}
+                record = {
+                    name: text
+                    for name, text in record_labels(log, has_members=has_members).items()
+                    if name not in hidden
+                }
                 # A body without text, such as a list, is stored as an attribute.
                 line = output.line or (record.get("body", "") if pipeline.line.is_stored else "")
                 if not pipeline.has_stored_labels:
                     stream, record = {}, {}
-                labels = merge_labels(stream, record | dict(reversed(output.parsed)), dict(output.assigned))
+                labels = merge_labels(stream, record, dict((*output.parsed, *output.assigned)))
                 streams.setdefault(identity(labels), []).append((str(log.ts), line))
         return [{"stream": dict(labels), "values": values} for labels, values in streams.items()]
 
@@ -85,9 +102,10 @@ def merge_labels(stream: Mapping[str, str], record: Mapping[str, str], assigned:
 
 
 def _outputs_sql(pipeline: Pipeline) -> str:
-    names = {*pipeline.assigned, ERROR, ERROR_DETAILS, *["level"] * bool(pipeline.parsers)}
+    names = {*pipeline.assigned, ERROR, ERROR_DETAILS}
     assigned = ", ".join(f"({pipeline.statement.bind(name)}, {pipeline.value(name)})" for name in sorted(names))
-    return f"{pipeline.line.text}, {pipeline.parsed_pairs()}, [{assigned}]"
+    parsed = pipeline.record_pairs() if pipeline.parsers else "[]"
+    return f"{pipeline.line.listed()}, {parsed}, [{assigned}]"
 
 
 async def _read_outputs(

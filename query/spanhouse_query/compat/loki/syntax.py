@@ -19,7 +19,7 @@ class IpRange(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """A label filter such as `took > 5s`. value: in a spelling that a label could have."""
+    """A label filter such as `took > 5s`. value: the nanoseconds of a duration, or else as it was written."""
 
     name: str
     operator: str

@@ -14,11 +14,13 @@ from typing import Literal
 
 import promql_parser as nodes
 
+from spanhouse_query.compat.loki.differences import warn_of_difference, warn_of_extension
 from spanhouse_query.compat.loki.logql import RANGE_FUNCTIONS, Grammar
 from spanhouse_query.compat.loki.syntax import LogQuery, RangeCall
 from spanhouse_query.filters import FilterError
 from spanhouse_query.metrics.promql import BadExpression, parse
-from spanhouse_query.metrics.promql.parser import selectors_in
+from spanhouse_query.metrics.promql.operators.elementwise import ARITHMETIC, COMPARISON
+from spanhouse_query.metrics.promql.parser import selectors_in, walk
 from spanhouse_query.metrics.series import Selector
 
 Language = Literal["promql", "logql"]
@@ -28,6 +30,8 @@ _SELECTOR = re.compile(rf'{LOG_RANGE}\{{call="(\w*)",labels="[\w,]*"\}}')
 _GROUPINGS = ("by", "on", "group_left", "group_right")
 _BARE_SELECTOR = re.compile(r"(?:^|[(,])(?:\s|#.*+)*+\{")
 _PIPELINE = re.compile(r"[}\]]\s*(?:\||![=~>]\s*[\"`])")
+_BEFORE_SIGN = ("(", ",", "bool", *ARITHMETIC, *COMPARISON)
+_FUNCTIONS_OF_LOKI = ("vector", "label_replace", "sort", "sort_desc")
 _MAX_CALLS = 50
 _COUNT_HINT = 'count records as in count_over_time({app="shop"}[5m])'
 
@@ -61,7 +65,19 @@ def parse_logql(text: str) -> LogQuery | nodes.Expr:
     for selector in selectors_in(tree):
         if selector.metric_name != LOG_RANGE:
             raise BadExpression(f"invalid LogQL query: {selector.metric_name} is not a function; {_COUNT_HINT}")
+    _warn_of_promql(tree)
     return tree
+
+
+def _warn_of_promql(tree: nodes.Expr) -> None:
+    for node in walk(tree):
+        match node:
+            case nodes.UnaryExpr():
+                warn_of_extension("a sign before series")
+            case nodes.Call() if node.func.name not in _FUNCTIONS_OF_LOKI:
+                warn_of_extension(f"the function {node.func.name}")
+            case nodes.AggregateExpr(param=nodes.NumberLiteral(val=number)) if not number.is_integer():
+                warn_of_extension(f"{node.op} with a fraction")
 
 
 def parse_rule(text: str, preferred: Language = "promql") -> nodes.Expr:
@@ -116,6 +132,7 @@ def _translate(grammar: Grammar, text: str) -> str:
     parts: list[str] = []
     calls: dict[int, bytes] = {}
     labels: set[str] = set()
+    has_only_numbers = all(token.kind != "name" for token in tokens.rest)
     while (token := tokens.next).kind != "end":
         word = token.text.lower()
         if len(calls) > _MAX_CALLS:
@@ -132,8 +149,16 @@ def _translate(grammar: Grammar, text: str) -> str:
             parts.append("")
             continue
         tokens.take()
-        parts.append("topk" if word == "approx_topk" else token.text)
-        if word in _GROUPINGS and has_arguments:
+        parts.append(token.text)
+        is_sign = word == "-" and (len(parts) == 1 or parts[-2] in _BEFORE_SIGN)
+        if is_sign and tokens.next.kind == "number" and tokens.after_next.text == "^":
+            parts[-1] = f"(-{tokens.take().text})"  # in LogQL, the sign is a part of the base
+        elif word == "approx_topk":
+            warn_of_difference("approx_topk is the same as topk")
+            parts[-1] = "topk"
+        elif word in COMPARISON and has_only_numbers:
+            parts.append("bool")
+        elif word in _GROUPINGS and has_arguments:
             labels.update(names := grammar.label_list())
             parts.append(f"({', '.join(names)})")
         elif re.fullmatch(r'["`]\w+["`]', token.text, re.ASCII):  # as the source of label_replace

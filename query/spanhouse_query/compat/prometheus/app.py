@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 from functools import partial
 from typing import Literal, TypeAlias
-from urllib.parse import parse_qsl
 
 import orjson
 from pydantic import BaseModel
@@ -14,7 +13,7 @@ from spanhouse_storage import QueryTimeout, QueryTooLarge, StoreError
 from starlette.requests import Request
 from starlette.responses import Response
 
-from spanhouse_query.http_api.adapter import EndpointAdapter
+from spanhouse_query.http_api.adapter import EndpointAdapter, read_query_and_form
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import Problem, store_problem
@@ -22,7 +21,6 @@ from spanhouse_query.metrics.promql import QueryError
 from spanhouse_query.store_access.compute_budget import ComputationTooLarge, TooManyComputations
 
 _log = logging.getLogger(__name__)
-_FORM = "application/x-www-form-urlencoded"
 
 ErrorType: TypeAlias = Literal[
     "bad_data", "execution", "timeout", "unavailable", "internal", "unauthorized", "forbidden"
@@ -66,10 +64,7 @@ class PrometheusAdapter(EndpointAdapter):
             return _error(500, "internal", "the request failed; see the log of the service")
 
     async def _parse_parameters(self, request: Request, now: int) -> Parameters:
-        pairs = request.query_params.multi_items()
-        if request.method == "POST" and request.headers.get("content-type", _FORM).startswith(_FORM):
-            pairs += parse_qsl((await request.body()).decode("utf-8", "replace"), keep_blank_values=True)
-        return self._parse_known_parameters(request, pairs, now)
+        return self._parse_known_parameters(request, await read_query_and_form(request), now)
 
     def _store_error(self, error: StoreError) -> Response:
         problem = store_problem(error, self._endpoint.hint)

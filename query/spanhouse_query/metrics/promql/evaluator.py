@@ -95,7 +95,7 @@ class Evaluator:
                 for_left, for_right = self.for_operands(node)
                 left, right = for_left.evaluate(node.lhs, steps), for_right.evaluate(node.rhs, steps)
                 with np.errstate(all="ignore"):
-                    value = evaluate_binary(str(node.op), left, right, node.modifier)
+                    value = self._apply_operator(node, left, right)
             case nodes.AggregateExpr():
                 with np.errstate(all="ignore"):
                     value = self._with_demand(aggregation_demand(node, self._demand))._aggregate(node, steps)
@@ -108,6 +108,9 @@ class Evaluator:
         if isinstance(value, Matrix):
             compute_budget.charge_cells(*value.shape)
         return value
+
+    def _apply_operator(self, node: nodes.BinaryExpr, left: Value, right: Value) -> Value:
+        return evaluate_binary(str(node.op), left, right, node.modifier)
 
     def evaluate_vector(self, node: Any, steps: Steps) -> Matrix:
         """Return the value of a PromQL expression that has to be an instant vector, not a scalar or a string."""

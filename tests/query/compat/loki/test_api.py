@@ -13,15 +13,15 @@ RANGE = {"start": START, "end": START + 60 * SECOND}
 PAYMENT = span(trace_id=bytes.fromhex("00" + "7a" * 15))
 TRACE_ID, SPAN_ID = PAYMENT.trace_id.hex(), PAYMENT.span_id.hex()
 TAGS = '{service_name="cart", service_namespace="shop"}'
+DECLINED = json.dumps({"msg": "declined <b>", "level": "error", "trace_id": TRACE_ID, "span_id": SPAN_ID})
 QUOTED = f"saw {TRACE_ID} and {SPAN_ID}"
 
 
 @pytest.fixture(scope="module")
 def loki(service, shared_tenant):
-    json_line = json.dumps({"msg": "declined <b>", "level": "error", "trace_id": TRACE_ID, "span_id": SPAN_ID})
     cart = [
         record("paying", at=START, severity=INFO, span=PAYMENT, attributes={"http.status_code": 200}),
-        record(json_line, at=START + 10 * SECOND, attributes={"http.status_code": 502}),
+        record(DECLINED, at=START + 10 * SECOND, attributes={"http.status_code": 502}),
         record("other span", at=START + 11 * SECOND, severity=WARN, span=span(parent=PAYMENT)),
         record(QUOTED, at=START + 30 * SECOND),
     ]
@@ -66,15 +66,15 @@ def test_health_check_returns_two(loki):
 @pytest.mark.parametrize(
     ("pipeline", "expected"),
     [
-        (contains_or_has("trace_id", TRACE_ID, "OR"), ["paying", "declined <b>", "other span", QUOTED]),
+        (contains_or_has("trace_id", TRACE_ID, "OR"), ["paying", DECLINED, "other span", QUOTED]),
         (
             contains_or_has("trace_id", TRACE_ID) + contains_or_has("span_id", SPAN_ID),
-            ["paying", "declined <b>", QUOTED],
+            ["paying", DECLINED, QUOTED],
         ),
-        (f' |= "{TRACE_ID}" |= "{SPAN_ID}"', ["paying", "declined <b>", QUOTED]),
+        (f' |= "{TRACE_ID}" |= "{SPAN_ID}"', ["paying", DECLINED, QUOTED]),
         (
             f' | logfmt | json | drop __error__ | trace_id="{TRACE_ID[2:]}" | span_id="{SPAN_ID}"',
-            ["paying", "declined <b>"],
+            ["paying", DECLINED],
         ),
         (f' | logfmt | json | drop __error__ | otel_trace_id="{TRACE_ID}"', []),
     ],
@@ -94,12 +94,12 @@ def test_logs_for_this_span(loki, pipeline, expected):
         ('{k8s_pod_name!~"cart-.+", service_name!="cart"}', ["Empty (a.b)"]),
         ('{} |= "empty" or "a*b" or "y (a.b"', ["Empty (a.b)"]),
         ('{} |~ "(?i)^[ep]" | json != "ing" # comment', ["Empty (a.b)"]),
-        ('{level=~"warn|error"} !~ "span"', ["declined <b>", "Empty (a.b)"]),
+        ('{level=~"warn|error"} !~ "other"', [DECLINED, "Empty (a.b)"]),
         ('{} | detected_level="unknown"', [QUOTED]),
-        ('{} | http_status_code >= 500 or (trace_id="" and level!="error") | __error__=""', ["declined <b>", QUOTED]),
+        ('{} | http_status_code >= 500 or (trace_id="" and level!="error") | __error__=""', [DECLINED, QUOTED]),
         ('{http_status_code="200"}', ["paying"]),
         ('{trace_id="no id"}', []),
-        ('{trace_id=~"007a.+"}', ["paying", "declined <b>", "other span"]),
+        ('{trace_id=~"007a.+"}', ["paying", DECLINED, "other span"]),
     ],
 )
 def test_selectors_and_filters(loki, query, expected):
@@ -137,7 +137,7 @@ def test_volume_of_logs_counts_each_record_in_the_step_that_ends_after_it(loki):
         ("info", "info"): {0: 1},
         ("error", "error"): {10: 1},
         ("warn", "warn"): {20: 1},
-        ("unknown", "unknown"): {30: 1},
+        ("unknown",): {30: 1},
     }
 
 

@@ -135,8 +135,9 @@ def test_each_field_has_a_breakdown_with_its_values(loki):
         (['{"items":1,"state":"new"}', '{"items":2,"state":"new"}'], '{"items":<_>,"state":"new"}'),
         (["x" + "é" * 300], "x" + "é" * 255 + "<_>"),
         (["a 1 " * 120], " ".join(["a <_>"] * 50)),
+        (["from 10.0.0.1 (web1) closed", "from 10.0.0.2 () closed"], "from <_> closed"),
     ],
-    ids=["values", "names", "dates", "lines", "brackets", "message", "object", "long", "many"],
+    ids=["values", "names", "dates", "lines", "brackets", "message", "object", "long", "many", "empty"],
 )
 def test_pattern_selects_its_lines_as_a_filter(service, tenant, bodies, pattern):
     loki = Loki(service, tenant)

@@ -129,9 +129,7 @@ def test_line_filters(stored, kind):
         actual = set(loki.seconds(f'{{service_name="{kind}"}} {stage}'))
         with_text = actual if operator[0] == "|" else set(range(100)) - actual
         expected = {number for number, line in enumerate(lines[kind]) if re.search(regex, line)}
-        # A JSON line also matches in its message without escapes, and with the pairs in its message as members.
-        unclear = {n for n, line in enumerate(lines[kind]) if re.search(r'"message":"[^"]*[\\=]', line)}
-        assert with_text - unclear == expected - unclear, f"seed {SEED}: {stage}"
+        assert with_text == expected, f"seed {SEED}: {stage}"
 
 
 @pytest.mark.parametrize("is_formatted", [False, True], ids=["stored line", "formatted line"])

@@ -1,0 +1,20 @@
+"""The operators of LogQL that differ from those of PromQL."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+from promql_parser import BinaryExpr
+
+from spanhouse_query.metrics.promql.evaluator import Evaluator
+from spanhouse_query.metrics.promql.values import String, Value
+
+
+class LogqlEvaluator(Evaluator):
+    """An evaluator in which a division by zero gives NaN. Infinity would exceed every threshold."""
+
+    def _apply_operator(self, node: BinaryExpr, left: Value, right: Value) -> Value:
+        if str(node.op) == "/" and not isinstance(right, String):
+            right = replace(right, values=np.where(right.values == 0, np.nan, right.values))
+        return super()._apply_operator(node, left, right)
