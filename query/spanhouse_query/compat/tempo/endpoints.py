@@ -14,7 +14,9 @@ from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.traces.trace import JSON, PROTOBUF
 
 _BINARY = {media_type: {"type": "string", "format": "binary"} for media_type in PROTOBUF}
-_TRACE = {"type": "object", "required": ["resourceSpans"], "properties": {"resourceSpans": {"type": "array"}}}
+_ARRAY = {"type": "array"}
+_TRACE = {"type": "object", "required": ["resourceSpans"], "properties": {"resourceSpans": _ARRAY}}
+_TRACE_WITH_BATCHES = {**_TRACE, "properties": {"batches": _ARRAY, "resourceSpans": _ARRAY}}
 
 _endpoint = partial(
     Endpoint,
@@ -32,7 +34,7 @@ ENDPOINTS = [
         "GET /traces/{trace_id}",
         tempo_trace,
         "Tempo: a trace in OTLP",
-        media_types={JSON: _TRACE, **_BINARY},
+        media_types={JSON: _TRACE_WITH_BATCHES, **_BINARY},
         error_statuses=(404, 406),
     ),
     _endpoint(
