@@ -192,6 +192,10 @@ NATIVE_LINES = {
         f"{TIME} *WARN* [main] slow",
         f"warning {TIME} slow",
         "[7:8:0105/100000.123:WARNING:main.cc(7)] slow",
+        f"W {ACCESS} slow",
+        f"{ISO_TIME} Wa(180) shop[7]: slow",
+        f"{ISO_TIME} [pool-1  WARN  shop.Cart] slow",
+        f"[{TIME} pool-1 WARN] slow",
         "ts=1 log.level=warn",
     ],
     ERROR: [

@@ -46,6 +46,7 @@ pub fn find_level(line: &[u8]) -> Option<&[u8]> {
         [.., b'0'..=b'9', b' ', b'.' | b'-', b' '] => Some(b"debug"),
         [.., b' ', b'*', b' '] => Some(b"notice"),
         [.., b' ', b'#', b' '] => Some(b"warning"),
+        text @ [.., b'0'..=b'9', b')'] => text.chunks(1).rfind(|letter| letter[0].is_ascii_uppercase()),
         text => text.rsplit(|byte| !byte.is_ascii_alphabetic()).find(|word| !word.is_empty()),
     }
 }
@@ -83,7 +84,7 @@ fn marked_level() -> String {
         // Capitals in brackets: `[ WARN main]`, `[10:00:00 ERR]`, `[main/INFO]`
         format!(r"{joined}\[(?: *|[0-9][^\]\na-z]*[ :|]){CAPITALS}\b|\[[\w #.-]*\w[/|]{CAPITALS}\]"),
         // Capitals after a name: `eu-west.ERROR:`, `shop,ERROR,`
-        format!(r"[\w.:,;-]+(?:[.:](?:{CAPITALS}|ALERT):|[,;]{CAPITALS}[,;])"),
+        format!(r"[\w.:,;-]+(?:[.:)](?:{CAPITALS}|ALERT):|[,;]{CAPITALS}[,;])"),
         // A label or a column: `error: `, `DEBUG2: `, `Info  `
         format!(r"{joined}{ANY_CASE}(?:\d?: |\t|  | ?\|)|LOG:  |Fatal |{LETTER}! "),
         // With a facility or a key: `daemon.err`, `level=error`
@@ -108,8 +109,12 @@ fn positioned_level() -> String {
         format!(r"{before}[ \t|]*[\[(<](?:{ANY_CASE}|{LETTER})[\])>]"),
         // In one field with the time: `10:00:00,error,`, `[10:00:00 error]`
         format!(r"{TIME}[,;:]{ANY_CASE}[,;:]|\[[^\]\n]*{TIME} (?:\w*\d\w* )?(?:{ANY_CASE}|{LETTER})[ \]]"),
-        // Before the date or time: `error 2026-01-05`, `[E] 10:00:00`
-        format!(r"\[?(?:{ANY_CASE}|{LETTER})[\],]? +\[?(?:\d{{4}}[/-]\d\d[/-]|\d\d:\d\d:)"),
+        // Before the date or time: `error 2026-01-05`, `[E] 10:00:00`, `E [05/Jan`
+        format!(r"\[?(?:{ANY_CASE}|{LETTER})[\],]? +\[?(?:\d{{4}}[/-]\d\d[/-]|\d\d:\d\d:)|{LETTER} \[\d\d[/-]"),
+        // In brackets with a thread: `10:00:00 [pool-1 INFO shop]`, `[10:00:00 pool-1 INFO]`
+        format!(r"(?:{time} \[|\[(?:[\d/-]+ )?{TIME} )[\w.-]*\d +(?:{CAPITALS}|{LOWER_CASE})[ \]]"),
+        // Two letters with a priority: `Wa(180)`
+        format!(r"{time} (?:Db|In|Wa|Er)\(\d+\)"),
     ]
     .join("|")
 }
