@@ -6,7 +6,7 @@ import json
 import re
 from urllib.parse import quote, quote_plus
 
-from spanhouse_query.filters.nested_values import encodings, has_value_equal
+from spanhouse_query.filters.nested_values import any_value_satisfies, encodings, has_value_equal
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.trace_ids import parse_trace_id, shorten_trace_id
 
@@ -71,6 +71,10 @@ def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False, h
     is_number = _NUMBER.fullmatch(text)
     value = _VALUE_WITHOUT_HEADERS if is_number and has_lists else _VALUE
     in_value = occurs % value + (_or_number_in_list(text, bind) if has_lists else "")
+    if is_number and has_lists:
+        # A line of one character looks like a header. Parsing is slow, so it only decides where that hid a match.
+        is_hidden = f"letter IN ('a', 'k') AND {occurs % _VALUE} AND NOT {occurs % value}"
+        in_value += " OR " + any_value_satisfies(f"if({is_hidden}, value, '')", lambda inner: occurs % inner)
     in_values = (
         f"if(match(attribute_types, '[ak]'), "
         f"arrayExists((value, letter) -> {in_value}, mapValues(attributes), {_LETTERS}), "

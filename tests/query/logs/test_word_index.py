@@ -115,7 +115,7 @@ def test_line_filter_finds_the_same(service, mixed, monkeypatch, stages):
 def test_whole_words_are_found_in_lists_and_maps(service, tenant):
     request_id = "7c9e6679-7425-40de-944b-e07fc1f90ae8"
     values = {
-        "other": [815, "22", "77 ".ljust(48, "-")],
+        "other": [815, "22", "77 ".ljust(48, "-"), "head\r\n\r\n5150", {"text": "a\n7\n5151"}],
         "list": ["eve@corp.example", request_id],
         "map": [{"order": "123456789"}],
     }
@@ -132,6 +132,7 @@ def test_whole_words_are_found_in_lists_and_maps(service, tenant):
         "4711 or 77": ["order 4711", "other"],
         "22": ["other"],
         "815": ["other"],
+        "5150 5151 7": ["other"],
         "0815": [],
         "value = 815": ["other"],
         "2": [],  # protobuf has this character as a tag and as a length
