@@ -20,6 +20,8 @@ logger = logging.getLogger(__name__)
 
 TABLE_TTL = "extract(engine_full, ' TTL (.*?)( SETTINGS|$)')"
 """SQL for the TTL clause of a table in `system.tables`, for `TtlRules.parse`."""
+POSTPONEMENT = "toIntervalYear(30)"  # the times of ClickHouse end in 2106
+"""SQL for how long restored rows are stored until a retention is applied."""
 # Without this setting, each change of a TTL downloads and rewrites all cold parts.
 _KEEP_PARTS = "materialize_ttl_recalculate_only = 1"
 _TABLES = f"""
@@ -38,6 +40,11 @@ def apply_retention(store: Store, retention: Retention) -> list[str]:
     with BlockingLeaseKeeper(store, "retention") as keeper:
         keeper.hold()
         return _set_ttls(store, ttls, retention.cold, keeper.hold)
+
+
+def is_retention_postponed(store: Store) -> bool:
+    """Return whether the store was restored from a backup, and has had no retention since."""
+    return any(POSTPONEMENT in TtlRules.parse(row["ttl"]).expiry for row in _read_tables(store).values())
 
 
 def ttl_clauses(retention: Retention) -> dict[str, str]:

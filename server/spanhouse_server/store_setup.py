@@ -29,6 +29,7 @@ from spanhouse_storage.encryption.keys import UnreadableSecret
 from spanhouse_storage.encryption.stored_secrets import StoredSecrets
 from spanhouse_storage.errors import code_of
 from spanhouse_storage.expiry import Expiry
+from spanhouse_storage.retention import is_retention_postponed
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff
 from spanhouse_storage.size_limit.part_settings import reset_parts
 
@@ -88,7 +89,7 @@ def prepare_for_inserts(store: Store, settings: Settings, stack: AsyncExitStack)
     for migration in migrations:
         logger.info("applied migration %d (%s)", migration.version, migration.name)
     if not (store.expiry_hold and store.expiry_hold.is_active()):  # otherwise `follow_clock` does it later
-        _log_changes(apply_retention(store, retention(settings)))
+        _set_retention(store, retention(settings))
 
 
 async def prepare_secrets(store: Store, settings: Settings, tasks: BackgroundTasks, *, collects: bool) -> None:
@@ -118,7 +119,7 @@ def follow_clock(store: Store, settings: Settings, tasks: BackgroundTasks) -> No
     watch, hold = ClockWatch(), store.expiry_hold
 
     def set_retention() -> None:
-        _log_changes(apply_retention(store, retention(settings)))
+        _set_retention(store, retention(settings))
 
     expiry = Expiry(store, set_retention if hold.was_active else None) if hold else None
 
@@ -177,7 +178,7 @@ def _apply_until_done(store: Store, limits: Retention, stopping: threading.Event
     deadline, last_code = time.monotonic() + _RETENTION_WAIT_SECONDS, -1
     while True:
         try:
-            return _log_changes(apply_retention(store, limits))
+            return _set_retention(store, limits)
         except StoreError as error:
             if time.monotonic() < deadline and not isinstance(error, (StoreUnavailable, QueryTimeout)):
                 raise
@@ -188,6 +189,10 @@ def _apply_until_done(store: Store, limits: Retention, stopping: threading.Event
             return None
 
 
-def _log_changes(tables: list[str]) -> None:
-    if tables:
+def _set_retention(store: Store, limits: Retention) -> None:
+    is_restored = store.is_embedded and is_retention_postponed(store)
+    tables = apply_retention(store, limits)
+    if is_restored:
+        logger.info("the retention options now apply to the restored data")
+    elif tables:
         logger.info("changed the retention", extra={"tables": ", ".join(tables)})

@@ -104,6 +104,8 @@ def test_killed_restore_is_repeated_and_has_all_acknowledged_data(source, tmp_pa
         assert len(server.get_json("/api/v1/traces", "past", from_="now-4d")["traces"]) == 1
         assert_has_settings(server, source.state)
         assert {"backup", "restore"} <= audited_actions(server)
+        assert "the retention options now apply to the restored data" in server.log
+        assert "changed the retention" not in server.log
         assert "has data already" in refusal(*command)
 
         command = ("backup", str(tmp_path / "next.zip"), f"--data-dir={data}")

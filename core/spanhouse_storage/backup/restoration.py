@@ -19,12 +19,12 @@ from spanhouse_storage.damage import checks
 from spanhouse_storage.damage.links import METADATA_LINK
 from spanhouse_storage.damage.repair import set_aside
 from spanhouse_storage.data_dir import DataDirectory
+from spanhouse_storage.retention import POSTPONEMENT
 from spanhouse_storage.store import Store, open_store
 from spanhouse_storage.tables import TTLS, Period
 from spanhouse_storage.ttl_rules import TtlRules
 
 _TTL_CLAUSE = re.compile(rb"^TTL (.*)\n", re.MULTILINE)
-_POSTPONEMENT = "toIntervalYear(30)"  # the times of ClickHouse end in 2106
 _WITH_ROWS = "SELECT DISTINCT table FROM system.parts WHERE database = currentDatabase() AND active AND rows > 0"
 
 
@@ -120,7 +120,7 @@ def _postpone_expiry(store: Store, tables: Mapping[str, tuple[str, ...]]) -> Non
     store.command("SYSTEM STOP TTL MERGES")
     for table, other_rules in tables.items():
         time = TTLS[table].time
-        expiry = f"greatest({time}, {time} + {_POSTPONEMENT})"  # the sum overflows for rows that never expire
+        expiry = f"greatest({time}, {time} + {POSTPONEMENT})"  # the sum overflows for rows that never expire
         store.command(
             f"ALTER TABLE {table} MODIFY TTL {TtlRules(expiry, other_rules).clause} SETTINGS mutations_sync = 1"
         )
