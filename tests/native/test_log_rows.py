@@ -123,7 +123,11 @@ def remove_clashing_attributes(request):
     for item in records_of(request):
         if item.attributes:
             [blocks] = spanhouse_native.convert_logs(logs_segment([logs_request({"web": [item]})]))
-            if b"_extracted" in dict(blocks)["logs"]:
+            row = dict(blocks)["logs"]
+            # A member with a stack trace gets the standard key instead of the suffix.
+            has_stack_key = any(re.search("(?i)stack|exc|@x", attribute.key) for attribute in item.attributes)
+            lacks_standard_key = all(attribute.key != "exception.stacktrace" for attribute in item.attributes)
+            if b"_extracted" in row or (has_stack_key and lacks_standard_key and b"exception.stacktrace" in row):
                 item.ClearField("attributes")
 
 

@@ -16,9 +16,17 @@ pub enum Place {
     SpanId = 5,
 }
 
+#[derive(Default)]
+pub struct Layout {
+    pub text: Box<[u8]>,
+    /// Whether the line has a backslash. Most have none, so that their strings are stored as they were written.
+    pub has_escapes: bool,
+}
+
 /// `places` has an entry for each item, which is `None` if it is not stored. `level` is the column `severity_text`.
-pub fn create_layout(line: &Line, items: &[Item], places: &[Option<Place>], level: &[u8]) -> Vec<u8> {
-    let Some(json) = line.json.as_deref() else { return Vec::new() };
+pub fn create_layout(line: &Line, items: &[Item], places: &[Option<Place>], level: &[u8]) -> Layout {
+    let Some(json) = line.json.as_deref() else { return Layout::default() };
+    let has_escapes = json.contains(&b'\\');
     let mut layout = Vec::with_capacity(json.len());
     let mut copied = 0;
     for (member, &place) in items.iter().zip(places).skip(line.first_member) {
@@ -31,11 +39,10 @@ pub fn create_layout(line: &Line, items: &[Item], places: &[Option<Place>], leve
 
         let is_stored_as_read = match place {
             Place::Attribute | Place::Body => true,
-            Place::Level => *member.text == *level && !needs_escapes(level),
+            Place::Level => *member.text == *level && level.iter().all(u8::is_ascii_alphanumeric),
             Place::TraceId | Place::SpanId => !member.text.iter().any(u8::is_ascii_uppercase),
         };
-        let spelling: &[u8] =
-            if is_string && needs_escapes(&member.text) { &escape(&member.text) } else { &member.text };
+        let spelling: &[u8] = if is_string && has_escapes { &escape(&member.text) } else { &member.text };
         // The rest of a value stays in the layout, such as the last digit of 19.90.
         if is_stored_as_read && json[start..].starts_with(spelling) {
             layout.push(place as u8);
@@ -45,12 +52,8 @@ pub fn create_layout(line: &Line, items: &[Item], places: &[Option<Place>], leve
         }
     }
     layout.extend_from_slice(&json[copied..json.len() - line.line_break]);
-    layout
-}
-
-pub fn needs_escapes(text: &[u8]) -> bool {
-    // Without an early exit, the compiler tests many bytes at once.
-    text.iter().fold(false, |result, &byte| result | (byte < b' ') | (byte == b'"') | (byte == b'\\'))
+    // A copy has no spare capacity, and all records of a segment are in memory at once.
+    Layout { text: layout.as_slice().into(), has_escapes }
 }
 
 /// Writes the escapes on which all libraries for JSON agree, as `log_lines.py` does.

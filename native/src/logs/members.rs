@@ -59,7 +59,10 @@ pub fn place_members(
 /// Removes the items that are not stored as attributes. Returns the new index of the line's first member.
 pub fn keep_attributes(items: &mut Vec<Item>, places: &[Option<Place>], first_member: usize) -> usize {
     let is_attribute = |place: &Option<Place>| *place == Some(Place::Attribute);
-    let mut remaining_places = places.iter();
-    items.retain(|_| remaining_places.next().is_some_and(is_attribute));
-    places[..first_member].iter().filter(|place| is_attribute(place)).count()
+    let count_attributes = |places: &[Option<Place>]| places.iter().filter(|place| is_attribute(place)).count();
+    // A list of the exact size frees the larger one for the next record.
+    let mut attributes = Vec::with_capacity(count_attributes(places));
+    attributes.extend(items.drain(..).zip(places).filter(|(_, place)| is_attribute(place)).map(|(item, _)| item));
+    *items = attributes;
+    count_attributes(&places[..first_member])
 }

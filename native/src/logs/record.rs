@@ -1,7 +1,7 @@
 //! A log record with the values that are stored for it. docs/reference/reduced-mode.md says how the views differ.
 
 use super::body::{Item, Text, add_flat, read_deepest};
-use super::layout::{Place, create_layout};
+use super::layout::{Layout, Place, create_layout};
 use super::level::{derive_level, severity};
 use super::line::Line;
 use super::members::{keep_attributes, place_members, remove_known_pairs, rename_hidden_members};
@@ -63,7 +63,7 @@ pub struct Record<'a> {
     pub message_key: Text<'a>,
     pub level_key: Text<'a>,
     pub first_member: u16,
-    pub layout: Vec<u8>,
+    pub layout: Layout,
 }
 
 /// The fields of a record, as they were sent.
@@ -105,7 +105,7 @@ impl<'a> Record<'a> {
         let mut pairs = find_pairs(line.prose());
         rename_hidden_members(&mut items, attribute_count..line.first_member, &pairs);
         remove_known_pairs(&mut pairs, &items, scope.resource);
-        let (mut first_member, mut layout) = (attribute_count, Vec::new());
+        let (mut first_member, mut layout) = (attribute_count, Layout::default());
         if items.len() > attribute_count {
             let columns = [
                 (line.message_at, Place::Body),
@@ -124,7 +124,7 @@ impl<'a> Record<'a> {
         let is_truncated = body.is_cut || items.len() > MAX_ITEMS || items.iter().any(|item| item.is_cut);
         if is_truncated {
             // It would contain what the limits cut off.
-            layout = Vec::new();
+            layout = Layout::default();
         }
 
         let arrival = scope.resource.frame.received_at;

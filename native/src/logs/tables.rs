@@ -58,7 +58,8 @@ pub fn logs_block(records: &[&Record], arrived: i64) -> Block {
         block.column("message_key", TEXT).dictionary(rows().map(|record| &record.message_key));
         block.column("level_key", TEXT).dictionary(rows().map(|record| &record.level_key));
         block.column("first_member", "UInt16").fixed(rows().map(|record| record.first_member));
-        block.column("layout", "String").strings(rows().map(|record| &record.layout));
+        // Most layouts repeat, so a dictionary keeps the block small. ClickHouse converts it to the table's `String`.
+        block.column("layout", TEXT).dictionary(rows().map(|record| &record.layout.text));
     }
     block
 }

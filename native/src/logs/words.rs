@@ -3,7 +3,7 @@
 use base64::prelude::{BASE64_STANDARD, Engine};
 use foldhash::{HashMap, HashSet};
 
-use super::layout::{escape, needs_escapes};
+use super::layout::escape;
 use super::record::Record;
 use crate::block::{Block, SECONDS, TEXT};
 use crate::frames::{MINUTE, start_of_minute};
@@ -61,8 +61,10 @@ impl Words {
                 }
             }
             keys.extend(record.attributes.iter().skip(record.first_member.into()).map(|item| &item.key[..]));
-            if !record.layout.is_empty() {
-                keys.insert(&record.layout);
+            if !record.layout.text.is_empty() {
+                keys.insert(&record.layout.text);
+            }
+            if record.layout.has_escapes {
                 words.add_escaped(record);
             }
             if words.0.len() > BASE_WORDS + records.len() / 2 {
@@ -76,7 +78,7 @@ impl Words {
     /// In a line of JSON, the letter of an escape such as `\n` begins the next word.
     fn add_escaped(&mut self, record: &Record) {
         let strings = record.attributes.iter().filter(|item| item.is_text()).map(|item| &item.text);
-        for text in strings.chain([&record.body]).filter(|text| needs_escapes(text)) {
+        for text in strings.chain([&record.body]).filter(|text| text.iter().any(u8::is_ascii_control)) {
             self.add(&escape(text));
         }
     }

@@ -66,7 +66,8 @@ def test_every_way_to_open_a_trace_has_the_same_answer_after_it_expired(service,
     skewed = span("GET", parent=call, kind=SERVER, start=START + 40 * SECOND)
     ordinary = span("GET", kind=SERVER, start=START)
     service.feed([request({"web": [root, call, ordinary], "cart": [skewed]})], tenant=tenant, use_views=use_views)
-    logs = [record(text, at=START, span=owner) for text, owner in (("a", call), ("a", call), ("b", ordinary))]
+    line = '{"msg": "a"}'
+    logs = [record(text, at=START, span=owner) for text, owner in ((line, call), (line, call), ("b", ordinary))]
     store_logs(service.store, logs_request({"web": logs}), tenant=tenant)
     trace_id = root.trace_id.hex()
     own, of_span = f"/api/v1/traces/{trace_id}", {"span": call.span_id.hex()}

@@ -4,8 +4,10 @@ import json
 import random
 
 import pytest
+from spanhouse_collector.signals import LOGS
 from spanhouse_query.filters.word_index import indexed_words
 
+from tests.collector.privacy.otlp_values import rewrite
 from tests.storage.log_examples import JAVA_STACK, LIMIT, RUNTIME_PREFIX, SPAN_ID, TRACE_ID
 from tests.support.clock import NOW
 from tests.support.effort import IS_FUZZING, examples
@@ -136,6 +138,18 @@ def test_member_with_the_key_of_an_attribute_is_kept(service, tenant):
 
     assert log["attributes"] == attributes | {"pod_extracted": "cartpod", "level_extracted": "warn"}
     assert log["line"] == line
+
+
+@pytest.mark.slow
+def test_privacy_rules_reach_the_line_and_renamed_members(service, tenant):
+    line = r'{"msg":"login","user":"zelda","\u0075ser":"\u007aelda","owner":{"user":"zelda"},"owner":1}'
+    request = logs_request({"web": [record(line, at=START, attributes={"user": "gateway"})]})
+    store_logs(service.store, rewrite("- hash: user", LOGS, request), tenant=tenant)
+
+    [log] = search(service, tenant)
+
+    assert log["attributes"]["user_extracted"] in log["line"]
+    assert "elda" not in json.dumps(log)
 
 
 @pytest.mark.slow
