@@ -16,6 +16,7 @@ from playwright.sync_api import Browser, Locator, Page, Route, expect
 from tests.support.command import RunningServer
 from tests.support.logs import ERROR, INFO, WARN, logs_request, record
 from tests.support.long_search import ORDER_ID, RETRIES, store_bursts
+from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.spans import MILLISECOND, SECOND, SERVER, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
@@ -120,6 +121,22 @@ def test_log_text_stays_text_in_the_list_its_context_and_csv(session: BrowserSes
     page.get_by_role("button", name="Show context").click()
     expect(messages(page, "Context")).to_have_text([HOSTILE_AS_SHOWN, "Traceback (most recent call last): +2 lines"])
     expect(page.locator("main img")).to_have_count(0)
+
+
+def test_line_of_json_is_shown_and_copied_as_it_was_sent(session, server):
+    require_native()
+    line = '{"level": "warn", "msg": "charge failed", "price": 19.90, "note": "<b>caf\\u00e9</b>"}'
+    server.export(logs_request({"pay": [record(line, at=time.time_ns() - 60 * SECOND)]}), "sent-line")
+    eventually(lambda: server.get_json("/api/v1/logs/counts", "sent-line")["total"] == 1)
+    page = visit(session, tenant="sent-line")
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+
+    messages(page).click()
+    page.get_by_text("Line as sent").click()
+    expect(page.get_by_text(line)).to_be_visible()
+    page.get_by_role("button", name="Copy line").click()
+    expect(page.get_by_role("button", name="Copied")).to_be_visible()
+    assert page.evaluate("navigator.clipboard.readText()") == line
 
 
 def test_long_search_shows_progress_until_it_is_stopped(session: BrowserSession, server: RunningServer) -> None:

@@ -991,6 +991,33 @@ export type Dependency = {
     depth: number;
 };
 
+export type DetectedField = {
+    label: string;
+    cardinality: number;
+    /** One of int, float, boolean, duration, bytes, string. */
+    type: string;
+    /** The parsers that extract it, or null if it needs none. */
+    parsers: string[] | null;
+    /** The keys that lead to it in a JSON line. */
+    jsonPath: string[] | null;
+};
+
+export type DetectedFields = {
+    fields: DetectedField[];
+    values: string[];
+    limit: number;
+    warnings: string[];
+};
+
+export type DetectedLabel = {
+    label: string;
+    cardinality: number;
+};
+
+export type DetectedLabels = {
+    detectedLabels: DetectedLabel[];
+};
+
 export type DistributionAnswer = {
     /** Number of nodes that report the value. */
     count: number;
@@ -1000,6 +1027,14 @@ export type DistributionAnswer = {
     p50: number;
     p90: number;
     p99: number;
+};
+
+export type DrilldownLimits = {
+    limits: {
+        [key: string]: boolean | number;
+    };
+    pattern_ingester_enabled: boolean;
+    version: string;
 };
 
 export type Durations = {
@@ -1288,7 +1323,7 @@ export type ExplainedCause = {
     examples: string[];
     /** The strongest item, what else changed, and up to four weaker items. */
     evidence: Evidence[];
-    /** For the first three causes: values that most affected spans have, and most others lack. */
+    /** For up to three leading causes: values that most affected spans have, and most others lack. */
     attributes: AttributeDifference[];
 };
 
@@ -2111,6 +2146,8 @@ export type LogRecord = {
     /** The sender's name of the severity. */
     severity_text: string;
     body: string;
+    /** The line of JSON as it was sent, if it is stored and `body` is only its message. */
+    line: string | null;
     /** Name of the event; empty for ordinary records. */
     event: string;
     trace_id: string | null;
@@ -2166,6 +2203,22 @@ export type LokiAnswer = {
         [key: string]: string;
     }[];
     /** Why the result may be incomplete or unexpected. */
+    warnings: string[];
+};
+
+export type LokiPattern = {
+    pattern: string;
+    level: string;
+    /** Start of a step in unix seconds, and its number of records. */
+    samples: [
+        number,
+        number
+    ][];
+};
+
+export type LokiPatterns = {
+    status: "success";
+    data: LokiPattern[];
     warnings: string[];
 };
 
@@ -3513,6 +3566,11 @@ export type ServiceShare = {
     share: number;
 };
 
+export type ServiceStats = {
+    spanCount: number;
+    errorCount: number;
+};
+
 export type ServiceTrend = {
     errors: number[];
     /** Null for a step without requests. */
@@ -4131,6 +4189,9 @@ export type TempoTrace = {
     startTimeUnixNano: string;
     durationMs: number;
     spanSets: TempoSpanSet[];
+    serviceStats: {
+        [key: string]: ServiceStats;
+    };
 };
 
 export type TempoTraces = {
@@ -4323,6 +4384,8 @@ export type TraceLogRecord = {
     /** The sender's name of the severity. */
     severity_text: string;
     body: string;
+    /** The line of JSON as it was sent, if it is stored and `body` is only its message. */
+    line: string | null;
     /** Name of the event; empty for ordinary records. */
     event: string;
     trace_id: string | null;

@@ -14,7 +14,7 @@ type Field = readonly [key: string, value: unknown, name?: string | undefined];
 
 /** The whole message of a record, with its attributes and those of its sender. */
 export function LogDetails({ record, showContext }: { record: LogEntry; showContext: (() => void) | undefined }) {
-  const { body, attributes, resource, isSpanEvent } = record;
+  const { body, line, attributes, resource, isSpanEvent } = record;
   const fieldsOf = (fields: object, scope: string) =>
     Object.entries(fields)
       .sort(([first], [second]) => first.localeCompare(second))
@@ -48,7 +48,16 @@ export function LogDetails({ record, showContext }: { record: LogEntry; showCont
           </button>
         )}
         {body && <CopyButton text={visibleText(body)} />}
+        {line && <CopyButton text={line} label="Copy line" />}
       </div>
+      {line && (
+        <details>
+          <summary>Line as sent</summary>
+          <pre class="log-text" tabIndex={0}>
+            {visibleText(line)}
+          </pre>
+        </details>
+      )}
       <Fields title="Attributes" fields={fieldsOf(attributes, "log")} values={values} isOpen />
       <Fields title={isSpanEvent ? "Event" : "Record"} fields={own.filter(([, value]) => value)} values={values} isOpen={!isSpanEvent} />
       <Fields title="Resource" fields={fieldsOf(resource, "resource")} values={values} isOpen={false} />

@@ -62,7 +62,7 @@ export function spanEvents({ resourceSpans = [] }: OtlpTrace, trace: Trace): Tra
       const exception = ["type", "message"].map((key) => attributeText(attributes, `exception.${key}`));
       return {
         ...{ id: `${spanId} ${index}`, isSpanEvent: true, time, trace_id: traceId, span_id: spanId, spanIndex },
-        ...{ severity_number: 0, severity_text: "", scope: "", truncated: false, reported_time: null, event: name },
+        ...{ severity_number: 0, severity_text: "", scope: "", truncated: false, reported_time: null, line: null, event: name },
         offset: Number(BigInt(time) - trace.start) - span.clockSkew,
         service: trace.services[span.service] ?? "",
         severity: name === "exception" ? "error" : "unspecified",
