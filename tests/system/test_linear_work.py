@@ -71,6 +71,7 @@ VALUES_BY_PATH = {
     "/context": {"id": "0" * 40},
     "/linking-spans": {"span": "ab" * 8},
     "/link-templates": {"type": "frame", "url": "https://a.invalid/{file}"},
+    "/index/volume": {"query": '{a="1"}'},
     "/loki/": {"query": 'rate({a="1"}[1m])'},
     "/tempo/": {"q": "{} | rate()"},
 }
