@@ -42,7 +42,7 @@ Tags = Annotated[
     dict[str, str], BeforeValidator(_logfmt), WithJsonSchema({"type": "string", "examples": ["service.name=cart"]})
 ]
 Step = Annotated[int, BeforeValidator(_step), WithJsonSchema({"type": "string", "examples": ["30s", "30"]})]
-_MODE = Field("all", description="Which stores to read; there is only one.")
+Mode = Annotated[Literal["all"], Field(description="Which stores to read; there is only one.")]
 _SELECTION = Field(None, description="Only of spans that this query selects. Incomplete conditions are left out.")
 
 
@@ -73,7 +73,7 @@ class TraceParameters(Parameters):
 
     unsupported = ("blockStart", "blockEnd", "q", "keep_hierarchy", "match_depth", "ancestor_depth", "span_pruning")
     trace_id: UnpaddedTraceId
-    mode: Literal["all"] = _MODE
+    mode: Mode = "all"
 
 
 class SearchParameters(WithinParameters):
@@ -135,7 +135,7 @@ class InstantParameters(WithinParameters):
 
 class RangeParameters(InstantParameters):
     unsupported = ("instant",)
-    mode: Literal["all"] = _MODE
+    mode: Mode = "all"
     maxSeries: int = Field(0, ge=0, description="Maximum number of series; 0 for the limit of the service.")
     step: Step | None = Field(None, description="Distance between points: a duration, or seconds.")
     exemplars: int = Field(100, ge=0, description="Maximum number of exemplars.")
