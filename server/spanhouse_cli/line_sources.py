@@ -78,7 +78,7 @@ class FollowedFile(LineSource):
                 click.echo(f"{path} was replaced or truncated; lines added before that may be missing.", err=True)
         elif self._open() and skips_existing:
             check_encoding(os.pread(self._descriptor, _COMPARED_BYTES, 0), path)
-            self._move_to(os.fstat(self._descriptor).st_size)
+            self._move_to(_find_end_of_lines(self._descriptor))
 
     @property
     def is_finite(self) -> bool:
@@ -166,6 +166,13 @@ def check_encoding(start: bytes, path: Path | None) -> None:
     """Raise CommandError if an input with this start is UTF-16."""
     if start.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         raise CommandError(f"{path or 'the input'} is UTF-16; convert it with `iconv -f UTF-16 -t UTF-8`")
+
+
+def _find_end_of_lines(descriptor: int) -> int:
+    """Return the offset after the last complete line. A writer with a buffer usually stops within a line."""
+    start = max(0, os.fstat(descriptor).st_size - _MAX_LINE_BYTES)
+    tail = os.pread(descriptor, _MAX_LINE_BYTES, start)
+    return start + tail.rfind(b"\n") + 1
 
 
 def _skip_hole(descriptor: int, offset: int) -> int:

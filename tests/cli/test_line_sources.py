@@ -31,6 +31,14 @@ def test_existing_lines_can_be_skipped(path):
     assert source.read() == [b"new"]
 
 
+@pytest.mark.parametrize("count", [0, 1, 300_000])
+def test_half_written_line_is_not_skipped(path, count):
+    append(path, b"old\n" * count + b"ne")
+    source = FollowedFile(path, skips_existing=True)
+    append(path, b"w\n")
+    assert source.read() == [b"new"]
+
+
 def test_rotated_file_is_read_until_the_new_one_has_data(path):
     append(path, b"one\n")
     source = FollowedFile(path, skips_existing=False)
