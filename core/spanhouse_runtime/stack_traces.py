@@ -7,11 +7,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import groupby
 
 MAX_MESSAGE_LINES = 20
 """How many lines can lie between the name of an exception and its first frame."""
 
 _INSPECTED_BYTES = 500  # of each line, which bounds the time of a match
+
+_COLOUR = r"(?:\x1b\[[0-9;]*+m)"
+# What containerd and CRI-O write before a complete line.
+_RUNTIME = r"(?:\d{4}-[\dT:.Z+-]++ (?P<stream>stdout|stderr) F(?: |$))"
 
 _TIME = r"(?!\t|  |[\w.$]++: ).{0,60}?\d\d:\d\d:\d\d"  # but not in source code or in the message of an exception
 _LEVEL = r"[ \[]?(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR|SEVERE|FATAL|CRITICAL)\b|(?:dbug|info|warn|fail|crit): |level="
@@ -25,13 +30,16 @@ _TEXT = r'(?:(?!\{").+\n)'
 _INDENTED = rf"(?:(?!{_RECORD_START}|  \+ Exception Group)[ \t].*\n)"
 _MESSAGE = rf"(?:(?!{_RECORD_START}|{_TRACE_START}).*\n){{0,{MAX_MESSAGE_LINES}}}?"
 
+# Loguru marks one frame with `>`, and may put empty lines around each.
+_PYTHON_FRAME = rf'(?:[> ] File ".*\n{_INDENTED}*+)'
+_PYTHON_FRAMES = rf"(?:(?:\n{_PYTHON_FRAME})++\n?|{_INDENTED}*+{_PYTHON_FRAME}?)"
 _TRACEBACK = (
     r"(?:.*Exception Group Traceback \(most recent call last\):\n(?: ++(?:\||\+-).*\n)*+"
-    rf"|.*Traceback \(most recent call last\):\n{_INDENTED}*+"
+    rf"|.*Traceback \(most recent call last\):\n{_PYTHON_FRAMES}"
     rf"(?:(?!{_RECORD_START})[^\s:]++(?:: .*|:)?\n{_INDENTED}*+)?)"
 )
 _PYTHON_CHAIN = r"(?:During handling of the above exception|The above exception was the direct cause).*\n"
-_PYTHON = rf"(?:Exception in thread .*:\n)?{_TRACEBACK}(?:{_MESSAGE}{_PYTHON_CHAIN}(?:\n?{_TRACEBACK})?)*+"
+_PYTHON = rf"(?:Exception in thread .*:\n)?{_TRACEBACK}(?:{_MESSAGE}{_PYTHON_CHAIN}(?:\n{{0,2}}{_TRACEBACK})?)*+"
 
 # Java, Node.js and .NET
 _AT_FRAME = r"(?:[ \t]++(?:at (?=.*(?:\S\(|:\d|<anonymous>))|\.\.\. \d+ ).*\n)"
@@ -53,8 +61,13 @@ _RUBY_CALLERS = rf"{_MESSAGE}(?:\t(?:from | \.\.\. ).*\n)++"
 _RUBY_CRASH = rf"(?P<first>{_RUBY_PLACE}: .*\n){_RUBY_CALLERS}(?:(?!(?P=first)){_RUBY_PLACE}: .*\n{_RUBY_CALLERS})*+"
 _RUBY_LOGGED = rf"{_TEXT}\n?(?:[ \t]*+(?:from |\S+ \(\S+\) )?{_RUBY_PLACE}\n)++"
 
+_FRAME_START = rf'[ \t>](?:[ \t|]|{_COLOUR})*+(?:at |File "|.*\.go:\d)'
+
 _STACK_TRACE = re.compile("|".join([_PYTHON, _GO, _RUBY_CRASH, _RUBY_LOGGED, _AT_FRAMES]).encode())
-_INDENTED_FRAME = re.compile(rb'\n[ \t][ \t|]*+(?:at |File "|.*\.go:\d)')
+_INDENTED_FRAME = re.compile(rf"\n{_FRAME_START}".encode())
+_DECORATED_FRAME = re.compile(rf"\n{_RUNTIME}?{_COLOUR}*+{_FRAME_START}".encode())
+_COLOUR_CODE = re.compile(_COLOUR.encode())
+_RUNTIME_PREFIX = re.compile(_RUNTIME.encode())
 _RECORD = re.compile(_RECORD_START.encode())
 _CRASH = re.compile(_CRASH_START.encode())
 _PYTHON_MAIN = re.compile(rb"last\):\n.*, in (?:<module>|_run_module_as_main)\n")
@@ -63,12 +76,39 @@ _FAILURE = re.compile(rb"(?i)error|exception|fail|fatal|critical|panic|severe|wa
 
 def has_frames(text: bytes) -> bool:
     """Return whether a text may have a stack trace. This is much faster than to find one."""
-    return b":in " in text or _INDENTED_FRAME.search(text) is not None
+    is_decorated = b"\x1b" in text or _RUNTIME_PREFIX.match(text)  # other text is spared the slower pattern
+    frame = _DECORATED_FRAME if is_decorated else _INDENTED_FRAME
+    return b":in " in text or frame.search(text) is not None
+
+
+def remove_runtime_prefix(line: bytes) -> bytes:
+    """Return a line of a container's file as the program wrote it, and any other line unchanged."""
+    prefix = _RUNTIME_PREFIX.match(line)
+    return line[prefix.end() :] if prefix else line
 
 
 def find_stack_traces(lines: Sequence[bytes]) -> Iterator[range]:
     """Yield the indexes of the lines of each stack trace, including the log line that it belongs to."""
-    heads = [line[:_INSPECTED_BYTES].rstrip() + b"\n" for line in lines]
+    first = 0
+    for _, stream_lines in groupby(lines, _find_stream):
+        heads = list(map(_read_head, stream_lines))
+        for trace in _match_traces(heads):
+            yield range(first + trace.start, first + trace.stop)
+        first += len(heads)
+
+
+def _find_stream(line: bytes) -> bytes:
+    prefix = _RUNTIME_PREFIX.match(line)
+    return prefix["stream"] if prefix else b""
+
+
+def _read_head(line: bytes) -> bytes:
+    """Return the beginning of a line in the form that the patterns expect."""
+    head = remove_runtime_prefix(line[:_INSPECTED_BYTES])
+    return _COLOUR_CODE.sub(b"", head).rstrip() + b"\n"
+
+
+def _match_traces(heads: Sequence[bytes]) -> Iterator[range]:
     text = b"".join(heads)
     index = offset = previous_end = 0
     while index < len(heads):

@@ -13,6 +13,7 @@ from spanhouse_collector.admission.api_keys import add_key
 from tests.support.children import Child
 from tests.support.command import run_command, running_command, running_server
 from tests.support.logs import wait_for_records
+from tests.support.native import require_native
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
 from tests.support.stack_traces import TRACES
@@ -137,6 +138,16 @@ def test_stack_traces_are_joined_also_if_a_batch_is_too_large(server, key, tmp_p
     (tmp_path / "traces.log").write_text(TRACES["java"])
     run_command(*arguments, "--no-join-lines", "--service=apart", SPANHOUSE_TOKEN=key)
     assert read_bodies(server, "apart", 8) == TRACES["java"].split("\n")
+
+
+def test_coloured_stack_trace_of_a_container_is_one_error(server, key, tmp_path):
+    require_native()
+    prefix = time.strftime("%Y-%m-%dT%H:%M:%SZ stderr F", time.gmtime())
+    lines = [f"{prefix} \x1b[31m{line}\x1b[0m\n" for line in TRACES["java"].split("\n")]
+    (tmp_path / "pod.log").write_text("".join(lines))
+    run_command("send-logs", f"--data-dir={server.data_dir}", str(tmp_path / "pod.log"), SPANHOUSE_TOKEN=key)
+    (record,) = wait_for_records(server, "pod", 1, "shop")
+    assert (record["body"], record["severity"]) == (TRACES["java"], "error")
 
 
 @pytest.mark.parametrize("is_stored", [True, False])

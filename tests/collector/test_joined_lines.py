@@ -10,7 +10,10 @@ from tests.support.stack_traces import TRACES
 
 JAVA = "java.io.IOException: closed at 12:00:00\n\tat a.B.run(B.java:1)"
 PYTHON = 'Traceback (most recent call last):\n  File "a.py", line 1, in run\n    at("12:00:00")\nOSError: at 12:00:00'
+LOGURU = 'Traceback (most recent call last):\n\n> File "a.py", line 1, in run\n    1 / a\n        └ 0\n\nOSError: x'
 LAYOUTS = {
+    "loguru": f"12:00:00 | ERROR | no cart\n{LOGURU}\n\n\nThe above exception was the direct cause:\n\n\n{LOGURU}",
+    "loguru-compact": LOGURU.replace("\n\n", "\n"),
     "debug": f"DEBUG trying again\n{PYTHON}",
     "thread": f"Exception in thread Thread-1 (run):\n{PYTHON}",
     "spring": f"2026-01-31 12:00:00 ERROR no cart\n\n{JAVA}\nCaused by: a.Bad: x\nDetail: y\n\tat a.C.run(C.java:1)",
@@ -60,3 +63,17 @@ def test_long_trace_is_divided_instead_of_cut_off():
     first, second = bodies([trace])
     assert len(first) <= 65_536
     assert f"{first}\n{second}" == trace
+
+
+@pytest.mark.parametrize("name", TRACES)
+def test_coloured_trace_is_joined(name):
+    trace = "\n".join(f"\x1b[1;31m{line}\x1b[0m" for line in TRACES[name].split("\n"))
+    assert bodies([trace, " \x1b[32mINFO\x1b[0m next"]) == [trace, " \x1b[32mINFO\x1b[0m next"]
+
+
+@pytest.mark.parametrize("name", TRACES)
+def test_trace_of_a_container_is_joined_within_its_stream(name):
+    stdout, stderr = "2026-01-31T12:00:00.1Z stdout F ", "2026-01-31T12:00:00.1Z stderr F "
+    before, after = stdout + "ERROR other", stdout + "  indented"
+    lines = [stderr + line for line in TRACES[name].split("\n")]
+    assert bodies([before, *lines, after]) == [before, stderr + TRACES[name], after]

@@ -13,7 +13,7 @@ from typing import Any
 from urllib.parse import parse_qsl
 
 import orjson
-from spanhouse_runtime.stack_traces import find_stack_traces, has_frames
+from spanhouse_runtime.stack_traces import find_stack_traces, has_frames, remove_runtime_prefix
 
 from spanhouse_collector.errors import MalformedRequest
 from spanhouse_collector.transports.json_items import check_item_count
@@ -51,7 +51,7 @@ def _join(lines: list[bytes], trace: range) -> None:
     first = trace.start
     for index in trace[1:]:
         if len(lines[first]) + len(lines[index]) < _MAX_JOINED_BYTES:
-            lines[first] += b"\n" + lines[index]
+            lines[first] += b"\n" + remove_runtime_prefix(lines[index])
             lines[index] = b""
         else:
             first = index
