@@ -124,7 +124,8 @@ class FollowedFile(LineSource):
                 self._descriptor = os.dup(file.fileno())
                 self.position.inode = os.fstat(self._descriptor).st_ino
                 if path != self.path.resolve():
-                    click.echo(f"Sending the rest of {path}, then {self.path}, but no file between them.", err=True)
+                    click.echo(f"{self.path} was rotated. Sending the rest of {path} first.", err=True)
+                    click.echo("If it was rotated more than once, the files in between are not sent.", err=True)
                 return True
         return False
 
