@@ -14,7 +14,7 @@ import { plural } from "../../format";
 import { link } from "../../state/location";
 import { LogDetails } from "./log-details";
 import { LogSeverity, SEVERITIES } from "./severity";
-import { formatLogTime, visibleText } from "./text";
+import { attributesBeside, formatLogTime, visibleText } from "./text";
 
 /** No row is wide enough for more. */
 const MAX_LINE_LENGTH = 500;
@@ -97,8 +97,8 @@ function Row({ record, time, isCurrent, showContext, children }: RowProps) {
 }
 
 /** Return the first attributes as `key=value`, which tell records with the same message apart. */
-function summarize({ attributes }: LogRecord): string {
-  const shown = Object.entries(attributes).filter(([key]) => !/^(exception\.stacktrace|code\.|log\.file\.)/.test(key));
+function summarize({ attributes, body }: LogRecord): string {
+  const shown = attributesBeside(body.slice(0, MAX_LINE_LENGTH), attributes).filter(([key]) => !/^(exception\.stacktrace|code\.|log\.file\.)/.test(key));
   const pairs = shown.slice(0, MAX_PAIRS).map(([key, value]) => `  ${key}=${JSON.stringify(value)}`);
   return visibleText(pairs.join("").slice(0, MAX_LINE_LENGTH)).replaceAll("\n", " ");
 }

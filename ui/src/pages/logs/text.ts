@@ -11,6 +11,16 @@ export function visibleText(text: string): string {
   return text.replaceAll("\r\n", "\n").replace(HIDDEN, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
+/** Return the attributes that the first line of a message does not already show as `key=value`. */
+export function attributesBeside(message: string, attributes: Record<string, unknown>): [string, unknown][] {
+  const paddedLine = ` ${message.split("\n", 1)[0]} `;
+  return Object.entries(attributes).filter(([key, value]) => {
+    const json = JSON.stringify(value);
+    const spellings = typeof value === "string" ? [json, value] : [json];
+    return !spellings.some((spelling) => paddedLine.includes(` ${key}=${spelling} `));
+  });
+}
+
 /** Format nanoseconds since 1970 as a local time with milliseconds. */
 export function formatLogTime(ns: string): string {
   return formatTime(ns).replace(/\d\d[:.]\d\d[:.]\d\d(?![.\d])/, `$&.${fraction(ns).slice(0, 3)}`);
