@@ -70,7 +70,7 @@ VALUES = {
 VALUES_BY_PATH = {
     "/context": {"id": "0" * 40},
     "/linking-spans": {"span": "ab" * 8},
-    "/link-templates": {"type": "frame", "url": "https://a.invalid/{file}"},
+    "/link-templates": {"url": "https://a.invalid/{file}"},
     "/index/volume": {"query": '{a="1"}'},
     "/loki/": {"query": 'rate({a="1"}[1m])'},
     "/tempo/": {"q": "{} | rate()"},
@@ -92,6 +92,7 @@ COMBINATIONS = {
     "PreviewBody": [{"id": "a"}, {"rule": {}}],
     "ReplayBody": [{"key": "a"}, {"group": {"name": "a"}, "other_groups": []}],
     "/api/traces": [{"service": "a"}],
+    "LinkTemplate": [{"attribute": "a"}],
     "SilenceMatcher": [{"isRegex": True}],
     "UserChange": [{"roles": ["viewer"]}],
     "DeletionRequest": [{"service": "a"}, {"traces": []}, {"where": ""}, {"tenant": ""}],
