@@ -1,6 +1,9 @@
 """Parameters of the APIs of Tempo, Jaeger and Prometheus are used or refused."""
 
+import json
+
 import pytest
+from spanhouse_query.http_api import streaming
 
 from tests.query.compat.traces import NOW, START, shop_trace
 from tests.support.spans import SECOND, request
@@ -14,7 +17,7 @@ TENANT = "compatible-parameters"
 def get(service):
     trace = shop_trace()
     (failed,) = trace["cart"]
-    failed.status.message, failed.trace_state = "no cart", "vendor=1"
+    failed.status.message, failed.trace_state = 'no "cart": {a,[b]}\\', "vendor=1"
     failed.events.add(name="retry", time_unix_nano=START)
     cart = request({"cart": [failed]}, version="2")
     scope = cart.resource_spans[0].scope_spans[0].scope
@@ -23,7 +26,18 @@ def get(service):
     return lambda path, **parameters: service.get(path, parameters, tenant=TENANT)
 
 
-@pytest.mark.parametrize("q", ['{name="GET"}', '{name="GET" && span.x = }', '{name="GET" && ', '{name="GET"} | rate()'])
+@pytest.mark.parametrize(
+    "q",
+    [
+        '{name="GET"}',
+        '{name="GET" && span.x = }',
+        '{name="GET" && ',
+        '{name="GET"} | rate()',
+        '{name="GET" && span.ht',
+        '{name="GET" && .a = "b && .c = 1',
+        '({name="GET"} | rate()) / ({name="other"} | rate()) * 100',
+    ],
+)
 def test_query_selects_tags_and_values(get, q):
     scopes = get("/tempo/api/v2/search/tags", q=q)["scopes"]
 
@@ -34,7 +48,7 @@ def test_query_selects_tags_and_values(get, q):
 
 @pytest.mark.parametrize(
     ("name", "matching", "other"),
-    [("minDuration", "1ms", "1s"), ("maxDuration", "1s", "1ms"), ("tags", "name=cart", "name=pay")],
+    [("minDuration", "1ms", "1s"), ("maxDuration", "1s", "1ms"), ("tags", "name=cart name=cart", "name=pay")],
 )
 def test_older_parameters_narrow_traceql(get, name, matching, other):
     assert get("/tempo/api/search", q="{status=error}", **{name: matching})["traces"]
@@ -63,6 +77,22 @@ def test_jaeger_finds_each_tag_that_it_shows(get):
     assert not get("/api/traces", service="cart", tag="otel.scope.name:other")["data"]
 
 
+@pytest.mark.parametrize("min_streamed_bytes", [1, 1 << 20])
+def test_jaeger_indents_on_request(service, get, monkeypatch, min_streamed_bytes):
+    monkeypatch.setattr(streaming, "_MIN_STREAMED_BYTES", min_streamed_bytes)
+
+    response = service.response("/api/traces", {"service": "cart", "prettyPrint": "true"}, tenant=TENANT)
+
+    assert response.text == json.dumps(get("/api/traces", service="cart"), indent=4)
+
+
+def test_trace_is_whole_with_hints_on_where_to_look(get):
+    (trace,) = get("/tempo/api/search")["traces"]
+    path = f"/tempo/api/traces/{trace['traceID']}"
+
+    assert get(path, mode="blocks", blockStart="0" * 32, blockEnd="F" * 32) == get(path)
+
+
 def test_prometheus_reports_limit_and_timings(get):
     query = 'vector(1) or label_replace(vector(2), "a", "b", "", "")'
 
@@ -76,7 +106,6 @@ def test_prometheus_reports_limit_and_timings(get):
     ("path", "name", "value"),
     [
         ("/tempo/api/v2/traces/1f", "q", "{}"),
-        ("/tempo/api/traces/1f", "mode", "ingesters"),
         ("/tempo/api/search", "service.name", "cart"),
         ("/tempo/api/search", "tags", "a=1 a=2"),
         ("/api/v3/traces", "query.filter", "{}"),

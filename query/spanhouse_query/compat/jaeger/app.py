@@ -11,6 +11,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from spanhouse_query.compat.jaeger.answers import GatewayError, GatewayRefusal, JaegerError, JaegerRefusal
+from spanhouse_query.compat.jaeger.indentation import indent_response
 from spanhouse_query.http_api.adapter import EndpointAdapter
 from spanhouse_query.http_api.endpoint import Endpoint
 from spanhouse_query.http_api.parameters import Parameters
@@ -27,6 +28,13 @@ class JaegerAdapter(EndpointAdapter):
     async def _parse_parameters(self, request: Request, now: int) -> Parameters:
         pairs = [(_parameter_name(name), value) for name, value in request.query_params.multi_items() if value]
         return self._parse_known_parameters(request, pairs, now)
+
+    async def _respond(self, request: Request) -> Response:
+        response = await super()._respond(request)
+        is_version_1 = self._endpoint.error_model is JaegerRefusal
+        if is_version_1 and request.query_params.get("prettyPrint", "") not in ("", "false"):
+            return indent_response(response)
+        return response
 
     def _error_response(self, problem: Problem, request: Request) -> Response:
         if self._endpoint.error_model is GatewayRefusal:

@@ -4,41 +4,25 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import BaseModel, BeforeValidator, Field, ValidationInfo, model_validator
+from pydantic import BaseModel, BeforeValidator, Field, model_validator
 from pydantic_core import PydanticCustomError
 
-from spanhouse_query.compat.tempo.parameters import Step, WithinParameters
-from spanhouse_query.http_api.parameters import Duration, Instant, Parameters
+from spanhouse_query.compat.tempo.parameters import SinceParameters, Step
+from spanhouse_query.http_api.parameters import Instant, Parameters
 from spanhouse_query.logs.records import RecordLimit
 
 _PARTS_OF_STORAGE = ("shards", "storeChunks")
 _QUERY = Field(description="LogQL.", examples=['sum by (level) (count_over_time({service_name="cart"}[5m]))'])
 
 
-class LokiRange(WithinParameters):
+class LokiRange(SinceParameters):
     unsupported = _PARTS_OF_STORAGE
-
-    since: Duration = Field(
-        "1h", validate_default=True, description="Without `start`, the time before `end` or now, whichever is earlier."
-    )
-
-    _in_future: int = 0
-
-    @model_validator(mode="after")
-    def _note_future_end(self, info: ValidationInfo) -> Self:
-        if info.context:
-            self._in_future = max(0, self.range.end - info.context["now"])
-        return self
 
     @model_validator(mode="after")
     def _check_order(self) -> Self:
         if self.range.start > self.range.end:
             raise PydanticCustomError("range", "start must not be after end", {"parameter": "start"})
         return self
-
-    @property
-    def _length(self) -> int:
-        return self.since + self._in_future
 
 
 class LokiRangeParameters(LokiRange):

@@ -21,14 +21,15 @@ _PAIR = re.compile(r'([^\s="]+)=(?:"((?:[^"\\]|\\.)*)"|([^\s"]*))(?:\s+|$)')
 
 def _logfmt(value: Any) -> dict[str, str]:
     """Parse text in the format logfmt, such as `key=value other="two words"`."""
-    text, position, tags = str(value).strip(), 0, {}
+    tags: dict[str, str] = {}
+    text, position = str(value).strip(), 0
     while position < len(text):
         match = _PAIR.match(text, position)
         if match is None:
             raise ValueError(f'expected key=value or key="two words" at position {position}')
-        if match[1] in tags:
-            raise ValueError(f"{match[1]} is given twice")
-        tags[match[1]] = match[3] if match[2] is None else re.sub(r"\\(.)", r"\1", match[2])
+        tag_value = match[3] if match[2] is None else re.sub(r"\\(.)", r"\1", match[2])
+        if tags.setdefault(match[1], tag_value) != tag_value:
+            raise ValueError(f"{match[1]} is given with two values")
         position = match.end()
     return tags
 
@@ -42,7 +43,6 @@ Tags = Annotated[
     dict[str, str], BeforeValidator(_logfmt), WithJsonSchema({"type": "string", "examples": ["service.name=cart"]})
 ]
 Step = Annotated[int, BeforeValidator(_step), WithJsonSchema({"type": "string", "examples": ["30s", "30"]})]
-Mode = Annotated[Literal["all"], Field(description="Which stores to read; there is only one.")]
 _SELECTION = Field(None, description="Only of spans that this query selects. Incomplete conditions are left out.")
 
 
@@ -68,12 +68,28 @@ class WithinParameters(Parameters):
         return HOUR_NS
 
 
-class TraceParameters(Parameters):
-    """A trace. `start` and `end` only tell Tempo where to look: answers always have the whole trace."""
+class SinceParameters(WithinParameters):
+    since: Duration = Field(
+        "1h", validate_default=True, description="Without `start`, the time before `end` or now, whichever is earlier."
+    )
 
-    unsupported = ("blockStart", "blockEnd", "q", "keep_hierarchy", "match_depth", "ancestor_depth", "span_pruning")
+    @field_validator("since")
+    @classmethod
+    def _count_from_now(cls, since: int, info: ValidationInfo) -> int:
+        """As in Tempo and Loki, the part of the range that is in the future does not count."""
+        future: int = min(info.data.get("end", 0), MAX_STORED_TIME) - (info.context or {})["now"]
+        return since + max(0, future)
+
+    @property
+    def _length(self) -> int:
+        return self.since
+
+
+class TraceParameters(Parameters):
+    """A trace. Parameters such as `start` and `mode` only tell Tempo where to look, so it is always whole."""
+
+    unsupported = ("q", "span_pruning")
     trace_id: UnpaddedTraceId
-    mode: Mode = "all"
 
 
 class SearchParameters(WithinParameters):
@@ -111,31 +127,18 @@ class ValuesParameters(WithinParameters):
     limit: int = Field(5000, ge=1, le=100_000, description="Maximum number of values, those of the most spans.")
 
 
-class InstantParameters(WithinParameters):
+class InstantParameters(SinceParameters):
     q: str = Field(description="A query in TraceQL that ends in a metric.", examples=["{ } | rate() by (name)"])
     query: str | None = Field(None, description="Alias of `q`, which has priority.")
-    since: Duration = Field("1h", validate_default=True, description="Length of the range if there is no `start`.")
 
     @model_validator(mode="before")
     @classmethod
     def _read_alias(cls, values: dict[str, Any]) -> dict[str, Any]:
         return {"q": values["query"], **values} if "query" in values else values
 
-    @field_validator("since")
-    @classmethod
-    def _count_from_now(cls, since: int, info: ValidationInfo) -> int:
-        """As in Tempo, the part of the range that is in the future does not count."""
-        future: int = min(info.data.get("end", 0), MAX_STORED_TIME) - (info.context or {})["now"]
-        return since + max(0, future)
-
-    @property
-    def _length(self) -> int:
-        return self.since
-
 
 class RangeParameters(InstantParameters):
     unsupported = ("instant",)
-    mode: Mode = "all"
     maxSeries: int = Field(0, ge=0, description="Maximum number of series; 0 for the limit of the service.")
     step: Step | None = Field(None, description="Distance between points: a duration, or seconds.")
     exemplars: int = Field(100, ge=0, description="Maximum number of exemplars.")

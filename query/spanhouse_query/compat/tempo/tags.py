@@ -8,11 +8,11 @@ from collections.abc import Sequence
 from spanhouse_query.compat.tempo.answers import TagNames, TagScope, TagScopes, TagValues, TypedValue, TypedValues
 from spanhouse_query.compat.tempo.parameters import TagsParameters, ValuesParameters
 from spanhouse_query.filters import FilterError
-from spanhouse_query.filters.ast import IS_ROOT, And, Attribute, Everything, Field, InTrace, Node
+from spanhouse_query.filters.ast import IS_ROOT, And, Attribute, Everything, Field, InTrace, Node, Or
 from spanhouse_query.filters.lexer import TRACEQL, tokenize
 from spanhouse_query.filters.literals import KINDS, STATUSES
 from spanhouse_query.filters.span_filter import build_span_filter
-from spanhouse_query.filters.traceql import MetricsCalculation, parse
+from spanhouse_query.filters.traceql import MetricsCalculation, MetricsQuery, SearchQuery, parse
 from spanhouse_query.filters.traceql.names import INTRINSICS, parse_name
 from spanhouse_query.filters.values import has_value
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -24,7 +24,10 @@ _TYPES = {"i": "int", "b": "bool", "d": "float"}
 _ROOT_FIELDS = {Field("root_service"): Field("service"), Field("root_operation"): Field("operation")}
 _WORDS = {Field("kind"): KINDS, Field("status"): STATUSES}
 
-_CONDITION = re.compile(r"""(?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^&{}])+""")
+# Closing quotes are optional. Otherwise, each quote within an unfinished string would start a search to its end.
+_CONDITION = re.compile(r"""(?:"(?:[^"\\]|\\.)*"?|`[^`]*`?|[^&{}])+""")
+_ALTERNATIVE_OR_NEGATED_GROUP = re.compile(r"\|\||!\s*\(")
+_COMPARISON = re.compile("[=<>~]")
 
 _SCOPES = ("span", "event", "link", "instrumentation", "resource")
 NAMES_SQL = f"""
@@ -108,17 +111,23 @@ def _selected_spans(text: str | None) -> Node:
     if node := _parse_spans(text):
         return node
     # Each condition is only known to be required in a single spanset without alternatives and negated groups.
-    if text.count("{") > 1 or "||" in text or "!(" in text:
+    if text.count("{") > 1 or _ALTERNATIVE_OR_NEGATED_GROUP.search(text):
         return Everything()
-    conditions = [node for part in _CONDITION.findall(text) if part.strip() and (node := _parse_spans(f"{{{part}}}"))]
+    # A name alone is valid as a test for true, but here it is a condition that the user has only begun.
+    comparisons = filter(_COMPARISON.search, _CONDITION.findall(text))
+    conditions = [node for part in comparisons if (node := _parse_spans(f"{{{part}}}"))]
     return And(tuple(conditions)) if conditions else Everything()
 
 
 def _parse_spans(text: str) -> Node | None:
     try:
-        query = parse(text)
+        return _spans_of(parse(text))
     except FilterError:
         return None
-    if isinstance(query, MetricsCalculation):
-        raise invalid_parameter("q", "a calculation with metrics cannot select tags")
-    return query.spans
+
+
+def _spans_of(query: SearchQuery | MetricsQuery | MetricsCalculation) -> Node:
+    if not isinstance(query, MetricsCalculation):
+        return query.spans
+    metrics = [operand for operand in (query.left, query.right) if not isinstance(operand, int | float)]
+    return Or(tuple(map(_spans_of, metrics)))
