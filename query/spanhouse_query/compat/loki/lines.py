@@ -23,6 +23,10 @@ HAS_MESSAGE = f"""({IS_STRUCTURED} AND NOT {_IS_JSON_TEXT}
     AND (message_key != '' OR position(body, concat(mapKeys(attributes)[-1], '=')) = 0))"""
 HAS_LEVEL = f"(level_key != '' OR ({IS_STRUCTURED} AND message_key = '' AND bitTest(marks, 2)))"
 IS_REBUILT = f"({IS_STRUCTURED} AND NOT {HAS_LAYOUT} AND NOT {_IS_JSON_TEXT})"
+_IS_TRUNCATED = "bitTest(marks, 3)"
+# A body that looks like JSON can also be only the message, or only the start of the line.
+LACKS_JSON_TEXT = f"""({IS_STRUCTURED} AND NOT {HAS_LAYOUT}
+    AND (NOT {_IS_JSON_TEXT} OR message_key != '' OR {_IS_TRUNCATED}))"""
 _KEYS, _VALUES = (f"arraySlice({part}(attributes), first_member + 1)" for part in ("mapKeys", "mapValues"))
 _LETTERS = "splitByString('', substring(attribute_types::String, first_member + 1))"
 _ID_TEXTS = ", ".join(f"if(bitTest(marks, 5), {text}, '')" for text in IDS.values())

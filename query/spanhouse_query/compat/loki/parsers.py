@@ -6,8 +6,8 @@ import re
 from dataclasses import dataclass
 
 from spanhouse_query.compat.loki.labels import label_of, label_sql
-from spanhouse_query.compat.loki.lines import HAS_LEVEL, HAS_MESSAGE, IS_REBUILT, IS_STRUCTURED, Line
-from spanhouse_query.compat.loki.metadata import IDS
+from spanhouse_query.compat.loki.lines import HAS_LEVEL, HAS_MESSAGE, IS_STRUCTURED, LACKS_JSON_TEXT, Line
+from spanhouse_query.compat.loki.metadata import IDS, is_metadata
 from spanhouse_query.compat.loki.pairs import EXTRACTED, value_of
 from spanhouse_query.compat.loki.statement import Statement, first_text, let
 from spanhouse_query.compat.loki.stored_labels import StoredLabels
@@ -105,8 +105,7 @@ class StoredJson:
             if rest := path[depth:]:
                 texts.append(self._json_in(key).at(rest))
         else:
-            # A member is stored with the suffix if metadata has its key.
-            texts += (f"attributes[{self.line.statement.bind(key + EXTRACTED)}]", self.labels.member_of_key(key))
+            texts += (self._renamed(key), self.labels.member_of_key(key))
             texts += self._moved(label_of(key))
             if any(stored.startswith(f"{key}.") for stored in self.labels.keys.records):
                 texts.append(JsonText(self.line.statement, self.line.as_sent()).at(path))
@@ -116,13 +115,19 @@ class StoredJson:
     def pairs(self) -> str:
         members = self.line.members(value="if(letter IN ('a', 'k'), '', text)")
         stored = f"arrayMap(pair -> ({label_sql('pair.1')}, pair.2), {members})"
-        return f"if({IS_REBUILT}, {stored}, {JsonText(self.line.statement, self.line.listed()).pairs()})"
+        return f"if({LACKS_JSON_TEXT}, {stored}, {JsonText(self.line.statement, self.line.listed()).pairs()})"
 
     def fails(self) -> str:
         return f"NOT ({IS_STRUCTURED} OR body = '{{}}' OR {_HAD_JSON_WRAPPER})"
 
     def _json_in(self, key: str) -> JsonText:
         return JsonText(self.line.statement, self.labels.attribute_of_key(key))
+
+    def _renamed(self, key: str) -> str:
+        """Return the SQL for a member that is stored with a suffix, because metadata has its key."""
+        bind = self.line.statement.bind
+        has_metadata = f"mapContains(attributes, {bind(key)}) AND {is_metadata(bind(key))}"
+        return f"if({has_metadata}, attributes[{bind(key + EXTRACTED)}], '')"
 
     def _moved(self, name: str) -> list[str]:
         """Return the SQL for the fields to which a member can have moved."""

@@ -249,13 +249,21 @@ class Pipeline:
 
     def _passes_any(self, operands: Sequence[syntax.LabelFilter]) -> str:
         """Return the SQL for `or`. An operand causes no error in a record that has passed an earlier one."""
-        passed = self._passes(operands[0])
-        for operand in operands[1:]:
-            known = len(self.errors)
+        known = len(self.errors)
+        conditions: list[str] = []
+        branches: list[str] = []  # of one error for all operands, so that the SQL grows linearly
+        error_sql = None
+        for operand in operands:
             passes = self._passes(operand)
-            self.errors[known:] = [(f"(NOT ({passed}) AND {fails})", error) for fails, error in self.errors[known:]]
-            passed = limit_length(f"{passed} OR {passes}")
-        return f"({passed})"
+            while len(self.errors) > known:
+                fails, _ = self.errors.pop()
+                branches.append(f"{fails}, true")
+                error_sql = f"multiIf({', '.join(branches)}, false)"
+            branches.append(f"{passes}, false")
+            conditions.append(passes)
+        if error_sql:
+            self.errors.append((error_sql, "LabelFilterErr"))
+        return limit_length(any_of(*conditions))
 
     def _matches(self, matcher: Matcher) -> str:
         name, text = matcher.name, self.value(matcher.name)
