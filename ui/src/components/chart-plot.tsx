@@ -86,7 +86,8 @@ function plotOptions(element: HTMLElement, latestProps: { readonly current: Plot
         size: (_, labels) =>
           bounds ? FIXED_AXIS_WIDTH : Math.max(MIN_AXIS_WIDTH, ...(labels ?? []).map((label) => label.length * CHARACTER_WIDTH + 6)),
         gap: 6,
-        space: 32,
+        // A step is up to 2.5 times the one before it. A low chart must still have room for a label besides zero.
+        space: (_plot, _axis, _min, _max, height) => Math.min(32, height / 2.5),
         incrs: () => (isCount ? valueSteps(String).filter(Number.isInteger) : valueSteps(latestProps.current.format)),
         values: (_, values) => values.map((value) => axisLabel(value, latestProps.current.format)),
       },
