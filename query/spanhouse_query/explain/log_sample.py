@@ -13,9 +13,9 @@ from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 from spanhouse_query.explain.finding import is_among, quoted
 from spanhouse_query.explain.forest import Forest
 from spanhouse_query.filters.log_filter import LOG_MINUTES
-from spanhouse_query.filters.values import Bindings
+from spanhouse_query.filters.values import Bindings, is_among_numbers
 from spanhouse_query.logs.records import severity_name
-from spanhouse_query.logs.shapes import Shape, is_among_numbers, read_shapes
+from spanhouse_query.logs.shapes import Shape, read_shapes
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 from spanhouse_query.traces.sample_plan import Plan

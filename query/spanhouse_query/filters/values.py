@@ -40,6 +40,8 @@ SEVERITY_LEVEL = "intDiv(severity + 3, 4)"
 EVENT_NAME = """multiIf(event_name != '', event_name,
     attributes['otel.event.name'] != '', attributes['otel.event.name'], attributes['event.name'])"""
 """SQL for the name of a log record's event. Logging libraries and older SDKs send it as an attribute."""
+# A ClickHouse server accepts 128 KiB in one parameter.
+_NUMBERS_PER_PARAMETER = 5000
 # Fields that spans do not have, or store in another way.
 LOG_COLUMNS: dict[FieldName, str] = {
     "severity": f"{list(SEVERITIES)}[{SEVERITY_LEVEL} + 1]",
@@ -63,6 +65,13 @@ class Bindings:
 
 
 Bind = Callable[[str], str]
+
+
+def is_among_numbers(expression: str, numbers: Sequence[int], bind: Bindings) -> str:
+    """Return the SQL condition that an expression has one of many unsigned values."""
+    starts = range(0, max(1, len(numbers)), _NUMBERS_PER_PARAMETER)
+    lists = (bind(numbers[start : start + _NUMBERS_PER_PARAMETER], "Array(UInt64)") for start in starts)
+    return f"{expression} IN arrayConcat({', '.join(lists)})"
 
 
 def value_of(name: Field | Attribute, bind: Bind, subject: Subject = SPAN, *, in_range: bool = False) -> str:

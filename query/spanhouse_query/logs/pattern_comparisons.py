@@ -12,11 +12,11 @@ from spanhouse_runtime.units import HOUR_NS, MINUTE_NS
 from spanhouse_query.filters import parse_traces
 from spanhouse_query.filters.log_filter import filter_errors_of
 from spanhouse_query.filters.span_filter import SpanFilter, build_span_filter
-from spanhouse_query.filters.values import Bindings
+from spanhouse_query.filters.values import Bindings, is_among_numbers
 from spanhouse_query.http_api.answers import Answer
 from spanhouse_query.http_api.problems import invalid_parameter, not_found
 from spanhouse_query.logs.selection import SelectionParameters, select_logs
-from spanhouse_query.logs.shapes import Shape, is_among_numbers, read_shapes
+from spanhouse_query.logs.shapes import Shape, read_shapes
 from spanhouse_query.services.releases import read_releases
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange

@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 from anyio import to_thread
 
 from spanhouse_query.filters.log_patterns import WILDCARD, collapse, is_specific, shape_text
-from spanhouse_query.filters.values import Bindings
+from spanhouse_query.filters.values import Bindings, is_among_numbers
 from spanhouse_query.store_access.compute_budget import charge, check_deadline
 from spanhouse_query.store_access.reader import Reader
 
@@ -23,16 +23,7 @@ Shape: TypeAlias = dict[str, Any]
 MAX_SHAPES = 20_000
 _MIN_VALUES = 4
 _OPERATIONS_PER_WORD = 1500
-# A ClickHouse server accepts 128 KiB in one parameter.
-_NUMBERS_PER_PARAMETER = 5000
 _key = itemgetter("service", "shape", "severity")
-
-
-def is_among_numbers(expression: str, numbers: Sequence[int], bind: Bindings) -> str:
-    """Return the SQL condition that an expression has one of many unsigned values."""
-    starts = range(0, max(1, len(numbers)), _NUMBERS_PER_PARAMETER)
-    lists = (bind(numbers[start : start + _NUMBERS_PER_PARAMETER], "Array(UInt64)") for start in starts)
-    return f"{expression} IN arrayConcat({', '.join(lists)})"
 
 
 async def read_shapes(

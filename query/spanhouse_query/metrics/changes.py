@@ -9,8 +9,7 @@ from typing import Any, NamedTuple, TypeAlias
 from anyio import to_thread
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_query.filters.values import Bindings
-from spanhouse_query.logs.shapes import is_among_numbers
+from spanhouse_query.filters.values import Bindings, is_among_numbers
 from spanhouse_query.metrics.series.metric import Metric
 from spanhouse_query.metrics.series.prometheus_names import label_name, prometheus_name
 from spanhouse_query.store_access.reader import Reader
