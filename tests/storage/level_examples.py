@@ -203,6 +203,8 @@ NATIVE_LINES = {
         "E20260301 10:00:00.123456 4711 table.cc:88] Write failed",
         "03-01 10:00:00.123  1000  2201  2230 E Camera  : No device",
         "Mar  1 10:00:00 router daemon.err dnsmasq[812]: no servers",
+        "2026-03-01T10:00:00.123+0000 E NETWORK  [conn7] Handshake failed",
+        "2026-03-01 10:00:00.123 UTC [77] ann psql shop [local] ERROR:  no such table",
         "Mar  1 10:00:00 router err dnsmasq[812]: no servers",
         f"{ISO_TIME} error sync [main.go:12] Upload failed",
         f"{ISO_TIME} [4711]ERROR:billing:Invoice failed",

@@ -113,6 +113,10 @@ fn positioned_level() -> String {
         format!(r"\[?(?:{ANY_CASE}|{LETTER})[\],]? +\[?(?:\d{{4}}[/-]\d\d[/-]|\d\d:\d\d:)|{LETTER} \[\d\d[/-]"),
         // In brackets with a thread: `10:00:00 [pool-1 INFO shop]`, `[10:00:00 pool-1 INFO]`
         format!(r"(?:{time} \[|\[(?:[\d/-]+ )?{TIME} )[\w.-]*\d +(?:{CAPITALS}|{LOWER_CASE})[ \]]"),
+        // A letter after a full timestamp, or the neutral level of databases: `10:00:00+0000 E NETWORK`, `LOG closing`
+        format!(r"{TIME}[+-]\d{{4}} {LETTER} |{before} LOG "),
+        // A label with two spaces, after a prefix that has any fields: `10:00:00 ann shop ERROR:  `
+        format!(r#"{TIME}[^"'\n]*?[ :](?:{CAPITALS}|LOG):  "#),
         // Two letters with a priority: `Wa(180)`
         format!(r"{time} (?:Db|In|Wa|Er)\(\d+\)"),
     ]
