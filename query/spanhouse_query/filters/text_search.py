@@ -6,6 +6,7 @@ import json
 import re
 from urllib.parse import quote, quote_plus
 
+from spanhouse_query.filters.log_lines import sent_line_sql
 from spanhouse_query.filters.nested_values import any_value_satisfies, encodings, has_value_equal
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.trace_ids import parse_trace_id, shorten_trace_id
@@ -13,6 +14,8 @@ from spanhouse_query.trace_ids import parse_trace_id, shorten_trace_id
 WILDCARD = "*"
 _NUMBER = re.compile(r"[0-9]+(?:\.[0-9]+)*")
 _SHORTEST_NUMBER = re.compile(r"-?(?:0|[1-9][0-9]*)(?:\.[0-9]*[1-9])?")
+# Only the line of a record has the end of a key, or the last zero of a fraction.
+_JSON_SPELLING = re.compile(r'"\s*:|^-?[0-9]+\.[0-9]*0$')
 _ID_PREFIX = re.compile(r"[0-9a-fA-F]{8,32}")
 _SHORT_ID_DIGITS, _TRACE_ID_DIGITS = 16, 32
 # Besides those that JSON requires, Go, .NET and Gson escape the signs of HTML.
@@ -81,6 +84,8 @@ def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False, h
         f"arrayExists(value -> {occurs % 'value'}, mapValues(attributes)))"
     )
     condition = f"({occurs % 'body'} OR {in_values})"
+    if _JSON_SPELLING.search(text):
+        return f"({condition} OR {occurs % sent_line_sql()})"
     # An alternative would make the index useless. Numbers and UUIDs are rarely ids of traces.
     may_be_id = len(text) in (_SHORT_ID_DIGITS, _TRACE_ID_DIGITS) if is_number else text.count("-") != 4
     if may_be_id and (ids := _id_conditions(text.rstrip(WILDCARD), bind)):

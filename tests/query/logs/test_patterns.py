@@ -116,7 +116,7 @@ def test_query_splits_words_as_ingest_does(service, lines):
 def test_records_beyond_the_limits_count_as_other(service, lines, monkeypatch):
     limited = patterns(service, lines, limit=1)
     monkeypatch.setattr(shapes, "MAX_SHAPES", 6)
-    monkeypatch.setattr(shapes, "_NUMBERS_PER_PARAMETER", 2)
+    monkeypatch.setattr("spanhouse_query.filters.values._NUMBERS_PER_PARAMETER", 2)
     few_shapes = patterns(service, lines)
 
     assert (limited["records"], limited["other"]) == (len(BODIES) + 2, len(BODIES) - 10)

@@ -115,6 +115,14 @@ def test_generated_lines_are_restored(service, tenant):
     assert sum(log["line"] is not None for log in logs) > len(lines) / 4
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("q", ["19.90", """'"price":19.90'""", """'"paid","price":'"""])
+def test_text_search_finds_the_spelling_of_a_line(service, tenant, q):
+    store_lines(service, tenant, '{"msg":"paid","price":19.90}', '{"msg":"open","price":19.9}')
+
+    assert [log["body"] for log in search(service, tenant, q)] == ["paid"]
+
+
 def test_values_are_stored_once_and_all_words_are_indexed(service, tenant):
     line = '{"level":"warn", "message":"one\\ntwo","price":19.90,'
     line += f'"user":{{"name":"a\\"b","city":null}},"traceId":"{TRACE_ID}"}}'
