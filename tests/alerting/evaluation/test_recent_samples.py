@@ -18,6 +18,7 @@ from tests.support import clock, spans
 from tests.support.metrics import DELTA, counter, gauge, metrics_request, number
 
 pytestmark = [pytest.mark.slow, pytest.mark.anyio]
+embedded_only = pytest.mark.not_on_cluster("only the embedded engine counts its writes, which saves these statements")
 
 NOW = clock.NOW // 10**6 // MINUTE * MINUTE
 EXPRESSIONS = [
@@ -88,6 +89,7 @@ async def test_results_equal_those_of_the_api(scenario):
         np.testing.assert_allclose([actual[key] for key in expected], list(expected.values()), err_msg=expr)
 
 
+@embedded_only
 async def test_statements_follow_the_writes(scenario, statements):
     expressions = [expr for expr in EXPRESSIONS if "=~" not in expr]
     store_examples(scenario)
@@ -138,6 +140,7 @@ async def test_tenants_that_share_a_cache_see_only_their_samples(scenario):
     assert [await evaluate(owner, ["sum(level)"]) for owner in (scenario, other)] == [[{(): 1}], [{(): 2}]]
 
 
+@embedded_only
 async def test_samples_of_many_series_stay_in_the_engine(scenario, statements, monkeypatch):
     monkeypatch.setattr(recent_samples, "_MAX_SERIES_MINUTES", 9)
     store_examples(scenario)
@@ -148,6 +151,7 @@ async def test_samples_of_many_series_stay_in_the_engine(scenario, statements, m
     assert statements
 
 
+@embedded_only
 async def test_spans_are_not_read_for_a_window_after_the_last_one(scenario, statements, tmp_path):
     def insert(age):
         request = spans.request({"web": [spans.span("GET /", start=(NOW - age) * 10**6)]})
