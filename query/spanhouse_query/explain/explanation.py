@@ -119,7 +119,9 @@ async def _collect_findings(
     context: RequestContext, question: Question, changes: Changes, before: Examined, after: Examined
 ) -> list[Finding]:
     """Return the changes of the spans, and those of metrics, logs and queues."""
-    findings = changes.findings + await find_usage(context.reader, question, changes.forest.nodes)
+    findings = list(changes.findings)
+    if findings or changes.is_worse:  # load without an effect is no finding
+        findings += await find_usage(context.reader, question, changes.forest.nodes)
     if logged := await read_logged_spans(context.reader, changes.forest, [before.plan, after.plan]):
         findings += await to_thread.run_sync(find_log_changes, changes.forest, logged, changes.findings)
     if before.totals.has_consumers:

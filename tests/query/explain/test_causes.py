@@ -151,14 +151,16 @@ def test_slowdown_of_all_services_has_no_likely_cause(explain):
     assert ". Most services take at least" in answer["summary"]
 
 
-def test_pod_near_its_limit_is_a_cause(service, tenant, explain):
+@pytest.mark.parametrize("has_effect", [True, False])
+def test_pod_near_its_limit_is_evidence_if_requests_suffer(service, tenant, compare, has_effect):
     points = [number(usage, at=at + MINUTE) for usage, at in ((0.2, BASELINE), (0.95, WINDOW))]
-    feed(service, tenant, {"cart": [gauge("k8s.pod.cpu_limit_utilization", *points)]})
+    feed(service, tenant, {"web": [gauge("k8s.pod.cpu_limit_utilization", *points)]})
 
-    cause = likely_cause(explain(Shop()))
+    answer = compare(lambda trace: trace.root(trace.time(25, 100 if has_effect else 25)))
 
-    assert cause["text"] == "A pod of cart uses 95 % of its CPU limit, instead of at most 20 %."
-    assert read_chart(service, tenant, cause["evidence"][0], WINDOW + MINUTE) == [0.95]
+    assert ("A pod of web uses 95 % of its CPU limit, instead of at most 20 %." in answer["summary"]) == has_effect
+    usage = [own for cause in answer["causes"] for own in cause["evidence"] if own["type"] == "usage"]
+    assert [read_chart(service, tenant, own, WINDOW + MINUTE) for own in usage] == [[0.95]] * has_effect
 
 
 @pytest.mark.parametrize("shop", [Shop(zone_b=150), Shop(bad_release=True), Shop(statement=200), Shop(network=200)])
