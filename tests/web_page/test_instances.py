@@ -101,10 +101,15 @@ def test_runtime_metrics_are_read_by_their_meaning(server, session):
 
 
 def test_program_under_spanhouse_run_has_runtime_charts(server, session, tmp_path):
+    # A rate needs two points, so the program exports once before it ends.
+    program = "import time, opentelemetry.metrics as m; m.get_meter_provider().force_flush(60_000); time.sleep(0.1)"
     with otlp_sink() as sink:
         variables = environment(sink, OTEL_SERVICE_NAME="script", SPANHOUSE_OTEL_EXIT_TIMEOUT="1m")
-        run(["python", "-c", "pass"], tmp_path, variables)
-    server.export(sink.metrics[-1], "python-runtime")
+        run(["python", "-c", program], tmp_path, variables)
+    first, *others = sink.metrics
+    for other in others:
+        first.MergeFrom(other)
+    server.export(first, "python-runtime")
     eventually(lambda: server.get_json("/api/v1/metrics", "python-runtime")["metrics"])
     page = session.open("/services/script?tenant=python-runtime&view=instances")
 
