@@ -61,12 +61,12 @@ def find_growth(highs: Floats, lows: Floats) -> list[Growth]:
         hours = _PERIODS * period
         if hours >= len(highs):
             break
-        ceiling = _rolling(np.maximum, highs, period)
-        floor = _rolling(np.minimum, lows, period)
+        ceiling = rolling(np.maximum, highs, period)
+        floor = rolling(np.minimum, lows, period)
         # The floor shows growth below irregular peaks, and the ceiling shows peaks that grow.
         # Only the least rise of the ceiling counts, because a single peak lifts it too.
         rise = max(_steady_rise(floor, period, _MAX_UNEVENNESS), _steady_rise(ceiling, period, 1))
-        if rise and not _is_saw_tooth(floor, min_fall=rise * _PERIODS / 2):
+        if rise and not is_saw_tooth(floor, min_fall=rise * _PERIODS / 2):
             rate = rise / period
             later_growth = rate * np.arange(len(highs))[::-1]
             peak, swing = _recurring_peak(highs + later_growth, lows + later_growth)
@@ -95,7 +95,7 @@ def _steady_rise(shares: Floats, period: int, unevenness: float) -> float:
     return float(steady_rises[persists].max(initial=0))
 
 
-def _is_saw_tooth(shares: Floats, min_fall: float) -> bool:
+def is_saw_tooth(shares: Floats, min_fall: float) -> bool:
     """Return whether routine clean-ups have undone growth like the present one, and the next will come in time."""
     teeth: dict[int, float] = {}  # heights by the hour of their clean-up
     top = bottom = float(shares[0])
@@ -120,10 +120,10 @@ def _is_saw_tooth(shares: Floats, min_fall: float) -> bool:
 def _recurring_peak(highs: Floats, lows: Floats) -> tuple[float, float]:
     """Return the top and the height of the peaks on several days of the last week, or on one weekday of two weeks."""
     # This morphological opening removes the peaks that are shorter than a day, and keeps steps and clean-ups.
-    floor = _rolling(np.minimum, lows, 24)
-    base = _rolling(np.maximum, floor[::-1], 24)[::-1]
-    excess = highs - _rolling(np.maximum, base, 2)  # the hour of a clean-up begins at the earlier base
-    heights = _rolling(np.maximum, excess, 24)[::-24]  # by day, the last one first
+    floor = rolling(np.minimum, lows, 24)
+    base = rolling(np.maximum, floor[::-1], 24)[::-1]
+    excess = highs - rolling(np.maximum, base, 2)  # the hour of a clean-up begins at the earlier base
+    heights = rolling(np.maximum, excess, 24)[::-24]  # by day, the last one first
     last_week, week_before = heights[:7], heights[7:14]
     daily = np.sort(last_week)[-_RECURRENCES:].min()
     weekly = np.minimum(last_week[: len(week_before)], week_before).max(initial=0)
@@ -131,7 +131,7 @@ def _recurring_peak(highs: Floats, lows: Floats) -> tuple[float, float]:
     return float(base[-1]) + height, height
 
 
-def _rolling(extreme: np.ufunc, shares: Floats, hours: int) -> Floats:
+def rolling(extreme: np.ufunc, shares: Floats, hours: int) -> Floats:
     """Return the minimum or maximum of so many hours up to each hour. Each step doubles the window."""
     extremes, width = shares.copy(), 1
     while shift := min(width, hours - width):

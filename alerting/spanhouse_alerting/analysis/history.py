@@ -1,0 +1,52 @@
+"""The history of a series, as the statistics of Insights take it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+import numpy as np
+from spanhouse_query.interface.series import Floats
+from spanhouse_runtime.units import DAY_MS
+
+
+@dataclass(frozen=True, slots=True)
+class History:
+    """Evenly spaced values that are not negative, with NaN for missing ones.
+
+    start: the beginning of the first step. step: milliseconds, a divisor of an hour.
+    kind: `count` for events in a step, `ratio` for a share of events, `level` for a latency or gauge.
+    counts: the events behind each ratio or level. min_change: the least difference that matters, in the values' unit.
+    """
+
+    values: Floats
+    start: int
+    step: int
+    kind: Literal["count", "ratio", "level"] = "level"
+    counts: Floats | None = None
+    min_change: float = 0.0
+
+    @property
+    def steps_per_day(self) -> int:
+        return DAY_MS // self.step
+
+    def weekdays(self) -> Floats:
+        """Return for each step the days since Monday, 00:00 UTC."""
+        instants = self.start + self.step * np.arange(self.values.size)
+        return (instants + 3 * DAY_MS) % (7 * DAY_MS) / DAY_MS  # the epoch is a Thursday
+
+    def sampling_variance(self, expected: Floats) -> Floats:
+        """Return the variance that chance alone gives the square root of each value."""
+        if self.kind == "count":
+            return np.full(expected.size, 1 / 4)  # of a Poisson distribution, whatever its mean
+        if self.counts is None:
+            return np.zeros(expected.size)
+        events = np.fmax(self.counts, 1)
+        if self.kind == "ratio":
+            return 1 / (4 * events)
+        return expected / events  # single durations are assumed to deviate by twice their mean
+
+    def by_day(self, values: Floats) -> Floats:
+        """Return a row for each 24 hours, counted from the end. The first row is filled up with NaN."""
+        padding = np.full(-values.size % self.steps_per_day, np.nan)
+        return np.concatenate([padding, values]).reshape(-1, self.steps_per_day)
