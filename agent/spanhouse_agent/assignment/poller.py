@@ -43,6 +43,7 @@ class Poller:
 
     identity: the parameters of the request. problems: why the last attempt failed.
     copies: further collectors, which count only if they are members of the same failover group.
+    interval: seconds between requests, in place of the default and of what collectors ask for.
     """
 
     def __init__(
@@ -54,14 +55,16 @@ class Poller:
         clock: CorrectedClock,
         *,
         copies: Sequence[str] = (),
+        interval: float | None = None,
         random_fraction: Callable[[], float] = random.random,
     ) -> None:
+        self.identity = dict(identity)
         self.assignment = file.read()
         self.source = ""  # the collector that the assignment came from
         self.problems: list[str] = []
         self._collectors = collectors
         self._copies = copies
-        self._path = f"/checks?{urlencode({name: value for name, value in identity.items() if value})}"
+        self._interval = interval
         self._access = access
         self._file = file
         self._clock = clock
@@ -97,20 +100,28 @@ class Poller:
             # During an election all members are stale, and a change to another one could bring older checks back.
             self._accept(min(offers, key=lambda offer: (offer.is_stale, visible_url(offer.collector) != self.source)))
         self._report(problems)
-        is_new = self._clock.steady() - self._started_at < _FIRST_MINUTE
-        is_waiting = not is_other_backend and (is_new or not self.assignment.version)
-        interval = min(self._interval_limit, _SHORT_INTERVAL if is_waiting else _INTERVAL)
-        return interval * (1 + _JITTER * (2 * self._random_fraction() - 1))
+        return self._next_pause(is_other_backend)
 
     def close(self) -> None:
         if self._idle:
             self._idle[1].http.close()
             self._idle = None
 
+    def _next_pause(self, is_other_backend: bool) -> float:
+        is_new = self._clock.steady() - self._started_at < _FIRST_MINUTE
+        is_waiting = not is_other_backend and (is_new or not self.assignment.version)
+        interval = min(self._interval_limit, _SHORT_INTERVAL if is_waiting else _INTERVAL)
+        if self._interval and is_waiting and not self.assignment.version:
+            interval = min(interval, self._interval)  # an agent without checks does not wait long for a collector
+        elif self._interval:
+            interval = self._interval
+        return interval * (1 + _JITTER * (2 * self._random_fraction() - 1))
+
     def _ask(self, collector: str) -> _Offer | None:
         """Read the response of a collector; return None if it has no checks for this agent."""
+        query = urlencode({name: value for name, value in self.identity.items() if value})
         sent_at = self._clock.steady()
-        response = self._get(self._access.destination(collector + self._path))
+        response = self._get(self._access.destination(f"{collector}/checks?{query}"))
         self._access.record_response()
         if response.status in _NO_SUCH_PATH:
             return None

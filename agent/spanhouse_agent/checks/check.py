@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 
 _SUCCESS = ((200, 399),)
 # Agents ignore unknown keys, so collectors name those that matter in the type: `http with proxy, steps`.
-_FEATURES = frozenset(
+FEATURES = frozenset(
     {"body conditions", "header conditions", "steps", "proxy", "client certificate", "starttls", "no records"}
 )
 
@@ -83,7 +83,7 @@ class Check:
                 raise ValueError("its interval and timeout must be above 0")
         except (TypeError, AttributeError) as error:
             raise ValueError(str(error)) from None
-        return replace(check, type=base_type) if _FEATURES.issuperset(features.split(", ")) else check
+        return replace(check, type=base_type) if FEATURES.issuperset(features.split(", ")) else check
 
     @property
     def public_target(self) -> str:

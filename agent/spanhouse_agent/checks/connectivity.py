@@ -9,8 +9,9 @@ from spanhouse_agent.checks.attempt import Attempt
 from spanhouse_agent.checks.check import Check
 from spanhouse_agent.checks.failure import Failure
 
-# An agent that waits for timeouts may only talk to a collector when it asks for checks, up to 33 s apart.
+# An agent that waits for timeouts may only talk to a collector when it asks for checks, by default up to 33 s apart.
 _MIN_SILENCE_SECONDS = 40
+_SILENT_POLL_INTERVALS = 4 / 3
 # A reference with a long interval must not hide all failures until its next run.
 _REFERENCE_RESULT_SECONDS = 60
 
@@ -18,9 +19,15 @@ _REFERENCE_RESULT_SECONDS = 60
 class Connectivity:
     """Evidence from reference checks, other checks and collectors. Times are those of the event loop."""
 
-    def __init__(self, attempt: Callable[[Check], Awaitable[Attempt]], seconds_since_collector: Callable[[], float]):
+    def __init__(
+        self,
+        attempt: Callable[[Check], Awaitable[Attempt]],
+        seconds_since_collector: Callable[[], float],
+        poll_interval: float | None,
+    ) -> None:
         self._attempt = attempt
         self._seconds_since_collector = seconds_since_collector
+        self._min_silence = max(_MIN_SILENCE_SECONDS, _SILENT_POLL_INTERVALS * (poll_interval or 0))
         self._references: dict[str, Check] = {}
         self._reference_results: dict[str, tuple[Attempt, float]] = {}
         self._last_responses: list[tuple[str, float]] = []
@@ -55,7 +62,7 @@ class Connectivity:
         """Return the reason why a failure of this check says nothing about its target, if there is one."""
         if await asyncio.shield(references_fail):
             return Failure("isolated", "all reference checks of this location fail")
-        silence = max(2 * check.interval_ms / 1000, _MIN_SILENCE_SECONDS)
+        silence = max(2 * check.interval_ms / 1000, self._min_silence)
         since = asyncio.get_running_loop().time() - silence
         if self._seconds_since_collector() > silence and not any(
             at >= since for name, at in self._last_responses if name != check.name

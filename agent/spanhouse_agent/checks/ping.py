@@ -27,9 +27,20 @@ async def check_ping(attempt: Attempt) -> None:
     (await open_first(addresses, _ping)).close()
 
 
+def may_ping() -> bool:
+    """Return whether the agent has the permission to ping. This sends nothing."""
+    try:
+        _open_socket(4).close()
+    except Failure:
+        return False
+    except OSError:  # such as a lack of file descriptors, which the check reports itself
+        pass
+    return True
+
+
 async def _ping(address: Address) -> socket.socket:
     """Send a request each second until one is answered."""
-    sock = _open_socket(address)
+    sock = _open_socket(address.version)
     try:
         sock.setblocking(False)
         sock.connect(socket_address(address, 0))
@@ -52,9 +63,9 @@ async def _ping(address: Address) -> socket.socket:
         raise
 
 
-def _open_socket(address: Address) -> socket.socket:
-    family = socket.AF_INET if address.version == 4 else socket.AF_INET6
-    protocol = socket.IPPROTO_ICMP if address.version == 4 else socket.IPPROTO_ICMPV6
+def _open_socket(ip_version: int) -> socket.socket:
+    family = socket.AF_INET if ip_version == 4 else socket.AF_INET6
+    protocol = socket.IPPROTO_ICMP if ip_version == 4 else socket.IPPROTO_ICMPV6
     with suppress(OSError):
         return socket.socket(family, socket.SOCK_DGRAM, protocol)
     try:

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-import importlib
+import importlib.util
 import logging
 import os
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import cache
 from typing import TypeAlias
 
 from spanhouse_agent.checks.attempt import Attempt
+from spanhouse_agent.checks.check import FEATURES
 from spanhouse_agent.checks.failure import Failure, describe_error
 from spanhouse_agent.checks.http import check_http
 from spanhouse_agent.checks.http_steps import check_steps
-from spanhouse_agent.checks.ping import check_ping
+from spanhouse_agent.checks.ping import check_ping, may_ping
 from spanhouse_agent.checks.tcp import check_tcp
 
 logger = logging.getLogger(__name__)
@@ -39,11 +41,26 @@ _UNFINISHED = {
 }
 
 
-async def probe(attempt: Attempt) -> None:
-    """Run an attempt within the timeout of its check, and record its measurements and its failure in it."""
+def find_capabilities() -> list[str]:
+    """Return the types and features of checks that this agent can run now."""
+    capabilities = {*_PROBES, *_LAZY_PROBES, *FEATURES}
+    if not may_ping():
+        capabilities.remove("ping")
+    with suppress(OSError):  # the search needs a file descriptor
+        if not importlib.util.find_spec("aiokafka"):  # the only optional library; an import would cost memory
+            capabilities -= {"kafka_producer", "kafka_consumer"}
+    return sorted(capabilities)
+
+
+async def probe(attempt: Attempt, run: Probe | None = None) -> None:
+    """Run an attempt within the timeout of its check, and record its measurements and its failure in it.
+
+    run: replaces the probe for the type of the check.
+    """
     check, timeout = attempt.check, asyncio.timeout(None)
     try:
-        run = check_steps if check.steps and check.type == "http" else await _find_probe(check.type)
+        if run is None:
+            run = check_steps if check.steps and check.type == "http" else await _find_probe(check.type)
         async with timeout:
             timeout.reschedule(asyncio.get_running_loop().time() + check.timeout_ms / 1000)
             await run(attempt)

@@ -38,6 +38,7 @@ class Scheduler:
         emit: Emit,
         clock: Callable[[], int],
         seconds_since_collector: Callable[[], float],
+        poll_interval: float | None = None,
         probe: Probe = probe,
     ) -> None:
         self._location = location
@@ -46,7 +47,7 @@ class Scheduler:
         self._clock = clock
         self._probe = probe
         self._lateness = LatenessMonitor(clock)
-        self._connectivity = Connectivity(self._attempt_reference, seconds_since_collector)
+        self._connectivity = Connectivity(self._attempt_reference, seconds_since_collector, poll_interval)
         self._checks: dict[str, Check] = {}
         self._has_changed = asyncio.Event()
         self._running: set[str] = set()

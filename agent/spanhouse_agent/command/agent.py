@@ -11,9 +11,11 @@ from spanhouse_agent import __version__
 from spanhouse_agent.assignment.assignment import Assignment, AssignmentFile
 from spanhouse_agent.assignment.clock import CorrectedClock
 from spanhouse_agent.assignment.poller import Poller
+from spanhouse_agent.checks.probe import find_capabilities
 from spanhouse_agent.checks.scheduler import Scheduler
 from spanhouse_agent.command import reports
 from spanhouse_agent.command.data_directory import lock_directory, read_id, record_orderly_stop
+from spanhouse_agent.command.enrolment import Enrolment, prepare_token
 from spanhouse_agent.command.gossip import create_node
 from spanhouse_agent.command.options import Options
 from spanhouse_agent.command.status import STATUS_FILE, Status
@@ -35,21 +37,24 @@ class Agent:
     def __init__(self, options: Options) -> None:
         self._options = options
         self._clock = CorrectedClock()
+        lock_directory(options.data_dir)
+        token_file = prepare_token(options)
         access = CollectorAccess(
-            key_file=options.key_file,
+            key_file=token_file or options.key_file,
             tenant=options.tenant,
             ca_file=options.ca_file,
             tls_cert=options.tls_cert,
             tls_key=options.tls_key,
+            timeout=options.collector_timeout,
         )
         scrapers = SCRAPERS if options.scrapers is None else options.scrapers
         directory = options.data_dir
         self._scrapers = HostScrapers(
             scrapers, options.processes, options.host_root, mounts_file=directory / "mounts.json"
         )
-        lock_directory(directory)
         (directory / STATUS_FILE).unlink(missing_ok=True)
         self._id = read_id(directory)
+        self._enrolment = Enrolment(options, self._id, access) if token_file else None
         self._delivery = Delivery(
             [options.collectors, *options.copies],
             access,
@@ -63,6 +68,7 @@ class Agent:
             emit=self._delivery.emit,
             clock=self._clock,
             seconds_since_collector=access.seconds_since_response,
+            poll_interval=options.poll_interval,
         )
         identity = {"agent": self._id, "location": options.location, "region": options.region, "zone": options.zone}
         collectors = [visible_url(collector) for collector in options.collectors]
@@ -70,7 +76,9 @@ class Agent:
             directory / "checks.json", location=options.location, collectors=collectors, is_used=options.save_checks
         )
         copies = [collector for copy in options.copies for collector in copy]
-        self._poller = Poller(options.collectors, identity, access, file, self._clock, copies=copies)
+        self._poller = Poller(
+            options.collectors, identity, access, file, self._clock, copies=copies, interval=options.poll_interval
+        )
         self._gossip = create_node(options, self._id, self._last_server_contact)
         self._assignment = Assignment()
         self._started_at = self._clock.steady()
@@ -116,10 +124,20 @@ class Agent:
 
     async def _poll(self, has_polled: asyncio.Event) -> None:
         while True:
+            self._update_capabilities()
+            # If requests for checks fail, the answer tells whether the host was removed.
+            if self._enrolment and (not has_polled.is_set() or self._enrolment.problems or self._poller.problems):
+                await asyncio.to_thread(self._enrolment.attempt)
             pause = await asyncio.to_thread(self._poller.poll)
             self._apply_assignment()
             has_polled.set()
             await asyncio.sleep(pause)
+
+    def _update_capabilities(self) -> None:
+        """Tell the collectors what the agent can run. A permission or a library can be added without a restart."""
+        capabilities = ",".join(find_capabilities())
+        self._poller.identity["capabilities"] = capabilities
+        self._delivery.resource = {**self._delivery.resource, reports.CAPABILITIES: capabilities}
 
     def _apply_assignment(self) -> None:
         if (assignment := self._poller.assignment) is not self._assignment:
@@ -133,7 +151,7 @@ class Agent:
             has_address.set()
             return
         async for address in reports.follow_address(self._options.collectors, retry=self._options.interval):
-            self._delivery.resource = reports.describe_resource(self._options, self._id, address)
+            self._delivery.resource = {**self._delivery.resource, reports.ADDRESS: address}
             has_address.set()
 
     async def _report(self) -> None:
@@ -171,6 +189,8 @@ class Agent:
         while True:
             collector, last_delivery = self._delivery.last_delivery()
             problems = [*self._delivery.problems(), *self._poller.problems]
+            if self._enrolment:
+                problems = [*self._enrolment.problems, *problems]
             if (state := (problems, bool(last_delivery), self._assignment.version, self._reported_at)) != written:
                 written = state
                 status = Status(

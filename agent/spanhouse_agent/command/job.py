@@ -94,6 +94,7 @@ def run_job(name: str, command: Sequence[str], read_options: Callable[[], Option
             ca_file=options.ca_file,
             tls_cert=options.tls_cert,
             tls_key=options.tls_key,
+            timeout=options.collector_timeout,
         )
         for collectors in (options.collectors, *options.copies):
             thread = threading.Thread(target=_report_run, args=(name, run, collectors, access), daemon=True)

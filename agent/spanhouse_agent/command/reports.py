@@ -19,6 +19,8 @@ SPOOL_SIZE = Metric("spanhouse.agent.spool.size", "By", "Data that waits on disk
 CLOCK_OFFSET = Metric("spanhouse.agent.clock.offset", "s", "Time by which the host's clock is ahead of the collector.")
 DROPPED = Metric("spanhouse.agent.dropped", "{item}", "Points and spans that were lost.", "counter")
 
+ADDRESS, CAPABILITIES = "spanhouse.agent.address", "spanhouse.agent.capabilities"
+
 _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "armv7l": "arm32", "i686": "x86", "ppc64le": "ppc64"}
 
 
@@ -34,7 +36,7 @@ def describe_resource(options: Options, agent_id: str, address: str) -> Attribut
         "cloud.availability_zone": options.zone,
         "spanhouse.agent.location": options.location,
         "spanhouse.agent.coordinates": options.coordinates,
-        "spanhouse.agent.address": address,
+        ADDRESS: address,
         "spanhouse.agent.interval": round(options.interval * 1000),
     }
     return {key: value for key, value in attributes.items() if value}

@@ -38,10 +38,13 @@ class CollectorAccess:
         ca_file: Path | None = None,
         tls_cert: Path | None = None,
         tls_key: Path | None = None,
+        timeout: float = 10.0,
     ) -> None:
+        self.is_enrolled = False  # whether a collector has confirmed that the key is the token of this host
         self._key_file = key_file
         self._key = read_key(key_file) if key_file else ""
         self._tenant = tenant
+        self._timeout = timeout
         self._ca_file, self._tls_cert, self._tls_key = (str(path or "") for path in (ca_file, tls_cert, tls_key))
         self._responded_at = time.monotonic()
 
@@ -57,6 +60,7 @@ class CollectorAccess:
         return Destination(
             url=url,
             headers=headers,
+            timeout=self._timeout,
             certificate=self._ca_file,
             client_certificate=self._tls_cert,
             client_key=self._tls_key,

@@ -24,6 +24,7 @@ from spanhouse_monitors.agreement.results import ResultReader, read_certificates
 from spanhouse_monitors.agreement.rules import assigned_until
 from spanhouse_monitors.agreement.state import Checkpoint, CheckState
 from spanhouse_monitors.agreement.tally import Tally
+from spanhouse_monitors.checks.capabilities import capabilities_by_location
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.condition import Condition
@@ -165,7 +166,9 @@ class Agreement:
         own.tally.set_heartbeats(await own.jobs.read(reader, own.tally.checks, min(start, unrecorded), now))
 
     async def _count(self, tally: Tally, results: ResultReader, reader: Reader, start: int, end: int, now: int) -> None:
-        assigned = assigned_until(await self.registry.agents(reader.tenant), now)
+        agents = await self.registry.agents(reader.tenant)
+        assigned = assigned_until(agents, now)
+        tally.capabilities = capabilities_by_location(agents, now)
         new_results = await results.read(reader, tally.probes.values(), start, end)
         for fingerprint, outcomes in new_results.items():
             tally.add(outcomes, fingerprint)

@@ -3,14 +3,26 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from itertools import groupby
 
 from spanhouse_monitors.agreement import rules
-from spanhouse_monitors.agreement.state import OUTDATED, Checkpoint, CheckState, Outcome, Result, Run, State, Vote
+from spanhouse_monitors.agreement.state import (
+    OUTDATED,
+    Checkpoint,
+    CheckState,
+    Details,
+    Outcome,
+    Result,
+    Run,
+    State,
+    Vote,
+)
 from spanhouse_monitors.agreement.timeline import FOREVER, Timeline, change_at
+from spanhouse_monitors.checks.capabilities import explain_unsupported
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.heartbeats.reports import LOCATION
+from spanhouse_monitors.nodes.agent import Capabilities
 
 # Decides between points of one run that contradict each other, so that their order does not matter.
 _PRECEDENCE: dict[Outcome, int] = {"unknown": 0, "down": 1, "up": 2}
@@ -27,6 +39,7 @@ class Tally:
         self.checks = {name: check for name, check in checks.items() if not check.paused}
         self.probes = {name: check for name, check in self.checks.items() if not check.schedule}
         self.heartbeats: Mapping[str, Timeline[Vote]] = {}
+        self.capabilities: Mapping[str, Collection[Capabilities]] = {}  # of the live agents, by location
         self.start = 0
         self.timelines: dict[str, Timeline[State]] = {}
         self._results: dict[str, dict[str, rules.Results]] = {name: {} for name in self.checks}
@@ -124,9 +137,14 @@ class Tally:
             if (at := max((at for at in outcomes if at <= time), default=oldest)) > oldest
         ]
         if not latest:
-            return Vote("unknown")
+            return Vote("unknown", details=self._unsupported(name, location))
         is_current, _, at, agent, outcome = max(latest)
         if not is_current:
-            return Vote("unknown", details=OUTDATED)
+            return Vote("unknown", details=self._unsupported(name, location) or OUTDATED)
         is_faulty = change_at(self._faults.get(location, rules.NEVER_FAULTY), time)[1]
         return Vote("unknown" if is_faulty else outcome, Run(name, location, agent, at), is_faulty)
+
+    def _unsupported(self, name: str, location: str) -> Details | None:
+        if reason := explain_unsupported(self.capabilities.get(location, ()), self.checks[name].needs):
+            return Details(error="unsupported", message=reason)
+        return None

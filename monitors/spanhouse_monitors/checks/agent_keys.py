@@ -18,6 +18,12 @@ def type_for_agent(keys: Definition) -> str:
 
     Older agents ignore unknown keys, and would run a weaker check. They report an unknown type as unsupported.
     """
+    names = ", ".join(used_features(keys))
+    return f"{keys.type} with {names}" if names else keys.type
+
+
+def used_features(keys: Definition) -> list[str]:
+    """Return the features of a check that not all releases of the agent have."""
     expect = keys.expect
     features = {
         "body conditions": expect.body_excludes or expect.body_matches or expect.body_json,
@@ -28,8 +34,7 @@ def type_for_agent(keys: Definition) -> str:
         "starttls": keys.starttls,
         "no records": _expects_no_records(keys),
     }
-    names = ", ".join(name for name, is_used in features.items() if is_used)
-    return f"{keys.type} with {names}" if names else keys.type
+    return [name for name, is_used in features.items() if is_used]
 
 
 def keys_for_agent(keys: Definition) -> dict[str, Any]:

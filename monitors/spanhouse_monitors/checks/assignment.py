@@ -22,7 +22,7 @@ from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.checks.shares import CheckShares, Member, PeerShares
-from spanhouse_monitors.nodes.agent import Agent
+from spanhouse_monitors.nodes.agent import Agent, parse_capabilities
 from spanhouse_monitors.nodes.registry import Registry
 
 if TYPE_CHECKING:
@@ -157,7 +157,7 @@ def _create_plan(
 
 
 def _member(agent: Agent) -> Member:
-    return Member(agent.id, agent.location, agent.region, agent.zone, agent.address)
+    return Member(agent.id, agent.location, agent.region, agent.zone, agent.address, agent.capabilities)
 
 
 def _parse_agent(request: Request) -> Member:
@@ -172,7 +172,9 @@ def _parse_agent(request: Request) -> Member:
         if len(text) > 255 or not text.isprintable():
             raise invalid_parameter(name, f"{name} must have at most 255 characters, all of them printable")
         texts.append(text)
-    return Member(*texts)
+    agent_id, location, region, zone = texts
+    capabilities = parse_capabilities(request.query_params.get("capabilities", ""))
+    return Member(agent_id, location, region, zone, capabilities=capabilities)
 
 
 def _unavailable() -> Problem:

@@ -9,7 +9,7 @@ import orjson
 import xxhash
 from spanhouse_alerting.alert import Labels
 
-from spanhouse_monitors.checks.agent_keys import keys_for_agent, type_for_agent
+from spanhouse_monitors.checks.agent_keys import keys_for_agent, type_for_agent, used_features
 from spanhouse_monitors.checks.definition import CheckType, Defaults, Definition
 from spanhouse_monitors.checks.masking import mask_url
 from spanhouse_monitors.checks.revision import Revision
@@ -93,6 +93,11 @@ class Check:
             effective=effective,
             schedule=schedule,
         )
+
+    @property
+    def needs(self) -> frozenset[str]:
+        """The capabilities that an agent needs to run the check."""
+        return frozenset([self.type, *used_features(self.effective)])
 
     def for_agent(self) -> dict[str, Any]:
         """Return the JSON object that tells an agent how to run the check. It contains the secrets."""

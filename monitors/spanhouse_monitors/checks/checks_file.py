@@ -31,6 +31,11 @@ class Peers(Keys):
     interval: Interval = 30_000
     timeout: Timeout = 5000
 
+    @property
+    def needs(self) -> frozenset[str]:
+        """The capabilities that an agent needs to watch others."""
+        return frozenset([self._template["type"]])
+
     def for_agent(self, peer: str, host: str) -> dict[str, Any]:
         """Return the check with which an agent watches a peer. host: a result of `parse_host`."""
         port = self.by.partition(":")[2]

@@ -12,10 +12,12 @@ import orjson
 import xxhash
 from numpy.typing import NDArray
 
+from spanhouse_monitors.checks.capabilities import can_run
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.checks_file import Peers
 from spanhouse_monitors.checks.rendezvous import Candidate, Items, Scores
 from spanhouse_monitors.checks.targets import parse_host
+from spanhouse_monitors.nodes.agent import Capabilities
 
 logger = logging.getLogger("spanhouse")
 
@@ -32,14 +34,23 @@ class Member(NamedTuple):
     region: str
     zone: str
     address: str = ""
+    capabilities: Capabilities = None
 
     @property
     def candidate(self) -> Candidate:
         return Candidate(self.id, f"{self.region}\0{self.zone or self.location}")
 
 
+class _Kind(NamedTuple):
+    """The checks that need the same capabilities."""
+
+    needs: frozenset[str]
+    indexes: NDArray[np.intp]
+    items: Items
+
+
 class CheckShares:
-    """The checks of a tenant, divided among the live agents of each location.
+    """The checks of a tenant, divided among the live agents of each location that can run them.
 
     known: the live and the silent agents. An agent that is not live gets its share among these: after an outage of
     the collectors none is live, and each would otherwise run all checks.
@@ -53,6 +64,7 @@ class CheckShares:
         locations = orjson.dumps([check.locations for check in active])
         self.digest = xxhash.xxh3_64_hexdigest(b"".join([*self.documents, locations]))
         self._items = Items([check.name for check in active])
+        self._kinds = list(_group_by_needs(active))
         self._is_reference = np.array([check.reference for check in active], bool)
         self._is_everywhere = np.array([not check.locations for check in active], bool)
         indexes: defaultdict[str, list[int]] = defaultdict(list)
@@ -66,44 +78,64 @@ class CheckShares:
 
     def of(self, agent: Member) -> NDArray[np.intp]:
         """Return the indexes of the documents for an agent."""
-        is_local = self._is_everywhere.copy()
+        is_eligible = self._is_everywhere.copy()
         if agent.location in self._indexes:
-            is_local[self._indexes[agent.location]] = True
+            is_eligible[self._indexes[agent.location]] = True
+        for kind in self._kinds:
+            if not can_run(agent.capabilities, kind.needs):
+                is_eligible[kind.indexes] = False
         thresholds = self._live_thresholds if agent.id in self._live else self._known_thresholds
-        is_assigned = is_local & (self._items.scores(Candidate(agent.id)) >= thresholds.get(agent.location, 0))
+        is_assigned = is_eligible & (self._items.scores(Candidate(agent.id)) >= thresholds.get(agent.location, 0))
         if (is_assigned & ~self._is_reference).any():  # the agent judges its own failures by the references
-            is_assigned |= is_local & self._is_reference
+            is_assigned |= is_eligible & self._is_reference
         return is_assigned.nonzero()[0]
 
     def _find_thresholds(self, members: Sequence[Member]) -> dict[str, Scores]:
-        candidates: defaultdict[str, list[Candidate]] = defaultdict(list)
+        locations: defaultdict[str, list[Member]] = defaultdict(list)
         for agent in members:
-            candidates[agent.location].append(Candidate(agent.id))
-        return {
-            location: self._items.thresholds(agents, _RUNNERS)
-            for location, agents in candidates.items()
-            if len(agents) >= _RUNNERS
-        }
+            locations[agent.location].append(agent)
+        return {name: self._thresholds_among(agents) for name, agents in locations.items() if len(agents) >= _RUNNERS}
+
+    def _thresholds_among(self, agents: Sequence[Member]) -> Scores:
+        thresholds = np.empty(len(self.documents), np.uint32)
+        for kind in self._kinds:
+            candidates = [Candidate(agent.id) for agent in agents if can_run(agent.capabilities, kind.needs)]
+            thresholds[kind.indexes] = kind.items.thresholds(candidates, _RUNNERS)
+        return thresholds
 
 
 class PeerShares:
-    """The agents that are watched, divided among the live agents."""
+    """The agents that are watched, divided among the live agents that can watch."""
 
     def __init__(self, peers: Peers | None, watched: Sequence[Member], live: Sequence[Member]) -> None:
         count = peers.watchers if peers else 0
         self._watched = list(_with_valid_addresses(watched)) if count else []
         self._items = Items([agent.id for agent in self._watched], [agent.candidate.zone for agent in self._watched])
         self._live = {agent.candidate for agent in live}
-        self._thresholds = self._items.thresholds([agent.candidate for agent in live], count)
+        self._needs = peers.needs if peers else frozenset()
+        watchers = [agent.candidate for agent in live if can_run(agent.capabilities, self._needs)]
+        if self._watched and live and not watchers:
+            logger.warning("no host is watched, because no agent may ping; allow it, or set `by: tcp:PORT` in `peers`")
+        self._thresholds = self._items.thresholds(watchers, count)
 
     def of(self, agent: Member) -> list[Member]:
         """Return the peers that an agent watches."""
+        if not can_run(agent.capabilities, self._needs):
+            return []
         scores = self._items.scores(agent.candidate)
         indexes = (scores >= self._thresholds).nonzero()[0]
         if len(indexes) > _MAX_PEERS_OF_NEWCOMER and agent.candidate not in self._live:
             best = np.argpartition(scores[indexes], -_MAX_PEERS_OF_NEWCOMER)[-_MAX_PEERS_OF_NEWCOMER:]
             indexes = np.sort(indexes[best])
         return [self._watched[index] for index in indexes.tolist()]
+
+
+def _group_by_needs(checks: Sequence[Check]) -> Iterator[_Kind]:
+    groups: defaultdict[frozenset[str], list[int]] = defaultdict(list)
+    for index, check in enumerate(checks):
+        groups[check.needs].append(index)
+    for needs, indexes in groups.items():
+        yield _Kind(needs, np.array(indexes), Items([checks[index].name for index in indexes]))
 
 
 def _with_valid_addresses(agents: Sequence[Member]) -> Iterator[Member]:

@@ -3,10 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import TypeAlias
+
+Capabilities: TypeAlias = frozenset[str] | None
+"""The types and features of checks that an agent can run; None if its release does not report them."""
 
 _MISSED_REPORTS = 3
 # A report is inserted and then read into the registry. With short intervals, that takes longer than three of them.
 _MAX_DELAY = 30_000
+
+
+def parse_capabilities(text: str) -> Capabilities:
+    return frozenset(filter(None, text.split(","))) or None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,6 +35,7 @@ class Agent:
     address: str = ""
     os: str = ""
     version: str = ""
+    capabilities: Capabilities = None
     interval: int = 30_000
     collector: str = ""
     checks_version: str = ""

@@ -27,6 +27,9 @@ from spanhouse_monitors.nodes.node import STATUSES, Forecast, Node, NodeStatus
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.signals import read_history
 
+# Milliseconds until all collectors refuse a revoked token. Reports of that time must not bring a host back.
+_REVOCATION_TIME = 10_000
+
 
 class NodesParameters(Parameters):
     region: str | None = Field(None, description="An empty text selects the nodes without a region.")
@@ -84,11 +87,15 @@ async def get_node(nodes: Nodes, context: RequestContext, parameters: NodeParame
 
 
 async def remove_node(nodes: Nodes, context: RequestContext, parameters: NodeParameters) -> Response:
-    now = context.reader.now // MILLISECOND_NS
-    agent = (await _find_node(nodes, context.reader.tenant, parameters.id, now)).agent
-    if agent.is_live(now):
-        raise conflict(f"the agent of {agent.name!r} still reports; stop it first")
-    await nodes.registry.remove(context.reader.tenant, agent)
+    tenant, now = context.reader.tenant, context.reader.now // MILLISECOND_NS
+    if await context.access.enrolments.revoke(tenant, parameters.id):
+        # It may never have reported, or still do so.
+        agent = Agent(id=parameters.id, location="", last_report=now + _REVOCATION_TIME)
+    else:
+        agent = (await _find_node(nodes, tenant, parameters.id, now)).agent
+        if agent.is_live(now):
+            raise conflict(f"the agent of {agent.name!r} still reports; stop it first")
+    await nodes.registry.remove(tenant, agent)
     return Response(status_code=204)
 
 
@@ -112,6 +119,7 @@ def describe_node(node: Node, forecasts: Sequence[Forecast], now: int) -> NodeAn
         address=agent.address,
         os=agent.os,
         version=agent.version,
+        capabilities=sorted(agent.capabilities or ()),
         checks_version=agent.checks_version,
         collector=agent.collector,
         last_report=agent.last_report,
@@ -148,7 +156,7 @@ ENDPOINTS = [
     Endpoint(
         "DELETE /nodes/{id:path}",
         remove_node,
-        "Remove a node that no longer reports, and end its alert",
+        "Remove a node that is enrolled or no longer reports, revoke its token, and end its alert",
         Action.REMOVE_HOSTS,
         success_status=204,
         is_query=False,

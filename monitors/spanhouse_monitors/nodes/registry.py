@@ -15,7 +15,7 @@ from spanhouse_runtime.units import DAY_MS, MINUTE_MS, unix_milliseconds
 from spanhouse_storage import Store, StoreError
 from spanhouse_storage.write_counts import TableWatch
 
-from spanhouse_monitors.nodes.agent import Agent
+from spanhouse_monitors.nodes.agent import Agent, parse_capabilities
 from spanhouse_monitors.nodes.removals import Removals
 
 Queries: TypeAlias = Callable[[str], TenantQueries]
@@ -117,6 +117,7 @@ class Registry:
         listing = self._listings[tenant]
         async with listing.lock:
             await self._removals.add(tenant, agent, self._clock())
+            listing.removed = {**listing.removed, agent.id: agent.last_report}
             listing.agents = tuple(other for other in listing.agents if other.id != agent.id)
 
     async def tenants(self) -> Collection[str]:
@@ -168,7 +169,7 @@ class Registry:
         if not all(agent.is_live(now) for agent in agents):
             with suppress(StoreError):  # a damaged table of documents must not stop checks and alerts
                 listing.removed = await self._removals.read(tenant)
-            agents = tuple(agent for agent in agents if agent.last_report > listing.removed.get(agent.id, -1))
+        agents = tuple(agent for agent in agents if agent.last_report > listing.removed.get(agent.id, -1))
         listing.series, listing.agents, listing.read_at = current, agents, now
         if is_complete:
             listing.completely_read_at = now
@@ -215,6 +216,7 @@ def _build_agent(agent_id: str, uptimes: Sequence[_Series], check_series: Sequen
         address=resource.get("spanhouse.agent.address", ""),
         os=resource.get("os.type", ""),
         version=resource.get("service.version", ""),
+        capabilities=parse_capabilities(resource.get("spanhouse.agent.capabilities", "")),
         interval=int(interval) if interval.isdecimal() and len(interval) < 10 else _DEFAULT_INTERVAL,
         collector=checks.get("collector", ""),
         checks_version=checks.get("version", ""),

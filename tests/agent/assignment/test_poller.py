@@ -45,12 +45,12 @@ def host():
 
 @pytest.fixture
 def create(stack, host, tmp_path):
-    def create(*collectors, location="eu west", fraction=0.5, copies=()):
+    def create(*collectors, location="eu west", fraction=0.5, copies=(), interval=None):
         urls = [collector.url for collector in collectors]
         file = AssignmentFile(tmp_path / "checks.json", location=location, collectors=urls)
         identity = {"agent": "a1", "location": location, "zone": ""}
         options = {"copies": [copy.url for copy in copies], "random_fraction": lambda: fraction}
-        poller = Poller(urls, identity, CollectorAccess(), file, host.clock, **options)
+        poller = Poller(urls, identity, CollectorAccess(), file, host.clock, interval=interval, **options)
         stack.callback(poller.close)
         return poller
 
@@ -182,3 +182,12 @@ def test_stale_member_is_the_last_choice(stack, create, collector):
     copy.status = 503
     poller.poll()
     assert (poller.assignment.version, poller.source) == ("v1", collector.url)
+
+
+@pytest.mark.parametrize(("interval", "first_pause"), [(2, 2), (120, 5)])
+def test_configured_interval_applies_from_the_first_assignment(create, collector, interval, first_pause):
+    poller = create(collector, interval=interval)
+    collector.key = "unknown to the agent"
+    assert poller.poll() == first_pause
+    collector.key, collector.headers = "", {"X-Spanhouse-Poll": "5"}
+    assert poller.poll() == interval

@@ -10,10 +10,12 @@ from tests.support.programs import require_program
 PROGRAM = """
 import ctypes, fcntl, socket, struct
 from pathlib import Path
+from spanhouse_agent.checks.probe import find_capabilities
 from tests.agent.checks.servers import attempt, has_ipv6
 
 def report(case, *targets, **keys):
     failures = [attempt("ping", target, **keys).failure for target in targets if ":" not in target or has_ipv6()]
+    assert ("ping" in find_capabilities()) == (case != "forbidden")
     print(case, *{failure and failure.type for failure in failures})
 
 with socket.socket() as sock:

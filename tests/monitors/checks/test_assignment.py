@@ -40,7 +40,8 @@ class Collector:
 
     async def get(self, query, etag="", tenant="default", group=None):
         if isinstance(query, Agent):
-            query = urlencode({"agent": query.id, "location": query.location, "zone": query.zone})
+            identity = {"agent": query.id, "location": query.location, "zone": query.zone}
+            query = urlencode(identity | {"capabilities": ",".join(query.capabilities or ())})
         headers = [(b"if-none-match", etag.encode())]
         scope = {"type": "http", "path": "/checks", "query_string": query.encode(), "headers": headers}
         return await self.assignments.respond(Request(scope), tenant, group)
@@ -241,3 +242,44 @@ async def test_member_is_stale_without_a_primary_or_behind_another_member(start,
     second = await collector.get("agent=1&location=eu", first.headers["etag"], group=group)
     assert (json.loads(first.body)["members"], second.status_code) == (["a", "b"], 304)
     assert ["X-Spanhouse-Stale" in response.headers for response in (first, second)] == [is_stale, is_stale]
+
+
+@pytest.mark.parametrize(
+    ("parameter", "names"),
+    [
+        ("", ["gateway", "plain", "proxied"]),
+        ("&capabilities=http,future", ["plain"]),
+        ("&capabilities=http,proxy", ["plain", "proxied"]),
+        ("&capabilities=ping,proxy", ["gateway"]),
+    ],
+)
+async def test_agent_gets_only_checks_that_it_can_run(start, parameter, names):
+    collector = start("""
+        checks:
+          gateway: {ping: a, reference: true}
+          plain: {http: "http://a"}
+          proxied: {http: "http://a", proxy: "http://b:3128"}
+    """)
+    assert list(await collector.checks(f"agent=1&location=eu{parameter}")) == names
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("capabilities", [frozenset({"ping", "tcp"}), None], ids=["reported", "earlier release"])
+@pytest.mark.parametrize("count", [1, 2, 4])
+async def test_checks_are_divided_among_the_agents_that_can_run_them(start, count, capabilities):
+    capable = create_agents(count, zone="a", capabilities=capabilities)
+    agents = capable + create_agents(8, zone="b", capabilities=frozenset({"tcp"}))
+    runners = await start(MANY_CHECKS + "  a-port: {tcp: 'a:1'}", agents).runners(agents)
+    assert len(runners.pop("a-port")) == 2
+    assert Counter(map(len, runners.values())) == {min(count, 2): 200}
+    assert set().union(*runners.values()) == {agent.id for agent in capable}
+
+
+async def test_only_agents_that_may_ping_watch_by_ping(start, caplog):
+    capable, *others = create_agents(8, capabilities=frozenset({"tcp"}))
+    agents = [replace(capable, capabilities=frozenset({"ping"})), *others]
+    assert await start("peers: {}", agents).runners(agents) == {agent.id: {capable.id} for agent in others}
+    assert len(await start("peers: {by: 'tcp:22'}", others).runners(others)) == 7
+    assert "no agent may ping" not in caplog.text
+    assert await start("peers: {}", others).runners(others) == {}
+    assert "no agent may ping" in caplog.text
