@@ -12,6 +12,8 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from spanhouse_query.interface.series import Floats
 
+from spanhouse_alerting.analysis.history import middle_values
+
 WEEKS = 4
 STEPS_PER_HOUR = 12
 STEPS_PER_DAY = 24 * STEPS_PER_HOUR
@@ -56,9 +58,8 @@ def lasting_deviation(deviations: Floats) -> Floats:
 
 def _median(rows: Floats) -> Floats:
     """Return the median of each column without its missing values, or NaN if fewer than two remain."""
-    ordered, count = np.sort(rows, axis=0), np.isfinite(rows).sum(axis=0)
-    columns = np.arange(rows.shape[1])
-    return np.where(count >= 2, (ordered[(count - 1) // 2, columns] + ordered[count // 2, columns]) / 2, np.nan)
+    lower, upper = middle_values(rows)
+    return np.where(np.isfinite(rows).sum(axis=0) >= 2, (lower + upper) / 2, np.nan)
 
 
 def _without_growth(weeks: Floats) -> Floats:

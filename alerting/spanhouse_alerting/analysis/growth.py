@@ -66,7 +66,7 @@ def find_growth(highs: Floats, lows: Floats) -> list[Growth]:
         # The floor shows growth below irregular peaks, and the ceiling shows peaks that grow.
         # Only the least rise of the ceiling counts, because a single peak lifts it too.
         rise = max(_steady_rise(floor, period, _MAX_UNEVENNESS), _steady_rise(ceiling, period, 1))
-        if rise and not is_saw_tooth(floor, min_fall=rise * _PERIODS / 2):
+        if rise and not _is_saw_tooth(floor, min_fall=rise * _PERIODS / 2):
             rate = rise / period
             later_growth = rate * np.arange(len(highs))[::-1]
             peak, swing = _recurring_peak(highs + later_growth, lows + later_growth)
@@ -95,7 +95,7 @@ def _steady_rise(shares: Floats, period: int, unevenness: float) -> float:
     return float(steady_rises[persists].max(initial=0))
 
 
-def is_saw_tooth(shares: Floats, min_fall: float) -> bool:
+def _is_saw_tooth(shares: Floats, min_fall: float) -> bool:
     """Return whether routine clean-ups have undone growth like the present one, and the next will come in time."""
     teeth: dict[int, float] = {}  # heights by the hour of their clean-up
     top = bottom = float(shares[0])

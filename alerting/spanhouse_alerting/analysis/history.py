@@ -50,3 +50,10 @@ class History:
         """Return a row for each 24 hours, counted from the end. The first row is filled up with NaN."""
         padding = np.full(-values.size % self.steps_per_day, np.nan)
         return np.concatenate([padding, values]).reshape(-1, self.steps_per_day)
+
+
+def middle_values(rows: Floats) -> tuple[Floats, Floats]:
+    """Return the lower and the upper median of each column without its missing values, or NaN if it has none."""
+    ordered, count = np.sort(rows, axis=0), np.isfinite(rows).sum(axis=0)
+    columns = np.arange(rows.shape[1])
+    return ordered[(count - 1) // 2, columns], ordered[count // 2, columns]

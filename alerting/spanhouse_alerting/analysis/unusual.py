@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -9,16 +10,16 @@ from spanhouse_query.interface.series import Floats
 from spanhouse_runtime.units import HOUR_MS
 
 from spanhouse_alerting.analysis.growth import rolling
-from spanhouse_alerting.analysis.history import History
+from spanhouse_alerting.analysis.history import History, middle_values
 
 _DAYS = range(1, 8)
 _WEEKS = (7, 14, 21)
 _SATURDAY = 5
+_MAX_WEEKEND_RISE = 2
 _MIN_THRESHOLD = 4.0  # standard deviations
-_MIN_NOISE = 0.025  # of a square root; with the threshold, a fifth of the value
-_BURST_HEADROOM = 1.5
+_MIN_NOISE = 0.03  # of a square root; at the threshold, this is a quarter of the value
+_BURST_HEADROOM = 2.5
 _SHORT_PERIOD_SCORE = 2.0
-_WEEKEND_FACTOR = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,26 +53,87 @@ def find_unusual(history: History) -> Band | None:
     if np.isnan(roots - expected)[-history.steps_per_day :].all():
         return None
     noise = _relative_noise(history, roots, expected)
-    margins = []
-    for edge, excess in ((lower, lower - roots), (upper, roots - upper)):
-        deviation = np.sqrt(history.sampling_variance(edge**2) + (noise * edge) ** 2) + 1e-9
-        margins.append(deviation * _threshold(history, excess / deviation))
-    scores = np.maximum(roots - upper, 0) / margins[1] - np.maximum(lower - roots, 0) / margins[0]
-    low = np.maximum(lower - margins[0], 0) ** 2
-    return Band(expected**2, low, (upper + margins[1]) ** 2, _periods(history, expected**2, scores))
+    below = _margin(history, lower, lower - roots, noise)
+    above = _margin(history, upper, roots - upper, noise)
+    scores = np.maximum(roots - upper, 0) / above - np.maximum(lower - roots, 0) / below
+    low, high = np.maximum(lower - below, 0) ** 2, (upper + above) ** 2
+    if history.kind == "ratio":
+        high = np.minimum(high, 1)
+    return Band(expected**2, low, high, _periods(history, expected**2, scores))
 
 
 def _usual_range(history: History, roots: Floats) -> tuple[Floats, Floats, Floats]:
-    expected = np.roll(roots, history.steps_per_day)
-    return rolling(np.fmin, expected, 3), expected, rolling(np.fmax, expected, 3)
+    """Return the lowest, the expected and the highest value of a typical earlier day around the time of each step."""
+    weekdays = history.weekdays()
+    is_weekend = weekdays >= _SATURDAY
+    days = _days_ago(history, roots, _DAYS)
+    is_alike = np.isfinite(days) & (_days_ago(history, is_weekend.astype(float), _DAYS) == is_weekend)
+    has_few_alike = is_alike.sum(axis=0) < 2
+
+    def typical(values: Floats, extreme: np.ufunc) -> tuple[Floats, Floats]:
+        similar_days = np.where(is_alike | has_few_alike, _days_ago(history, values, _DAYS), np.nan)
+        weeks = _days_ago(history, values, _WEEKS)
+        return extreme(*middle_values(similar_days)), extreme(*middle_values(weeks))
+
+    # The same weekday knows weekly jobs and the weekend of any time zone. Recent days know the present level.
+    lows, highs = _within_an_hour(history, roots, np.fmin), _within_an_hour(history, roots, np.fmax)
+    lower, upper = np.fmin(*typical(lows, np.fmin)), np.fmax(*typical(highs, np.fmax))
+    expected, weekly = typical(roots, np.fmin)
+    known_days = np.isfinite(days).sum(axis=0)
+    is_unknown = known_days < 2
+
+    # A weekend that has not been seen yet may differ from all other days, and time zones move it by half a day.
+    is_unseen = np.isnan(weekly) & (has_few_alike | (weekdays >= _SATURDAY - 0.5) | (weekdays < 0.5))
+    lower[is_unseen] = 0
+    upper[is_unseen] = np.fmax.reduce(_days_ago(history, highs, _DAYS))[is_unseen]
+    if history.kind == "count":
+        upper[is_unseen] *= np.sqrt(_MAX_WEEKEND_RISE)
+        may_be_monday = (weekdays >= 6.5) | (weekdays < 1.5)
+        is_unknown |= is_unseen & may_be_monday & (known_days == 2)
+    lower[is_unknown] = expected[is_unknown] = upper[is_unknown] = np.nan
+    return lower, expected, upper
+
+
+def _days_ago(history: History, values: Floats, days: Sequence[int]) -> Floats:
+    """Return for each number of days a row with the values that long before each step."""
+    rows = np.full((len(days), values.size), np.nan)
+    for row, day in zip(rows, days, strict=True):
+        lag = day * history.steps_per_day
+        row[lag:] = values[:-lag]
+    return rows
+
+
+def _within_an_hour(history: History, values: Floats, extreme: np.ufunc) -> Floats:
+    """Return the extreme of the hour before and after each step, which allows for late jobs and summer time."""
+    hour = HOUR_MS // history.step
+    padded = np.concatenate([values, np.full(hour, np.nan)])
+    extremes = rolling(extreme, padded, 2 * hour + 1)[hour:]
+    return np.where(np.isnan(values), np.nan, extremes)
 
 
 def _relative_noise(history: History, roots: Floats, expected: Floats) -> float:
-    return 0.1
+    """Return the standard deviation that few events do not explain, as a share of the expected value."""
+    excess = (roots - expected) ** 2 - history.sampling_variance(expected**2)
+    is_usable = np.isfinite(excess) & (expected > 0)
+    variances = np.sort(excess[is_usable] / expected[is_usable] ** 2)
+    if not variances.size:
+        return _MIN_NOISE
+    # Two thirds of normal noise are within one standard deviation. Outliers do not move that quantile.
+    return float(np.sqrt(max(variances[2 * variances.size // 3], _MIN_NOISE**2)))
 
 
-def _threshold(history: History, scores: Floats) -> float:
-    return _MIN_THRESHOLD
+def _margin(history: History, edge: Floats, excess: Floats, noise: float) -> Floats:
+    """Return how far each step may go beyond an edge of the usual range."""
+    # A series that is idle at this time has no level for its noise to be relative to.
+    level = np.maximum(edge, np.nanmean(edge) / 2)
+    deviation = np.sqrt(history.sampling_variance(edge**2) + (noise * level) ** 2) + 1e-9
+    scores = np.fmax(excess / deviation, 0)
+    lasting = np.maximum(rolling(np.minimum, scores, 2), scores / _SHORT_PERIOD_SCORE)
+    # Bursts on a third of the days, and at least on three, are a habit of the series.
+    peaks = np.sort(np.fmax.reduce(history.by_day(lasting), axis=1))[::-1]
+    threshold = max(_MIN_THRESHOLD, _BURST_HEADROOM * peaks[max(2, peaks.size // 3 - 1)])
+    margin: Floats = np.maximum(threshold * deviation, np.sqrt(edge**2 + history.min_change) - edge)
+    return margin
 
 
 def _periods(history: History, expected: Floats, scores: Floats) -> list[Period]:
