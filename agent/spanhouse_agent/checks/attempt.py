@@ -25,6 +25,7 @@ class Attempt:
     check: Check
     resolver: Resolver
     traceparent: str = ""
+    max_bytes: int | None = None  # of an HTTP response, instead of the limit of checks
     phases: dict[Phase, float] = field(default_factory=dict)
     phase: Phase | None = None
     peer: str = ""

@@ -7,7 +7,6 @@ import re
 import zlib
 from contextlib import suppress
 
-from spanhouse_agent.checks.connection import MAX_RESPONSE_BYTES
 from spanhouse_agent.checks.failure import Failure
 
 _GZIP_OR_ZLIB, _RAW_DEFLATE = zlib.MAX_WBITS | 32, -zlib.MAX_WBITS
@@ -26,8 +25,11 @@ _SUPERSETS = {
 _NOT_CHARSETS = ("punycode", "idna", "unicode-escape", "raw-unicode-escape")
 
 
-def decompress(body: bytes, encodings: str) -> tuple[bytes, bool]:
-    """Undo a list of encodings, and return whether the result is cut. Like browsers, ignore unknown names."""
+def decompress(body: bytes, encodings: str, max_bytes: int, *, needs_end: bool) -> tuple[bytes, bool]:
+    """Undo a list of encodings, and return whether the result is cut. Like browsers, ignore unknown names.
+
+    needs_end: whether compressed data that stops early is an error.
+    """
     names, is_cut = [name.strip() for name in encodings.lower().split(",")], False
     if unsupported := {"br", "zstd"}.intersection(names):
         raise Failure("unsupported", f"the agent cannot decompress {min(unsupported)}, only gzip and deflate")
@@ -35,23 +37,25 @@ def decompress(body: bytes, encodings: str) -> tuple[bytes, bool]:
     if len(names) > _MAX_ENCODINGS:
         raise Failure("protocol", f"the body is compressed more than {_MAX_ENCODINGS} times")
     for name in reversed(names):
-        body = _inflate(body, name)
-        is_cut |= len(body) == MAX_RESPONSE_BYTES
+        body = _inflate(body, name, max_bytes, needs_end)
+        is_cut |= len(body) == max_bytes
     return body, is_cut
 
 
-def _inflate(data: bytes, encoding: str) -> bytes:
+def _inflate(data: bytes, encoding: str, max_bytes: int, needs_end: bool) -> bytes:
     with suppress(zlib.error):
         body, rest = bytearray(), data
         for _ in range(_MAX_GZIP_MEMBERS):
             member = zlib.decompressobj(_GZIP_OR_ZLIB)
-            body += member.decompress(rest, MAX_RESPONSE_BYTES - len(body))
-            if len(body) == MAX_RESPONSE_BYTES or not (rest := member.unused_data).startswith(_GZIP_START):
+            body += member.decompress(rest, max_bytes - len(body))
+            if needs_end and not member.eof and len(body) < max_bytes:
+                raise Failure("protocol", f"the body is not valid {encoding}: its end is missing")
+            if len(body) == max_bytes or not (rest := member.unused_data).startswith(_GZIP_START):
                 return bytes(body)
         raise Failure("unsupported", f"the body has more than {_MAX_GZIP_MEMBERS} gzip members")
     if encoding == "deflate":  # Some servers omit the wrapper (RFC 9110, 8.4.1.2).
         with suppress(zlib.error):
-            return zlib.decompressobj(_RAW_DEFLATE).decompress(data, MAX_RESPONSE_BYTES)
+            return zlib.decompressobj(_RAW_DEFLATE).decompress(data, max_bytes)
     raise Failure("protocol", f"the body is not valid {encoding}")
 
 

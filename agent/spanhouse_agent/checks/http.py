@@ -115,7 +115,8 @@ async def _exchange(attempt: Attempt, request: _Request, cookies: CookieJar) -> 
     if proxy:
         headers = forwarding_headers(proxy, headers)
     message = _encode(request, headers, attempt.check.headers, prefix=f"http://{authority}" if proxy else "")
-    response, is_foreign = Response(request.method, request.url), not is_same_origin(request.url, attempt.check.target)
+    response = Response(request.method, request.url, attempt.max_bytes)
+    is_foreign = not is_same_origin(request.url, attempt.check.target)
     route = connect(attempt, host, port, tls=scheme == "https", name=name, is_foreign=is_foreign, tunnel=not proxy)
     async with route as connection:
         attempt.begin("processing")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 
 import httptools
@@ -26,7 +27,7 @@ class Response:
     cookies: the values of Set-Cookie.
     """
 
-    def __init__(self, method: str, url: str) -> None:
+    def __init__(self, method: str, url: str, max_bytes: int | None) -> None:
         self.url = url
         self.status = 0
         self.headers: dict[str, str] = {}
@@ -38,7 +39,8 @@ class Response:
         self._is_complete = False
         self._length: int | None = None
         self._unparsed, self._body = bytearray(), bytearray()
-        self._remaining = MAX_RESPONSE_BYTES
+        self._max_bytes = max_bytes or MAX_RESPONSE_BYTES
+        self._remaining = max(self._max_bytes, MAX_RESPONSE_BYTES)  # with the headers
         self._parser = httptools.HttpResponseParser(self)
         # Browsers accept these deviations, which are common in embedded servers.
         self._parser.set_dangerous_leniencies(
@@ -71,6 +73,8 @@ class Response:
                     raise Failure("closed", f"{attempt.peer} closed the connection before the end of the response")
                 return
             self._parse_body(data, attempt)
+            if len(self._body) > MAX_RESPONSE_BYTES:  # Reading from a fast server never waits, and would delay checks.
+                await asyncio.sleep(0)
         self.is_cut = not self._is_complete
 
     def combined_header(self, name: str) -> str | None:
@@ -80,9 +84,14 @@ class Response:
 
     def decode_body(self) -> list[str]:
         """Return the body in each character set that it may have, and update `is_cut`."""
-        body, is_cut = decompress(bytes(self._body), ",".join(map(",".join, self._encodings.values())))
-        self.is_cut |= is_cut
-        return decode(body, self.headers.get("content-type", ""))
+        return decode(self.decompress_body(), self.headers.get("content-type", ""))
+
+    def decompress_body(self, *, needs_end: bool = False) -> bytes:
+        """Return the bytes of the body, and update `is_cut`."""
+        encodings = ",".join(map(",".join, self._encodings.values()))
+        body, is_cut = decompress(bytes(self._body), encodings, self._max_bytes, needs_end=needs_end)
+        self.is_cut |= is_cut or len(body) > self._max_bytes
+        return body
 
     async def _has_expected_text(self, attempt: Attempt) -> bool:
         if not attempt.check.expect.needs_body:
@@ -106,7 +115,7 @@ class Response:
                 head, size = bytes(data[: end.start()]), end.end()
                 del data[:size]
                 return head
-            if not self._remaining:
+            if not self._remaining or len(data) > MAX_RESPONSE_BYTES:
                 raise Failure("protocol", f"the headers from {attempt.peer} are larger than 1 MiB")
             searched = max(0, len(data) - 2)
             if not (received := await self._receive(connection)):

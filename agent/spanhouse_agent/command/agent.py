@@ -21,6 +21,8 @@ from spanhouse_agent.command.options import Options
 from spanhouse_agent.command.status import STATUS_FILE, Status
 from spanhouse_agent.delivery.access import CollectorAccess, visible_url
 from spanhouse_agent.delivery.delivery import Delivery
+from spanhouse_agent.prometheus.scraper import scrape_targets
+from spanhouse_agent.prometheus.target import Target
 from spanhouse_agent.scrapers.host import SCRAPERS, HostScrapers
 from spanhouse_agent.telemetry import Point
 
@@ -36,6 +38,7 @@ class Agent:
 
     def __init__(self, options: Options) -> None:
         self._options = options
+        self._scrape_targets = _read_scrape_targets(options)
         self._clock = CorrectedClock()
         lock_directory(options.data_dir)
         token_file = prepare_token(options)
@@ -107,6 +110,7 @@ class Agent:
             self._apply_assignment()
             tasks.create_task(self._scheduler.run())
             tasks.create_task(self._report())
+            tasks.create_task(scrape_targets(self._scrape_targets, self._options.targets, self._delivery, self._clock))
 
     def close(self, *, is_failure: bool) -> None:
         """Deliver or store the remaining data. An agent that fails leaves its series open, like one that is killed."""
@@ -208,3 +212,11 @@ class Agent:
                 with suppress(OSError):  # `status` reports that the file is old
                     await asyncio.to_thread(status.write, self._options.data_dir)
             await asyncio.sleep(_STATUS_SECONDS)
+
+
+def _read_scrape_targets(options: Options) -> list[Target]:
+    if not options.scrape:
+        return []
+    from spanhouse_agent.command.scrape_targets import read_targets  # YAML needs memory, and many agents have no file
+
+    return read_targets(options.scrape)

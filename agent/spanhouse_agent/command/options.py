@@ -50,6 +50,7 @@ class Options:
     poll_interval: float | None = _option(None, values.interval, "DURATION", "time between requests for the checks")
     collector_timeout: float = _option(10.0, values.interval, "DURATION", "time to wait for a response; default: 10s")
     scrapers: tuple[str, ...] | None = _option(None, values.names, "NAMES", "host metrics to collect; default: all")
+    scrape: Path | None = _option(None, values.path, "FILE", "prometheus.yml with static targets to scrape")
     processes: tuple[str, ...] = _option((), values.names, "NAMES", "programs whose processes are measured")
     host_root: Path = _option(Path("/"), values.path, "DIR", "where a container sees the host's file system")
     targets: tuple[str, ...] = _option((), values.names, "PATTERNS", "the only networks and names to check")
@@ -89,18 +90,23 @@ def read_options(flags: Mapping[str, object], environment: Mapping[str, str], fi
     return replace(options, host_name=host_name, location=location)
 
 
-def _read_file(file: Path) -> dict[str, Any]:
+def read_yaml(file: Path, loader: Any = None) -> object:
+    """Return the document in a file. Raises CannotStart."""
     import yaml  # needs memory, and many agents have no file
 
     try:
-        # This loader keeps all values as text: `location: no` is Norway, and `zone: 010` is not 8.
-        document = yaml.load(file.read_bytes(), yaml.BaseLoader) or {}  # noqa: S506
+        # The default loader keeps all values as text: `location: no` is Norway, and `zone: 010` is not 8.
+        return yaml.load(file.read_bytes(), loader or yaml.BaseLoader) or {}  # noqa: S506
     except OSError as error:
         raise CannotStart(f"cannot read {file}: {error.strerror}") from None
     except yaml.YAMLError as error:
         mark = getattr(error, "problem_mark", None)  # the whole message would quote the line, with its passwords
         place = f"{file}:{mark.line + 1}" if mark else file
         raise CannotStart(f"{place}: invalid YAML: {getattr(error, 'problem', 'it is not UTF-8 text')}") from None
+
+
+def _read_file(file: Path) -> dict[str, Any]:
+    document = read_yaml(file)
     if not isinstance(document, dict):
         raise CannotStart(f"{file}: expected options, such as `collectors: [https://spanhouse.example:4318]`")
     settings = {}

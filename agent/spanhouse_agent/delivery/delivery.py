@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
@@ -13,12 +13,13 @@ from typing import TypeVar
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.export.counts import DROP_REASONS, DropReason, ExportCounts, Outcome
 from spanhouse_instrumentation.export.spool_file import list_files, prepare_directory
+from spanhouse_instrumentation.spans.batch_encoder import Batch
 from spanhouse_instrumentation.threads import ExportThread
 
 from spanhouse_agent.delivery.access import CollectorAccess
 from spanhouse_agent.delivery.compaction import MAX_ITEMS
-from spanhouse_agent.delivery.encoding import encode_points, encode_spans
-from spanhouse_agent.delivery.stream import METRICS, TRACES, Stream
+from spanhouse_agent.delivery.encoding import Series, encode_points, encode_samples, encode_spans
+from spanhouse_agent.delivery.stream import METRICS, SAMPLES, TRACES, Signal, Stream
 from spanhouse_agent.telemetry import Attributes, Point, Span
 
 T = TypeVar("T")
@@ -61,10 +62,11 @@ class Delivery:
                 counts=self._counts,
             )
             for position, collectors in enumerate(lists)
-            for signal in (METRICS, TRACES)
+            for signal in (METRICS, TRACES, SAMPLES)
         ]
         self._points: deque[Point] = deque()
         self._spans: deque[Span] = deque()
+        self._samples: deque[tuple[Series, bytes]] = deque()
         self._thread = ExportThread("encoding", _BATCH_SECONDS, export_all=self._encode)
 
     def start(self) -> None:
@@ -76,6 +78,10 @@ class Delivery:
         """Queue points and spans, without blocking."""
         self._points.extend(points)
         self._spans.extend(spans)
+
+    def emit_samples(self, samples: Iterable[tuple[Series, bytes]]) -> None:
+        """Queue scraped samples, without blocking."""
+        self._samples.extend(samples)
 
     def send_now(self) -> None:
         self._thread.wake()
@@ -112,12 +118,17 @@ class Delivery:
 
     @suppress_errors(default=None)
     def _encode(self) -> None:
-        batches = [(METRICS, encode_points(self.resource, points)) for points in _drain(self._points)]
-        batches += [(TRACES, encode_spans(self.resource, spans)) for spans in _drain(self._spans)]
-        for signal, batch in batches:
-            for stream in self._streams:
-                if stream.signal is signal:
-                    stream.put(batch)
+        for points in _drain(self._points):
+            self._put(METRICS, encode_points(self.resource, points))
+        for spans in _drain(self._spans):
+            self._put(TRACES, encode_spans(self.resource, spans))
+        for samples in _drain(self._samples):
+            self._put(SAMPLES, encode_samples(samples))
+
+    def _put(self, signal: Signal, batch: Batch) -> None:
+        for stream in self._streams:
+            if stream.signal is signal:
+                stream.put(batch)
 
 
 def _drain(queue: deque[T]) -> Iterator[list[T]]:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import struct
 from collections import defaultdict
 from collections.abc import Sequence
 from functools import lru_cache, partial
+from typing import TypeAlias
 
 from spanhouse_instrumentation.export.request import split_body
 from spanhouse_instrumentation.spans.batch_encoder import Batch
@@ -19,6 +21,18 @@ _NO_RECORDED_VALUE = b"\x40\x01"
 _CLIENT = b"\x30\x03"
 _SAMPLED = b"\x85\x01" + fixed32(1)
 _ERROR = b"\x18\x02"
+
+# Scraped samples get the resource, unit and type that the collector gives to those of remote write.
+_NO_SERVICE = {"service.name": ""}
+_PROMETHEUS_UNIT = "{prometheus}"
+_COUNTER_SUFFIXES = ("_total", "_count", "_sum", "_bucket")
+_CUMULATIVE_COUNTER = (b"\x3a", b"\x10\x02\x18\x01")
+_SAMPLE = struct.Struct("<BQBdBB")  # the time, the value and the flags, each after its tag
+
+Header: TypeAlias = tuple[bytes, bytes]
+"""The fields of a scraped metric before and after its points."""
+Series: TypeAlias = tuple[Header, bytes]
+"""A scraped metric, and the start of a point with its labels. A sample, which has a fixed size, completes the point."""
 
 
 def encode_points(resource: Attributes, points: Sequence[Point]) -> Batch:
@@ -36,6 +50,31 @@ def encode_spans(resource: Attributes, spans: Sequence[Span]) -> Batch:
     return Batch(body, len(spans), partial(split_body, body))
 
 
+def encode_header(name: str, description: str) -> Header:
+    tag, properties = _CUMULATIVE_COUNTER if name.endswith(_COUNTER_SUFFIXES) else _KINDS["gauge"]
+    return _metadata(Metric(name, _PROMETHEUS_UNIT, description)) + tag, properties
+
+
+def encode_series(header: Header, labels: Attributes) -> Series:
+    """Return a series, which is equal for any order of the labels."""
+    attributes = _attributes(b"\x3a", dict(sorted(labels.items())))
+    return header, b"\x0a" + varint(len(attributes) + _SAMPLE.size) + attributes
+
+
+def encode_sample(at_ms: int, value: float, is_stale: bool = False) -> bytes:
+    return _SAMPLE.pack(0x19, at_ms * 1_000_000, 0x21, value, 0x40, is_stale)
+
+
+def encode_samples(samples: Sequence[tuple[Series, bytes]]) -> Batch:
+    """Return an ExportMetricsServiceRequest with scraped samples."""
+    by_metric: defaultdict[Header, list[bytes]] = defaultdict(list)
+    for (header, labels), sample in samples:
+        by_metric[header].append(labels + sample)
+    metrics = [start + length_delimited(b"".join(points) + end) for (start, end), points in by_metric.items()]
+    body = _request(_NO_SERVICE, metrics)
+    return Batch(body, len(samples), partial(split_points, body))
+
+
 def split_points(body: bytes) -> Sequence[Batch]:
     """Split an encoded request into two, each with half of the points; return nothing for a single point."""
     return split_body(body, "metrics")
@@ -48,8 +87,11 @@ def _request(resource: Attributes, items: Sequence[bytes]) -> bytes:
 
 def _metric(metric: Metric, points: Sequence[bytes]) -> bytes:
     tag, properties = _KINDS[metric.kind]
-    header = b"\x0a" + text(metric.name) + b"\x12" + text(metric.description) + b"\x1a" + text(metric.unit)
-    return header + _message(tag, _repeated(b"\x0a", points), properties)
+    return _metadata(metric) + _message(tag, _repeated(b"\x0a", points), properties)
+
+
+def _metadata(metric: Metric) -> bytes:
+    return b"\x0a" + text(metric.name) + b"\x12" + text(metric.description) + b"\x1a" + text(metric.unit)
 
 
 def _point(point: Point) -> bytes:

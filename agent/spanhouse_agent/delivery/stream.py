@@ -44,6 +44,7 @@ class Signal:
 
 METRICS = Signal(0, "/v1/metrics", "points", split_points)
 TRACES = Signal(1, "/v1/traces", "spans", split_body)
+SAMPLES = Signal(2, "/v1/metrics", "samples", split_points)  # scraped; the other points must not wait behind them
 
 
 class Stream:

@@ -1,0 +1,1 @@
+"""Scraping of Prometheus targets."""
