@@ -10,7 +10,8 @@ from dataclasses import replace
 import xxhash
 from spanhouse_storage.tenant import OWN_TENANT, TENANT_HEADER, TENANT_PATTERN
 
-from spanhouse_collector.admission.authentication import Admission, Routing
+from spanhouse_collector.admission.agent_data import restrict_to_host
+from spanhouse_collector.admission.authentication import Admission, EnrolledAgent, Routing
 from spanhouse_collector.admission.recent_requests import RecentRequests, request_key
 from spanhouse_collector.admission.resource_groups import group_resources
 from spanhouse_collector.config import CollectorConfig
@@ -34,6 +35,8 @@ class Router:
 
     async def accept(self, request: Request, admission: Admission) -> ValidationResult:
         """Store the parts of a request that its sender may send, and report the others. Raises RequestError."""
+        if admission.agent:
+            request = await self._restrict(request, admission.agent)
         if (routing := admission.routing) is None:
             return await self._receiver.accept(request)
         errors: list[RequestError] = []
@@ -56,6 +59,19 @@ class Router:
         if sum(part.valid_request.total.items for part in prepared_parts) > self._max_items:
             raise too_many_items(self._max_items, request.signal.item_name)
         return ValidationResult.total(await asyncio.gather(*map(self._receiver.store, prepared_parts)))
+
+    async def _restrict(self, request: Request, agent: EnrolledAgent) -> Request:
+        size = len(request.body)
+        try:
+            allowed = await self._receiver.executor.run(request.tenant, size, restrict_to_host, request, agent.permit)
+        except RequestError as error:
+            self._receiver.charge_invalid_body(request.signal, request.tenant, size)
+            if isinstance(error, Forbidden):
+                agent.record_refusal()
+            raise
+        if allowed.omitted:
+            agent.record_refusal()
+        return allowed
 
     def _split(self, request: Request, routing: Routing, errors: list[RequestError]) -> list[Request]:
         """Return a request for each tenant, and one without a body for the rest. Add refusals to `errors`."""

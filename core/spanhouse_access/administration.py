@@ -88,8 +88,8 @@ class Administration:
         return len(sessions)
 
     async def tokens(self) -> list[Token]:
-        """Return the API tokens that are not revoked."""
-        tokens = await self._directory.tokens.find(["api"])
+        """Return the API tokens and enrolment tokens that are not revoked."""
+        tokens = await self._directory.tokens.find(["api", "enrolment"])
         return [token for token in tokens if self._admin.grants.may_manage(token.grants)]
 
     async def add_token(self, name: str, grants: Grants, seconds: float | None = None) -> str:

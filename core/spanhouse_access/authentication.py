@@ -13,7 +13,7 @@ from spanhouse_access.errors import INVALID_CREDENTIALS, Unauthenticated
 from spanhouse_access.identity import OWNER_GRANTS, Identity, Method
 from spanhouse_access.origin import Origin
 from spanhouse_access.roles import Grants, grants_of_groups
-from spanhouse_access.tokens import PREFIX, create_secret, hash_secret, is_secret
+from spanhouse_access.tokens import PREFIX, create_secret, hash_secret, is_agent_secret, is_secret
 from spanhouse_access.users import normalize_name
 
 
@@ -102,6 +102,8 @@ class Authentication:
         # Anything but a token is ignored: proxies pass on the credentials with which their own users have signed in.
         if self._config.is_required and is_secret(secret):
             raise Unauthenticated(INVALID_CREDENTIALS)
+        if self._config.is_required and is_agent_secret(secret):
+            raise Unauthenticated("the token of an enrolled agent is only valid at the port for OTLP/HTTP")
         if self._config.is_required and secret.startswith(PREFIX):
             raise Unauthenticated(f"the API token is incomplete or too long: 43 characters follow {PREFIX}")
         return None

@@ -9,6 +9,7 @@ from spanhouse_access.authentication import Authentication
 from spanhouse_access.authorization import Authorization
 from spanhouse_access.config import AccessConfig
 from spanhouse_access.directory import Directory
+from spanhouse_access.enrolment import Enrolments
 from spanhouse_access.sessions import Sessions
 
 
@@ -20,4 +21,5 @@ class AccessControl:
         self.directory = Directory(store, config, registry=registry)
         self.authentication = Authentication(self.directory)
         self.authorization = Authorization(self.directory)
+        self.enrolments = Enrolments(self.directory)
         self.sessions = Sessions(self.directory)

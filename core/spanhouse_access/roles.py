@@ -46,6 +46,8 @@ class Action(Enum):
     SEND = "send data", (Role.SENDER,)
     # Agents connect to the address of a check, from inside their networks.
     CHANGE_CHECKS = "create, change or delete checks", (Role.ADMIN,)
+    # Agents get the secrets of their checks.
+    ENROL_AGENTS = "create enrolment tokens", (Role.ADMIN,)
     # The server connects to the address of a receiver.
     CHANGE_RECEIVERS = "create, change or delete receivers", (Role.ADMIN,)
     READ_PRIVACY = "read or preview privacy rules", (Role.ADMIN,)

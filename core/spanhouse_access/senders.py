@@ -12,6 +12,7 @@ from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_access.credential_cache import USE_INTERVAL
 from spanhouse_access.directory import Directory
+from spanhouse_access.enrolment import Permit, first_of_each_host
 from spanhouse_access.roles import Action
 from spanhouse_access.tokens import Token, Tokens, hash_secret
 
@@ -35,18 +36,24 @@ class Sender:
     tenants: frozenset[str | None]
     default_tenant: str
     last_used: int
+    permit: Permit | None = None  # of an enrolled agent
 
     @classmethod
     def of(cls, token: Token) -> Sender:
         tenants = frozenset(tenant for tenant in token.grants.tenants if token.grants.allow(Action.SEND, tenant))
         only_tenant = next(iter(tenants)) if len(tenants) == 1 else None
-        return cls(token, tenants, only_tenant or DEFAULT_TENANT, token.last_used)
+        permit = Permit.of(token) if token.kind == "agent" else None
+        return cls(token, tenants, only_tenant or DEFAULT_TENANT, token.last_used, permit)
 
 
 class Senders:
-    """A copy of the valid API tokens, which `run` keeps current. While the store is unavailable, it stays in use."""
+    """A copy of the valid API tokens, which `run` keeps current. While the store is unavailable, it stays in use.
 
-    def __init__(self, store: Store, directory: Directory) -> None:
+    are_required: whether all senders need credentials. Otherwise it has only the tokens of enrolled agents.
+    """
+
+    def __init__(self, store: Store, directory: Directory, *, are_required: bool = True) -> None:
+        self.are_required = are_required
         self.directory = directory
         self._clock = directory.clock
         # With a client of its own, so that no flood of sign-ins delays a revocation.
@@ -65,7 +72,8 @@ class Senders:
         sender, now = self._senders.get(hash_secret(secret)), self._clock()
         if sender is None or now >= sender.token.expires_at:
             return None
-        if now >= sender.last_used + USE_INTERVAL:
+        # The reports of an agent show when its token was used.
+        if now >= sender.last_used + USE_INTERVAL and not sender.permit:
             self._unrecorded[sender.token.hash] = sender
         return sender
 
@@ -86,6 +94,8 @@ class Senders:
 
     async def run(self) -> None:
         """Read the tokens and record their use, until the task is cancelled."""
+        if not self.are_required:  # without enrolled agents, the store is never asked
+            await self._read_requested.wait()
         while True:
             done, self._next_read_done = self._next_read_done, asyncio.Event()
             self._read_requested.clear()
@@ -104,7 +114,10 @@ class Senders:
         try:
             revision, now = await self._tokens.revision(), self._clock()
             if revision != self._revision or not 0 <= now - self._read_at < _MAX_AGE:
-                tokens = await self._tokens.find(["api"])
+                stored = await self._tokens.find(["api", "agent"])
+                tokens = first_of_each_host(token for token in stored if token.kind == "agent")
+                if self.are_required:
+                    tokens += [token for token in stored if token.kind == "api"]
                 self._senders = {token.hash: Sender.of(token) for token in tokens if token.is_valid(now)}
                 self._revision, self._read_at = revision, now
         except Exception as error:  # if this task ended, revoked tokens would stay valid

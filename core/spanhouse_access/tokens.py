@@ -1,4 +1,4 @@
-"""API tokens, sessions and invitations in the table `access_tokens`, which has only their hashes."""
+"""API tokens, tokens of agents, sessions and invitations in the table `access_tokens`, which has only their hashes."""
 
 from __future__ import annotations
 
@@ -17,12 +17,14 @@ from spanhouse_storage.rows import insert_rows, select_rows
 
 from spanhouse_access.roles import Grants
 
-Kind: TypeAlias = Literal["api", "session", "provider_session", "invitation"]
+Kind: TypeAlias = Literal["api", "session", "provider_session", "invitation", "enrolment", "agent"]
 
 NEVER = 4_000_000_000_000
 """The expiry of tokens that do not expire."""
 PREFIX = "spanhouse_"
 _SECRET = re.compile(rf"{PREFIX}[\w-]{{43}}", re.ASCII)
+_AGENT_SECRET = re.compile(rf"{PREFIX}agent_[\w-]{{43}}", re.ASCII)
+_NEVER_IDLE = ("api", "enrolment", "agent")
 _MAX_IDLE = 7 * 86_400_000
 
 
@@ -32,6 +34,7 @@ class Token:
 
     name: of an API token, or of the user. grants: of an API token. subject, groups: the account at a provider.
     password_version: that of the user when the session or invitation was created.
+    The subject of an enrolment token or of an agent's token is its `Permit`.
     """
 
     hash: str = ""
@@ -47,8 +50,17 @@ class Token:
     last_used: int = 0
     revoked_at: int = 0
 
+    @classmethod
+    def from_row(cls, row: Mapping[str, Any]) -> Token:
+        parsed = {"grants": Grants.parse(row["grants"].split()), "groups": tuple(json.loads(row["groups"]))}
+        return cls(**{**row, **parsed})
+
+    @property
+    def row(self) -> dict[str, Any]:
+        return asdict(self) | {"grants": " ".join(self.grants.texts), "groups": json.dumps(self.groups)}
+
     def is_valid(self, now: int) -> bool:
-        is_idle = self.kind != "api" and now >= max(self.created_at, self.last_used) + _MAX_IDLE
+        is_idle = self.kind not in _NEVER_IDLE and now >= max(self.created_at, self.last_used) + _MAX_IDLE
         return not self.revoked_at and now < self.expires_at and not is_idle
 
 
@@ -60,9 +72,13 @@ ORDER BY name, created_at
 """
 _BY_HASH = _TOKENS.format(where="WHERE hash = {hash:String}", having="")
 _BY_KIND = _TOKENS.format(
-    where="", having="AND kind IN {kinds:Array(String)} AND revoked_at = 0 AND ({is_all:Bool} OR name = {name:String})"
+    where="",
+    having="""AND kind IN {kinds:Array(String)} AND ({with_revoked:Bool} OR revoked_at = 0)
+    AND ({is_all:Bool} OR name = {name:String})""",
 )
-_REVISION = "SELECT sumIf(created_at, kind = 'api') AS created, sum(revoked_at) AS revoked FROM access_tokens"
+_REVISION = """
+SELECT sumIf(created_at, kind IN ('api', 'agent')) AS created, sum(revoked_at) AS revoked FROM access_tokens
+"""
 
 
 def create_secret() -> str:
@@ -72,6 +88,11 @@ def create_secret() -> str:
 def is_secret(text: str) -> bool:
     """Return whether a string has the form of the secrets of Spanhouse."""
     return _SECRET.fullmatch(text) is not None
+
+
+def is_agent_secret(text: str) -> bool:
+    """Return whether a string has the form of an agent's token, which nothing but a collector accepts."""
+    return _AGENT_SECRET.fullmatch(text) is not None
 
 
 def hash_secret(secret: str) -> str:
@@ -86,31 +107,37 @@ class Tokens:
         self._pool = pool
         self._select = partial(select_intact_rows, store, pool) if store else partial(select_rows, pool)
         self._clock = clock
+        self.changes = 0  # how often this object has stored or revoked tokens
 
-    async def issue(self, token: Token) -> str:
-        """Store a token, and return its new secret."""
-        secret = create_secret()
-        row = asdict(replace(token, hash=hash_secret(secret), created_at=self._clock()))
-        row |= {"grants": " ".join(token.grants.texts), "groups": json.dumps(token.groups)}
-        await insert_rows(self._pool, "access_tokens", [row], is_essential=True)
+    async def issue(self, token: Token, secret: str = "") -> str:
+        """Store a token, and return its secret, by default a new one."""
+        secret = secret or create_secret()
+        await self.store([replace(token, hash=hash_secret(secret), created_at=self._clock())])
         return secret
+
+    async def store(self, tokens: Collection[Token]) -> None:
+        await insert_rows(self._pool, "access_tokens", [token.row for token in tokens], is_essential=True)
+        self.changes += 1
 
     async def get(self, token_hash: str) -> Token | None:
         """Return the token with a hash, also if it is not valid any more."""
         rows = await self._select(_BY_HASH, {"hash": token_hash})
-        return _parse(rows[0]) if rows else None
+        return Token.from_row(rows[0]) if rows else None
 
-    async def find(self, kinds: Collection[Kind], name: str | None = None) -> list[Token]:
-        """Return the tokens of some kinds that are not revoked, all or those with a name. They may have expired."""
-        parameters = {"kinds": list(kinds), "is_all": name is None, "name": name or ""}
-        return list(map(_parse, await self._select(_BY_KIND, parameters)))
+    async def find(
+        self, kinds: Collection[Kind], name: str | None = None, *, with_revoked: bool = False
+    ) -> list[Token]:
+        """Return the tokens of some kinds, all or those with a name. They may have expired."""
+        parameters = {"kinds": list(kinds), "is_all": name is None, "name": name or "", "with_revoked": with_revoked}
+        return list(map(Token.from_row, await self._select(_BY_KIND, parameters)))
 
     async def revision(self) -> object:
-        """Return a value that changes whenever an API token is created or revoked. It costs less than `find`."""
+        """Return a value that changes whenever a sender's token is created or revoked. It costs less than `find`."""
         return await self._select(_REVISION)
 
     async def revoke(self, tokens: Collection[Token]) -> None:
         await self._set_time("revoked_at", tokens)
+        self.changes += 1
 
     async def record_use(self, tokens: Collection[Token]) -> None:
         await self._set_time("last_used", tokens)
@@ -120,8 +147,3 @@ class Tokens:
         rows = [{"hash": token.hash, "expires_at": token.expires_at, column: self._clock()} for token in tokens]
         if rows:
             await insert_rows(self._pool, "access_tokens", rows, is_essential=column == "revoked_at")
-
-
-def _parse(row: Mapping[str, Any]) -> Token:
-    parsed = {"grants": Grants.parse(row["grants"].split()), "groups": tuple(json.loads(row["groups"]))}
-    return Token(**{**row, **parsed})

@@ -19,6 +19,8 @@ from spanhouse_monitors.checks import trial
 from spanhouse_monitors.checks.assignment import Assignments
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.fleet import http_api as fleet_api
+from spanhouse_monitors.insights import http_api as insights_api
+from spanhouse_monitors.nodes import enrolment_api
 from spanhouse_monitors.nodes import http_api as nodes_api
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.registry import Registry
@@ -64,7 +66,9 @@ class Monitors:
             *bind(trial.ENDPOINTS, self.trials),
             *bind(agreement_api.ENDPOINTS, agreement_api.ChecksApi(self.agreement, primary)),
             *bind(nodes_api.ENDPOINTS, self.nodes),
+            *enrolment_api.ENDPOINTS,
             *bind(fleet_api.ENDPOINTS, self.nodes, self.agreement),
+            *insights_api.ENDPOINTS,
             *bind(health_api.ENDPOINTS, health_api.HealthApi(self.agreement)),
             *bind(status_api.ENDPOINTS, status_api.StatusPage(self.agreement)),
         ]

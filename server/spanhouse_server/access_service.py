@@ -33,9 +33,9 @@ def run_audit_log(access: AccessControl, shutdown: Shutdown, stack: AsyncExitSta
     stack.push_async_callback(close)
 
 
-def follow_senders(access: AccessControl, store: Store, tasks: BackgroundTasks) -> Senders:
+def follow_senders(access: AccessControl, store: Store, tasks: BackgroundTasks, *, are_required: bool) -> Senders:
     """Return the API tokens for a collector, and keep them current in the background."""
-    senders = Senders(store, access.directory)
+    senders = Senders(store, access.directory, are_required=are_required)
     tasks.start(senders.run(), "senders")
     return senders
 

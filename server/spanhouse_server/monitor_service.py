@@ -5,8 +5,10 @@ from __future__ import annotations
 import asyncio
 import socket
 from contextlib import AsyncExitStack
+from functools import partial
 from typing import TYPE_CHECKING
 
+from spanhouse_access.control import AccessControl
 from spanhouse_alerting.service import Alerting
 from spanhouse_collector import Collector
 from spanhouse_monitors.agreement.maintenance import Maintenance
@@ -16,6 +18,8 @@ from spanhouse_monitors.monitors import Monitors
 from spanhouse_monitors.primary import http_api as primary_api
 from spanhouse_monitors.primary.connection import CONFIGURATION_PATH
 from spanhouse_monitors.primary.connection import PATH as VOTE_PATH
+from spanhouse_monitors.weekly_report import http_api as report_api
+from spanhouse_monitors.weekly_report.reports import WeeklyReports
 from spanhouse_query import QueryConfig
 from spanhouse_query.http_api.endpoint import Endpoint, bind
 from spanhouse_runtime.background import BackgroundTasks, start_task
@@ -27,6 +31,7 @@ from starlette.types import ASGIApp
 from spanhouse_server.configuration.settings import Settings
 from spanhouse_server.errors import ConfigurationError
 from spanhouse_server.http.agent_routes import RequiredKeyMiddleware, RoutesMiddleware, checks_handler
+from spanhouse_server.http.enrolment import enrol_agent
 from spanhouse_server.http.heartbeats import HeartbeatMiddleware
 from spanhouse_server.http.server import HttpServers
 from spanhouse_server.local_agent import LocalAgent
@@ -48,7 +53,10 @@ class MonitorService:
         group: Group | None,
         shutdown: Shutdown,
         stack: AsyncExitStack,
+        *,
+        access: AccessControl,
     ) -> None:
+        self._access = access
         self._settings = settings
         self._group = group
         self._shutdown = shutdown
@@ -69,6 +77,10 @@ class MonitorService:
     async def start(self) -> None:
         await self._monitors.catalogue.refresh()
         self._tasks.start(self._monitors.follow_checks(), "checks")
+        if self._group:
+            from spanhouse_monitors.primary.shared_tokens import SharedTokens
+
+            self._tasks.start(SharedTokens(self._access.directory, self._group).run(), "group-tokens")
 
     async def reread_checks(self) -> None:
         await self._monitors.catalogue.reread()
@@ -86,9 +98,13 @@ class MonitorService:
         primary = self._group.primary_with_epoch if self._group else lambda: None
         return [*self._monitors.endpoints(primary), *bind(primary_api.ENDPOINTS, primary_api.PrimaryApi(self._group))]
 
+    def report_endpoints(self, alerting: Alerting) -> list[Endpoint]:
+        return bind(report_api.ENDPOINTS, WeeklyReports(alerting, self._monitors.catalogue))
+
     def add_routes(self, collector: Collector) -> ASGIApp:
         """Return the web application of a collector, with the routes for agents, jobs and other members."""
         routes = {("GET", "/checks"): checks_handler(collector, self._monitors.assignments, self._group)}
+        routes["POST", "/enrol"] = partial(enrol_agent, self._access)
         if self._group and self.group_configuration:
             routes["POST", VOTE_PATH] = self._group.respond
             routes["POST", CONFIGURATION_PATH] = self.group_configuration.respond
@@ -112,6 +128,8 @@ class MonitorService:
 
             upstream = create_upstream(self._settings, self._monitors, self._group)
         self._tasks.start(leader.run(upstream), "monitors")
+        if alerting:
+            self._tasks.start(WeeklyReports(alerting, self._monitors.catalogue).run(), "weekly-reports")
 
     def start_local_agent(self, collector: Collector, servers: HttpServers, data: DataDirectory) -> None:
         async def open_port() -> tuple[str, str]:

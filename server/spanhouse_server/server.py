@@ -256,7 +256,9 @@ class Server:
 
     async def _start_monitors(self) -> None:
         config = self._query_config()
-        self._monitors = MonitorService(self._settings, self._store, config, self._group, self._shutdown, self._stack)
+        self._monitors = MonitorService(
+            self._settings, self._store, config, self._group, self._shutdown, self._stack, access=self._access
+        )
         await self._monitors.start()
 
     async def _follow_saved_rules(self) -> None:
@@ -276,9 +278,7 @@ class Server:
         if not self._role.collects:
             return
         settings, tls = self._settings, self._files.tls
-        senders = None
-        if settings.senders_need_credentials:
-            senders = follow_senders(self._access, self._store, self._tasks)
+        senders = follow_senders(self._access, self._store, self._tasks, are_required=settings.senders_need_credentials)
         collector = Collector(
             collector_config(settings),
             self._store,
@@ -371,6 +371,7 @@ class Server:
         endpoints: list[Endpoint] = []
         if self._alerting is not None:
             endpoints += bind(alerting_api.ENDPOINTS, self._alerting)
+            endpoints += self._monitors.report_endpoints(self._alerting)
         endpoints += self._monitors.endpoints()
         endpoints += bind(trace_file.ENDPOINTS, trace_file.TraceFiles())
         privacy = privacy_api.PrivacyApi(self._store, self._files.privacy, self._saved_rules)

@@ -34,7 +34,8 @@ BODIES = {
 class Group:
     """allowed: by path, the last confirmed number and the later ones without a confirmation. None is a deletion."""
 
-    def __init__(self, path, stack, has_witness):
+    def __init__(self, path, stack, has_witness, **process_options):
+        self._process_options = process_options
         self.path, self.stack, self.servers = path, stack, {}
         self.allowed, self.confirmations = defaultdict(lambda: {None}), 0
         self._random, self._numbers = random.Random(1), itertools.count(1)
@@ -47,7 +48,7 @@ class Group:
         (path / "members.key").write_text("0123456789abcdef")
         if has_witness:
             flags = f"--data-dir={path / 'c'}", SHUTDOWN_TIMEOUT, *self._flags("c")
-            stack.enter_context(running_command(path / "c.log", "witness", *flags))
+            stack.enter_context(running_command(path / "c.log", "witness", *flags, **process_options))
         for name in "ab" if has_witness else "abc":
             self.start(name)
 
@@ -55,14 +56,16 @@ class Group:
         (key := self.path / f"{name}.key").write_text(name * 32)
         flags = f"--secrets-key-file={key}", "--no-self-tracing", "--no-self-metrics", "--no-local-agent"
         flags += (f"--alerting-file={self.path / 'alerting.yaml'}", *self._flags(name))
-        self.servers[name] = self.stack.enter_context(running_server("up", self.path / name, *flags))
+        self.servers[name] = self.stack.enter_context(
+            running_server("up", self.path / name, *flags, **self._process_options)
+        )
 
     def request(self, name, method, path, body=None):
         address, content = self.servers[name].addresses["http"], body and json.dumps(body)
         with closing(http.client.HTTPSConnection(address, timeout=MAX_SECONDS, context=self._tls)) as connection:
             connection.request(method, f"/api/v1/{path}", content, {"content-type": "application/json"})
             with connection.getresponse() as response:
-                return response.status, json.load(response)
+                return response.status, json.loads(response.read() or "null")
 
     def find_primary(self, *, accepts_changes=True):
         for name in self.servers:

@@ -11,6 +11,7 @@ from spanhouse_instrumentation.export.response import ExportResponse, ExportResu
 from spanhouse_agent.delivery.access import CollectorAccess, visible_url
 
 _INVALID_DATA = "HTTP 400"
+_NOT_OF_HOST = "an enrolled agent may not send"
 _HINTS = {
     "HTTP 401": "the key is missing, wrong or revoked",
     "HTTP 404": "the URL must be that of the port for OTLP/HTTP, usually 4318",
@@ -53,6 +54,9 @@ class CollectorEndpoint:
         self.problem = ": ".join(dict.fromkeys(filter(None, parts)))
         # OTLP errors have a message. Proxies send 400 without one, for a wrong scheme or an expired client certificate.
         if response.status == _INVALID_DATA and response.reason != response.status:
+            return response
+        # Such data, as that of an earlier host name, will never be accepted, and would block the rest of the spool.
+        if self._access.is_enrolled and response.reason.startswith(_NOT_OF_HOST):
             return response
         return replace(response, result=ExportResult.RETRYABLE_ERROR, reason=self.problem)
 

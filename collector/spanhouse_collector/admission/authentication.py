@@ -10,10 +10,11 @@ from typing import NamedTuple
 
 from spanhouse_access.audit.records import Event
 from spanhouse_access.authentication import parse_authorization
+from spanhouse_access.enrolment import Permit
 from spanhouse_access.identity import Identity
 from spanhouse_access.origin import Origin
 from spanhouse_access.senders import Sender, Senders
-from spanhouse_access.tokens import hash_secret, is_secret
+from spanhouse_access.tokens import hash_secret, is_agent_secret, is_secret
 from spanhouse_storage import tenant
 from starlette.datastructures import Headers
 
@@ -42,11 +43,19 @@ class Routing(NamedTuple):
     record_refusal: Callable[[], None]
 
 
+class EnrolledAgent(NamedTuple):
+    """The sender of a request that must only concern one host."""
+
+    permit: Permit
+    record_refusal: Callable[[], None]
+
+
 class Admission(NamedTuple):
     """A tenant for which a request may send. With `routing`, it only accounts for what belongs to no other tenant."""
 
     tenant: str
     routing: Routing | None = None
+    agent: EnrolledAgent | None = None
 
     @property
     def has_one_tenant(self) -> bool:
@@ -60,6 +69,7 @@ class Authenticator:
         self._attribute = attribute
         self._keys = keys
         self._senders = senders
+        self._is_open = keys is None and not (senders and senders.are_required)
         self._issued_keys: dict[str, str] = {}
         self._has_warned = False
 
@@ -86,6 +96,24 @@ class Authenticator:
         name = default_tenant if tenants & {default_tenant, None} else min(filter(None, tenants))
         return Admission(name, Routing(attribute, tenants, default_tenant, record))
 
+    async def admit_agent(self, headers: Mapping[str, str], peer: str | None) -> Admission | None:
+        """Admit the request of an enrolled agent, which the other methods refuse. Return None for other senders."""
+        authorization = headers.get(AUTHORIZATION)
+        if self._senders is None or not _is_of_agent(authorization):
+            return None
+        if not self._find_sender(authorization):
+            await _refresh(self._senders)
+        try:
+            sender = self._find_sender(authorization)
+            if sender is None or sender.permit is None:
+                raise Unauthenticated("this agent is not enrolled, or its host was removed")
+            name = _select_tenant(sender, headers.get(TENANT_HEADER))
+        except (Unauthenticated, Forbidden) as error:
+            self._record_refusal(headers, peer, str(error))
+            raise
+        record = partial(self._record_refusal, headers, peer, "not allowed to act for another host")
+        return Admission(name, agent=EnrolledAgent(sender.permit, record))
+
     def authenticate(self, authorization: str | None, tenant_header: str | None) -> str:
         """Return the tenant of a request with these headers.
 
@@ -102,9 +130,7 @@ class Authenticator:
             except Unauthenticated:
                 if self._senders is None or not is_secret(parse_authorization(authorization or "")):
                     raise
-                if not await self._senders.refresh():
-                    message = "cannot check the API token now: the store is unavailable or busy"
-                    raise RetryableError(message, retry_delay(_RETRY_SECONDS), RetryCause.TOKEN) from None
+                await _refresh(self._senders)
             return self._identify(authorization, tenant_header, is_routed=is_routed)
         except (Unauthenticated, Forbidden) as error:
             self._record_refusal(headers, peer, str(error))
@@ -112,7 +138,12 @@ class Authenticator:
 
     def _identify(self, authorization: str | None, header: str | None, *, is_routed: bool) -> tuple[str, Tenants]:
         """Return the tenant of a request, and those to which it may be routed: none for the keys of `issue_key`."""
-        if self._keys is None and self._senders is None:
+        if _is_of_agent(authorization):
+            raise Forbidden(
+                "the token of an enrolled agent is only for its checks, metrics and spans over OTLP/HTTP; use a token "
+                "with the role sender"
+            )
+        if self._is_open:
             if self._find_issued_key(authorization):
                 return _parse_tenant(header), frozenset()
             if authorization and not header:
@@ -158,6 +189,19 @@ class Authenticator:
             refused_tenant = _parse_tenant(headers.get(TENANT_HEADER) or sender.default_tenant)
         event = Event.of(identity, "send", tenant=refused_tenant, target=reason, outcome="refused")
         directory.audit.record_repeated(event)
+
+
+def _is_of_agent(authorization: str | None) -> bool:
+    # The first test spares other senders the parsing. Basic authentication hides the token from it.
+    if not authorization or (authorization.startswith("Bearer ") and "_agent_" not in authorization):
+        return False
+    return is_agent_secret(parse_authorization(authorization))
+
+
+async def _refresh(senders: Senders) -> None:
+    if not await senders.refresh():
+        message = "cannot check the API token now: the store is unavailable or busy"
+        raise RetryableError(message, retry_delay(_RETRY_SECONDS), RetryCause.TOKEN) from None
 
 
 def _select_tenant(sender: Sender, header: str | None) -> str:

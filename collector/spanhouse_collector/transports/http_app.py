@@ -73,7 +73,9 @@ class _Application(Starlette):
 
 def otlp_http_app(receiver: Receiver, config: CollectorConfig, sampling: SamplingFile | None = None) -> Starlette:
     """Return the web application that receives telemetry over HTTP, and serves sampling strategies for Jaeger."""
-    endpoints = {signal.http_path: OtlpEndpoint(signal, receiver, config) for signal in (TRACES, METRICS)}
+    endpoints = {
+        signal.http_path: OtlpEndpoint(signal, receiver, config, for_agents=True) for signal in (TRACES, METRICS)
+    }
     endpoints[LOGS.http_path] = LogsEndpoint(receiver, config)
     endpoints[_LOKI_PATH] = LokiPushEndpoint(receiver, config)
     endpoints[_ZIPKIN_PATH] = _ZipkinEndpoint(receiver, config)

@@ -64,7 +64,10 @@ class OtlpEndpoint:
     transport = "http"
     media_types: tuple[str, ...] = (PROTOBUF, JSON)
 
-    def __init__(self, signal: OtlpSignal, receiver: Receiver, config: CollectorConfig) -> None:
+    def __init__(
+        self, signal: OtlpSignal, receiver: Receiver, config: CollectorConfig, *, for_agents: bool = False
+    ) -> None:
+        self._admits_agents = for_agents
         self._signal = signal
         self._receiver = receiver
         self._router = Router(receiver, config)
@@ -85,7 +88,9 @@ class OtlpEndpoint:
 
     async def _export(self, head: RequestHead, peer: str | None, receive: Receive) -> Response:
         try:
-            admission = await self._receiver.authenticator.admit_data(head.headers, peer)
+            authenticator = self._receiver.authenticator
+            admission = await authenticator.admit_agent(head.headers, peer) if self._admits_agents else None
+            admission = admission or await authenticator.admit_data(head.headers, peer)
             with self._receiver.limiter.slot(self._signal.share) as slot:
                 if admission.has_one_tenant:
                     self._receiver.check_rate(self._signal, admission.tenant)

@@ -7,8 +7,8 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import TYPE_CHECKING, TypeAlias
 
 from spanhouse_collector import Collector
-from spanhouse_collector.admission.authentication import AUTHORIZATION
-from spanhouse_collector.errors import RequestError, Unauthenticated
+from spanhouse_collector.admission.authentication import AUTHORIZATION, EnrolledAgent
+from spanhouse_collector.errors import Forbidden, RequestError, Unauthenticated
 from spanhouse_collector.transports.otlp_http import JSON, error_response, peer_of
 from spanhouse_monitors.checks.assignment import Assignments
 from starlette.requests import Request
@@ -53,10 +53,24 @@ def checks_handler(collector: Collector, assignments: Assignments, group: Group 
     """Return the handler of `GET /checks`. Agents authenticate as they do for their data."""
 
     async def get_checks(request: Request) -> Response:
+        peer = peer_of(request.scope)
         try:
-            tenant = await collector.authenticator.admit(request.headers, peer_of(request.scope))
+            admission = await collector.authenticator.admit_agent(request.headers, peer)
+            if admission and admission.agent:
+                _require_own_host(request, admission.agent)
+                tenant = admission.tenant
+            else:
+                tenant = await collector.authenticator.admit(request.headers, peer)
             return await assignments.respond(request, tenant, group)
         except RequestError as error:
             return error_response(error, JSON)
 
     return get_checks
+
+
+def _require_own_host(request: Request, agent: EnrolledAgent) -> None:
+    host = agent.permit.host
+    for name, value in {"agent": host.id, "location": host.location, "region": host.region, "zone": host.zone}.items():
+        if (request.query_params.getlist(name) or [""]) != [value]:
+            agent.record_refusal()
+            raise Forbidden(f"an enrolled agent gets only its own checks: {name} must be {value!r}")

@@ -23,6 +23,7 @@ KINDS = {
     "hand over": ["POST /api/v1/primary"],
     "change checks": ["(PUT|DELETE) /api/v1/checks/{name}", "POST /api/v1/checks/{name}/test"],
     "change receivers": ["(PUT|DELETE) /api/v1/receivers/{name}", "POST /api/v1/receivers/{name}/test"],
+    "enrol": ["POST /api/v1/enrolment-tokens"],
     "links": ["PUT /api/v1/link-templates"],
     "privacy": [r"\w+ /api/v1/privacy/.*"],
     "post alerts": ["POST /alertmanager/api/v2/alerts"],
@@ -33,6 +34,7 @@ KINDS = {
         "(PUT|DELETE) /api/v1/alerts/groups/{name}",
         "(PUT|DELETE) /api/v1/(alerts/rules|alerts/builtin|slos)/{name}",
         "POST /api/v1/notifications/test",
+        "(PUT|POST) /api/v1/weekly-report/(schedule|send)",
         "POST /alertmanager/api/v2/silences",
         "DELETE /alertmanager/api/v2/silence/{id}",
         "POST /api/v1/checks/{name}/(pause|resume)",
@@ -52,13 +54,15 @@ KINDS = {
 }
 SENDER = {"post alerts", "test trace"}
 EDITOR = {"read", "edit", *SENDER}
-ADMIN = {*EDITOR, "change checks", "change receivers", "privacy", "links", "manage", "manage data"}
+ADMIN = {*EDITOR, "change checks", "change receivers", "privacy", "links", "enrol", "manage", "manage data"}
 OPEN = {"read", "operate", "test trace"}
 PROXY = {"X-Forwarded-For": "192.0.2.1"}
 # Installation, role of the token, further headers, tenant, and what is allowed besides public operations.
 CLIENTS = {
     "nobody": ("required", None, {}, "shop", set()),
     "wrong token": ("required", None, {"Authorization": f"Bearer spanhouse_{'a' * 43}"}, "shop", set()),
+    "enrolled agent": ("required", "agent", {}, "shop", set()),
+    "enrolment token": ("required", "enrolment", {}, "shop", set()),
     "viewer": ("required", "viewer@shop", {}, "shop", {"read"}),
     "editor": ("required", "editor@shop", {}, "shop", EDITOR),
     "admin": ("required", "admin@shop", {}, "shop", ADMIN),
@@ -76,7 +80,7 @@ CLIENTS = {
         None,
         {},
         "shop",
-        {*EDITOR, *OPEN, "change checks", "change receivers", "privacy", "links", "hand over"},
+        {*EDITOR, *OPEN, "change checks", "change receivers", "privacy", "links", "enrol", "hand over"},
     ),
     "remote": ("laptop", None, {**PROXY, "Authorization": "Basic b2Y6YS1wcm94eQ=="}, "shop", OPEN),
     "remote editor": ("laptop", "editor@shop", PROXY, "shop", EDITOR | OPEN),
@@ -92,7 +96,8 @@ def kind_of(operation):
 
 def expected_refusal(client, kind):
     """Return 401 for those who can only get further by signing in, otherwise 403."""
-    needs_login = client in ("nobody", "wrong token") or (client in ("local", "remote") and kind.startswith("manage"))
+    is_stranger = client in ("nobody", "wrong token", "enrolled agent", "enrolment token")
+    needs_login = is_stranger or (client in ("local", "remote") and kind.startswith("manage"))
     return 401 if needs_login else 403
 
 
