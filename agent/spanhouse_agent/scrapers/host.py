@@ -16,6 +16,7 @@ from spanhouse_agent.scrapers.filesystems import FilesystemScraper
 from spanhouse_agent.scrapers.isolation import IsolatedCalls
 from spanhouse_agent.scrapers.machine import CpuScraper, scrape_load, scrape_memory, scrape_system
 from spanhouse_agent.scrapers.processes import ProcessScraper
+from spanhouse_agent.scrapers.virtual_machines import VirtualMachineScraper
 from spanhouse_agent.telemetry import Point
 
 logger = logging.getLogger(__name__)
@@ -33,6 +34,7 @@ SCRAPERS = (
     "connections",
     "process_count",
     "containers",
+    "virtual_machines",
 )
 """The names of the built-in scrapers."""
 MAX_SERIES = 10
@@ -76,6 +78,7 @@ class HostScrapers:
             "connections": partial(scrape_connections, root),
             "process_count": partial(scrape_process_count, root),
             "containers": ContainerScraper(root),
+            "virtual_machines": VirtualMachineScraper(root, timeout / 2),
         }
         # In the order in which they get a share of the report.
         self._scrapers = {name: scraper for name, scraper in built_in.items() if name in names}
@@ -91,6 +94,8 @@ class HostScrapers:
     def scrape(self, now_ns: int) -> list[Point]:
         """Return the points of one report. Counters begin with the second. Blocks for at most the timeout."""
         results = self._calls.run({name: partial(_run, scraper, now_ns) for name, scraper in self._scrapers.items()})
+        # The limits do not apply to these: a machine that was left out could fail unnoticed.
+        machines = results.pop("virtual_machines", [])
         report: list[Point] = []
         series: Counter[str] = Counter()
         for point in (point for points in results.values() for point in points):
@@ -104,7 +109,7 @@ class HostScrapers:
                     "leaving out points of %s: a report has at most %d series per metric and %d points of scrapers"
                 )
                 logger.warning(message, name, MAX_SERIES, MAX_POINTS)
-        return report
+        return report + machines
 
 
 def _run(scraper: Scraper, now: int) -> list[Point]:

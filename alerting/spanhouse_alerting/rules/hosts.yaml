@@ -168,3 +168,13 @@ groups:
         {{ or $labels.mountpoint $labels.system_filesystem_mountpoint }} has become read-only
         on host {{ or $labels.host $labels.host_name $labels.instance $labels.job }}
       description: Writes fail. The kernel does this after errors of a disk; see its log.
+  # The agent decides what is unexpected. A machine that was restarted at once has only one point.
+  - alert: VirtualMachineFailed
+    expr: max_over_time(vm_failed[5m])
+    labels:
+      severity: error
+      type: errors
+    annotations:
+      summary: >-
+        Virtual machine {{ $labels.vm_name }} on host {{ $labels.host }} stopped unexpectedly ({{ $labels.reason }})
+      description: See its log in /var/log/libvirt/qemu, and the log of the host's kernel.

@@ -10,6 +10,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   up: "good",
   healthy: "good",
   reachable: "good",
+  running: "good",
   ok: "good",
   slower: "warning",
   delayed: "warning",
@@ -27,6 +28,8 @@ const TONES: Readonly<Record<string, Tone>> = {
   critical: "bad",
   unreachable: "bad",
   paused: "paused",
+  suspended: "paused",
+  stopping: "paused",
   stopped: "paused",
 };
 

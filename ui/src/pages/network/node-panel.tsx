@@ -10,6 +10,7 @@ import { stepCoverage } from "../../components/time-series";
 import { formatExactPercent, formatTime } from "../../format";
 import { linkHere } from "../../state/location";
 import { describeForecast, historyLink, isSoon } from "./forecast";
+import { Guests } from "./guests";
 import { RemoveNode } from "./remove-node";
 import { type NodeDetails, RESOURCES } from "./types";
 
@@ -49,6 +50,7 @@ function Details({ node }: { node: NodeDetails }) {
       <RemoveNode node={node} />
       <dl>{Object.entries(facts).map(([term, text]) => text && [<dt>{term}</dt>, <dd>{text}</dd>])}</dl>
       {node.history.length > 0 && <UsageChart id={node.id} name={node.name} history={node.history} />}
+      <Guests key={node.id} id={node.id} />
       <h3>Watchers</h3>
       <ul class="state-items" aria-label="Watchers">
         {node.watchers.map(({ id, name, location, reachable, at }) => (
