@@ -107,6 +107,8 @@ def test_instances_are_listed_by_region(session: BrowserSession) -> None:
 
     expect(page.get_by_role("listitem").filter(has_text="Working connections")).to_have_count(1)
     expect(page.get_by_role("table", name="Instances").get_by_role("row").filter(has_text="cart")).to_be_visible()
+    link = page.get_by_role("table", name="Links").get_by_role("row").filter(has_text="cart").first
+    expect(link).to_contain_text(re.compile(r"\d\s?%\u2013$"))  # a reliability, and an unknown bandwidth
 
 
 def test_time_in_url_accepts_formats_of_api(session: BrowserSession, server: RunningServer) -> None:

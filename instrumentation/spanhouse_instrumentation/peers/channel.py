@@ -68,7 +68,7 @@ class Channel:
         self._peer = peer
         self._recent_messages = RecentMessages(remembered)
         self._tracer = trace.get_tracer("spanhouse.peers", tracer_provider=tracer_provider)
-        self._metrics = ChannelMetrics(name, meter_provider)
+        self._metrics = ChannelMetrics(name, meter_provider, peer=peer)
 
     @contextmanager
     def sent(self, message_id: str = "", *, to: str = "") -> Iterator[Span]:
@@ -169,9 +169,11 @@ class Channel:
 
     @suppress_errors(default=(Arrival(), Message(), Context()))
     def _start_receive(self, context: Context, trust: str, clock_offset: int) -> tuple[Arrival, Message, Context]:
+        hop = UNKNOWN_HOP if trust == "ignore" else incoming_hop(context)
         if isinstance(context, MessageContext):
             self._metrics.count_received_bytes(context.size)
-        hop = UNKNOWN_HOP if trust == "ignore" else incoming_hop(context)
+            if hop.peer:
+                self._metrics.count_link_bytes(context.size, hop.peer)
         inner_context = with_incoming_hop(hop, context if trust == "trust" else Context())
         message, is_new = self._recent_messages.add(hop.message_id)
         if is_new:

@@ -8,14 +8,17 @@ from collections.abc import Callable
 from opentelemetry.metrics import MeterProvider, get_meter
 
 from spanhouse_instrumentation.duration_buckets import DURATION_BOUNDS
-from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.errors import suppress_errors, warn_once
+from spanhouse_instrumentation.peers.newcomers import observe_newcomers
+
+_MAX_SENDERS = 256  # each is a series, and other peers choose their names
 
 
 class ChannelMetrics:
     """Metrics about one kind of messages between peers."""
 
     def __init__(
-        self, channel: str, provider: MeterProvider | None, clock: Callable[[], float] = time.monotonic
+        self, channel: str, provider: MeterProvider | None, clock: Callable[[], float] = time.monotonic, peer: str = ""
     ) -> None:
         meter = get_meter("spanhouse.peers", meter_provider=provider)
         self._attributes = {"spanhouse.channel": channel}
@@ -23,6 +26,11 @@ class ChannelMetrics:
             "spanhouse.peers.messages", "{message}", "Sent, received, forwarded, delivered and duplicate messages."
         )
         self._io = meter.create_counter("spanhouse.peers.io", "By", "Size of the sent and received messages.")
+        self._io_attributes = dict(self._attributes)
+        if peer:
+            self._io_attributes["spanhouse.peer"] = peer
+        self._link_io = meter.create_counter("spanhouse.peers.link.io", "By", "Size of the messages from each peer.")
+        self._senders: set[str] = set()
         self._largest = meter.create_gauge(
             "spanhouse.peers.message.max_size", "By", "Largest message received in this and the previous minute."
         )
@@ -52,38 +60,58 @@ class ChannelMetrics:
 
     @suppress_errors(default=None)
     def count_sent_bytes(self, size: int) -> None:
-        self._io.add(size, {**self._attributes, "network.io.direction": "transmit"})
+        self._io.add(size, {**self._io_attributes, "network.io.direction": "transmit"})
 
     @suppress_errors(default=None)
     def count_received_bytes(self, size: int) -> None:
-        self._io.add(size, {**self._attributes, "network.io.direction": "receive"})
+        self._io.add(size, {**self._io_attributes, "network.io.direction": "receive"})
         # A gauge exports only its last value, so a size has to stay for a whole export interval.
         minute, sizes = int(self._clock() // 60), self._largest_by_minute
         sizes = {minute - 1: sizes.get(minute - 1, 0), minute: max(sizes.get(minute, 0), size)}
         self._largest_by_minute = sizes
         self._largest.set(max(sizes.values()), self._attributes)
 
+    @suppress_errors(default=None)
+    def count_link_bytes(self, size: int, sender: str) -> None:
+        if sender not in self._senders and len(self._senders) >= _MAX_SENDERS:
+            warn_once(f"a channel has {_MAX_SENDERS} senders; the bandwidth of further links is not measured")
+            return
+        self._senders.add(sender)
+        self._link_io.add(size, {**self._attributes, "spanhouse.hop.from": sender})
+
 
 class ConnectionMetrics:
-    """Metrics about the connections of this peer to other peers. Create it when the peer joins the network."""
+    """Metrics about the connections of this peer to other peers. Create it when the peer joins the network.
 
-    def __init__(self, *, meter_provider: MeterProvider | None = None) -> None:
+    limit: the number of connections that this peer accepts, which the topology shows as its capacity.
+    """
+
+    def __init__(self, *, limit: int | None = None, meter_provider: MeterProvider | None = None) -> None:
         meter = get_meter("spanhouse.peers", meter_provider=meter_provider)
         self._open = meter.create_up_down_counter("spanhouse.peers.connections", "{connection}", "Open connections.")
         self._opened = meter.create_counter("spanhouse.peers.connections.opened", "{connection}", "New connections.")
         self._bad = meter.create_counter(
             "spanhouse.peers.connections.bad", "{connection}", "New connections with peers that are known to be bad."
         )
+        self._newcomers = observe_newcomers(meter_provider)
+        if limit is not None:
+            meter.create_up_down_counter("spanhouse.peers.connections.limit", "{connection}", "Capacity.").add(limit)
         # A peer that never gets a connection must have a series too.
         self._open.add(0)
 
     @suppress_errors(default=None)
-    def opened(self, *, known_bad: bool = False) -> None:
-        """Count a new connection. known_bad: whether the other peer is on the program's list of bad peers."""
+    def opened(self, *, peer: str = "", address: str = "", known_bad: bool = False) -> None:
+        """Count a new connection.
+
+        peer, address: the id and the IP address of the other peer, to find networks with many new ids.
+        known_bad: whether the other peer is on the program's list of bad peers.
+        """
         self._open.add(1)
         self._opened.add(1)
         if known_bad:
             self._bad.add(1)
+        if peer or address:
+            self._newcomers.add(peer, address)
 
     @suppress_errors(default=None)
     def closed(self) -> None:

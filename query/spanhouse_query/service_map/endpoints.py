@@ -12,7 +12,6 @@ from spanhouse_query.service_map.edge_series import edge
 from spanhouse_query.service_map.incoming import incoming_requests
 from spanhouse_query.service_map.service_map import service_map
 from spanhouse_query.service_map.slowdowns import slowdowns
-from spanhouse_query.service_map.topology.topology import topology
 
 _read = partial(Endpoint, permission=Action.READ, signals=("traces",))
 
@@ -35,10 +34,4 @@ ENDPOINTS = [
         error_statuses=(404,),
     ),
     _read("GET /edges/{client:path}/{server:path}", edge, "Calls from one node to another over time"),
-    _read(
-        "GET /topology",
-        topology,
-        "Location and health of all peers, and the calls between them",
-        media_types=MEDIA_TYPES,
-    ),
 ]

@@ -87,3 +87,11 @@ def test_puts_and_lookups_are_counted(reader, provider):
         dht.lookup(consistent=consistent)
     assert values(reader, "dht.puts") == {None: 1}
     assert values(reader, "dht.lookups", "spanhouse.dht.result") == {"consistent": 1, "inconsistent": 2}
+
+
+def test_senders_cannot_create_any_number_of_series(reader, provider):
+    metrics = ChannelMetrics("gossip", provider)
+    for number in [*range(300), 0]:
+        metrics.count_link_bytes(10, f"peer-{number}")
+    sizes = values(reader, "link.io", "spanhouse.hop.from")
+    assert (len(sizes), sizes["peer-0"]) == (256, 20)

@@ -1137,6 +1137,23 @@ export type EndedSessions = {
     sessions: number;
 };
 
+export type EnrolledHostAnswer = {
+    id: string;
+    name: string;
+    location: string;
+};
+
+export type EnrolledHostsAnswer = {
+    hosts: EnrolledHostAnswer[];
+};
+
+export type EnrolmentAnswer = {
+    /** Its name in the list of tokens, where it can be revoked. */
+    name: string;
+    token: string;
+    expires_at: string;
+};
+
 export type ErrorAnswer = {
     group: ErrorGroup;
     /** Stack trace of the latest exception. */
@@ -1798,9 +1815,61 @@ export type InsightAnswer = {
     current: boolean;
 };
 
+export type InsightChart = {
+    start: string;
+    values: (number | null)[];
+    low: (number | null)[] | null;
+    high: (number | null)[] | null;
+};
+
+export type InsightEntry = {
+    kind: "capacity" | "leak" | "trend" | "unusual";
+    /** traffic, errors, latency, CPU, memory, heap, disk or connections. */
+    measure: string;
+    subject: InsightSubject;
+    title: string;
+    summary: string;
+    recommendation: string;
+    /** Start of the period, trend or forecast. */
+    start: string;
+    /** Its end. A forecast ends when the limit is reached. */
+    end: string | null;
+    unit: "ns" | "ratio" | "By" | "/h" | "";
+    /** The value of the worst hour, or the present level. */
+    value: number;
+    /** The usual value, the level before a trend, or the limit. */
+    reference: number | null;
+    /** Orders the entries of one kind, highest first. */
+    score: number;
+    chart: InsightChart;
+};
+
+export type InsightSubject = {
+    service: string;
+    host: string;
+    /** Id of the host's agent. */
+    node: string;
+    /** Set if the data is from a lower tier. */
+    region: string;
+    /** A mount point, program, container or pool. */
+    part: string;
+};
+
 export type InsightsAnswer = {
     insights: InsightAnswer[];
     meta: ListMeta;
+};
+
+export type InsightsOverview = {
+    entries: InsightEntry[];
+    /** Number of entries before the limit for each kind. */
+    total: number;
+    /** Number of series with enough history. */
+    examined: number;
+    /** Number of series with too little history for some or all methods. */
+    learning: number;
+    /** Share of the work that is done. Below 1, repeat the request. */
+    progress: number;
 };
 
 export type Inspected = {
@@ -2597,6 +2666,15 @@ export type NewEdgeAnswer = {
     server: string;
 };
 
+export type NewEnrolment = {
+    /** For how long agents can enrol; at most 30 days. */
+    expires: string;
+    /** The only location of the agents; by default any. */
+    location: string;
+    /** Whether the agents may send the metrics of Prometheus targets. */
+    scraping: boolean;
+};
+
 export type NewToken = {
     name: string;
     /** viewer, editor, admin or sender; with @TENANT for one tenant, else for all. */
@@ -2654,6 +2732,8 @@ export type NodeAnswer = {
     os: string;
     /** Version of the agent. */
     version: string;
+    /** Types and features of checks that the agent reports it can run. */
+    capabilities: string[];
     /** Version of the checks that the agent runs. */
     checks_version: string;
     /** URL to which the agent sends. */
@@ -2672,6 +2752,13 @@ export type NodeAnswer = {
     watchers: WatcherAnswer[];
 };
 
+export type NodeCapacity = {
+    /** Number of connections that the peer accepts. */
+    connections: number | null;
+    host_cpus: number | null;
+    host_memory_bytes: number | null;
+};
+
 export type NodeDetailAnswer = {
     /** service.instance.id of the agent, which is the label `instance` in PromQL. */
     id: string;
@@ -2688,6 +2775,8 @@ export type NodeDetailAnswer = {
     os: string;
     /** Version of the agent. */
     version: string;
+    /** Types and features of checks that the agent reports it can run. */
+    capabilities: string[];
     /** Version of the checks that the agent runs. */
     checks_version: string;
     /** URL to which the agent sends. */
@@ -2725,7 +2814,7 @@ export type NodesAnswer = {
 export type NotificationAnswer = {
     id: string;
     receiver: string;
-    reason: "changed" | "resolved" | "past" | "repeated" | "escalated" | "flapping" | "test" | "failure";
+    reason: "changed" | "resolved" | "past" | "repeated" | "escalated" | "flapping" | "test" | "failure" | "report";
     status: "firing" | "resolved";
     outcome: "due" | "delivered" | "failed" | "superseded" | "skipped";
     /** Why this member of a group has not sent it. */
@@ -3244,6 +3333,43 @@ export type ReplicaStatus = {
     readonly_tables: number | null;
 };
 
+export type ReportEntry = {
+    title: string;
+    text: string;
+    state: "failing" | "warning" | "unknown" | "ok" | "info";
+    /** The page of the web UI with the details. */
+    path: string;
+    /** The id, if the entry is an incident. */
+    incident: string;
+    cause: string;
+};
+
+export type ReportScheduleAnswer = {
+    schedule: ReportScheduleBody;
+    /** Null without a receiver. */
+    next_due: string | null;
+    /** Why reports do not arrive. */
+    problem: string | null;
+};
+
+export type ReportScheduleBody = {
+    /** Null switches the report off. */
+    receiver: string | null;
+    weekday: "monday" | "tuesday" | "wednesday" | "thursday" | "friday" | "saturday" | "sunday";
+    hour: number;
+    time_zone: string;
+};
+
+export type ReportSection = {
+    title: string;
+    summary: string;
+    /** False if the data is missing or cannot be read. */
+    known: boolean;
+    entries: ReportEntry[];
+    /** Number of entries, including those that a limit left out. */
+    total: number;
+};
+
 export type ResponseExpectations = {
     status: number | string | (number | string)[];
     headers: string[];
@@ -3468,6 +3594,11 @@ export type SelectionComparison = {
     /** The 100 greatest differences of the shares, sorted. */
     attributes: AttributeDifference[];
     meta: Meta;
+};
+
+export type SentReport = {
+    delivered: boolean;
+    response: string;
 };
 
 export type Series = {
@@ -4241,7 +4372,7 @@ export type TokenSecret = {
 
 export type Topology = {
     nodes: TopologyNode[];
-    edges: Edge[];
+    edges: TopologyEdge[];
     clusters: Cluster[];
     partitions: Partition[];
     regions: Region[];
@@ -4252,6 +4383,44 @@ export type Topology = {
     /** meta.sampling of the previous window. */
     previous_sampling: Sampling | null;
     meta: Meta;
+};
+
+export type TopologyEdge = {
+    /** Requests per second of the effective range until now, or between `rate_since` and `rate_until`. */
+    rate: number;
+    /** Set if the range begins long before the first request: the minute of that request, from which on `rate` is computed. Nanoseconds since 1970. */
+    rate_since: string | null;
+    /** Set if steady requests stopped long before the end of the range: the end of their last minute, up to which `rate` is computed. Nanoseconds since 1970. */
+    rate_until: string | null;
+    calls: number;
+    /** Calls whose client or server span has the status error. */
+    errors: number;
+    /** Calls that repeat another call (http.request.resend_count). */
+    retries: number;
+    /** Durations of the caller's CLIENT or PRODUCER spans. */
+    client_ns: Latency;
+    /** Durations of the callee's spans. */
+    server_ns: Latency;
+    /** The caller's duration minus the callee's: network and waiting. For messages, the time in queue, from the end of sending to the start of receiving. */
+    gap_ns: Latency;
+    client: string;
+    client_type: "service" | "database" | "messaging" | "external" | "user";
+    server: string;
+    server_type: "service" | "database" | "messaging" | "external" | "user";
+    /** messaging: to, from or through a queue. database, external: to a peer that sends no spans. rpc: to a service. internal: to a service, but neither span is a CLIENT or SERVER span. */
+    connection: "rpc" | "messaging" | "database" | "external" | "internal";
+    /** Errors divided by calls, 0 to 1. */
+    error_ratio: number;
+    /** Whether at least 5 % of enough requests failed. `/service-map/slowdowns` also compares with the past. */
+    failing: boolean;
+    /** Calls without a span of the callee: those to peers that send no spans. */
+    unmatched: number;
+    /** Distinct trace ids: of the slowest call, of a typical call (the median of the busiest minute, hour or day), and of the slowest failed call. */
+    exemplars: string[];
+    /** Share of the calls that succeeded. */
+    reliability: number;
+    /** Bytes per second that arrived; null if unknown. */
+    bandwidth: number | null;
 };
 
 export type TopologyNode = {
@@ -4274,6 +4443,11 @@ export type TopologyNode = {
     requests: number;
     errors: number;
     latency_ns: Latency;
+    /** Share of the requests that succeeded; null without any. */
+    reliability: number | null;
+    /** Bytes per second, sent and received; null if unknown. */
+    bandwidth: number | null;
+    capacity?: NodeCapacity;
     /** Number of nodes with a known link to this node; see Network.connectivity. */
     neighbours: number;
     /** Number of neighbours with a successful call in the range. */
@@ -4580,4 +4754,15 @@ export type WatcherAnswer = {
     /** Whether it reached the node; null if it could not find out. */
     reachable: boolean | null;
     at: string;
+};
+
+export type WeeklyReport = {
+    title: string;
+    /** Its page in the web UI. */
+    path: string;
+    sections: ReportSection[];
+    week: string;
+    previous_week: string;
+    /** Null if it has not ended. */
+    next_week: string | null;
 };

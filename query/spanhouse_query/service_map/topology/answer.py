@@ -40,6 +40,21 @@ class Centrality(BaseModel):
     )
 
 
+class NodeCapacity(BaseModel):
+    """What a peer and the host of its location reported in the last five minutes of the range; otherwise null."""
+
+    connections: int | None = Field(None, description="Number of connections that the peer accepts.")
+    host_cpus: int | None = None
+    host_memory_bytes: int | None = None
+
+
+class TopologyEdge(Edge):
+    """Calls from one node to another, with the quality of their link."""
+
+    reliability: float = Field(description="Share of the calls that succeeded.")
+    bandwidth: float | None = Field(None, description="Bytes per second that arrived; null if unknown.")
+
+
 class TopologyNode(BaseModel):
     """A peer that sends spans (type service), or a node that peers call and that sends none.
 
@@ -65,6 +80,9 @@ class TopologyNode(BaseModel):
     requests: int
     errors: int
     latency_ns: Latency
+    reliability: float | None = Field(None, description="Share of the requests that succeeded; null without any.")
+    bandwidth: float | None = Field(None, description="Bytes per second, sent and received; null if unknown.")
+    capacity: NodeCapacity = Field(default_factory=NodeCapacity)
     neighbours: int = Field(description="Number of nodes with a known link to this node; see Network.connectivity.")
     reachable: int = Field(description="Number of neighbours with a successful call in the range.")
     centrality: Centrality | None = Field(
@@ -173,7 +191,7 @@ class Topology(BaseModel):
     """Peers, the calls between them, and their clusters, partitions and regions."""
 
     nodes: list[TopologyNode]
-    edges: list[Edge]
+    edges: list[TopologyEdge]
     clusters: list[Cluster]
     partitions: list[Partition]
     regions: list[Region]

@@ -1,6 +1,6 @@
-"""Endpoint for the topology: service instances with their location and health, and the calls between them.
+"""The topology: service instances with their location and health, and the calls between them.
 
-The response depends only on the stored spans and on the time that it describes.
+It depends only on the stored spans and on the time that it describes. `metrics.queries.topology` adds reported values.
 """
 
 from __future__ import annotations
@@ -25,7 +25,14 @@ from spanhouse_query.service_map.nodes import list_nodes, summarize_requests
 from spanhouse_query.service_map.samples import read_usual_p95
 from spanhouse_query.service_map.selection import check_attribute
 from spanhouse_query.service_map.service_map import build_edges
-from spanhouse_query.service_map.topology.answer import Analysis, NodeState, Status, Topology, TopologyNode
+from spanhouse_query.service_map.topology.answer import (
+    Analysis,
+    NodeState,
+    Status,
+    Topology,
+    TopologyEdge,
+    TopologyNode,
+)
 from spanhouse_query.service_map.topology.graph import GraphAnalysis, analyze_graph, count_pairs
 from spanhouse_query.service_map.topology.health import build_network, build_regions, find_problems
 from spanhouse_query.service_map.topology.links import EdgeCalls, Link, find_links, find_neighbors, list_calls
@@ -152,7 +159,7 @@ def _analyze(
     )
     return Topology(
         nodes=shown_nodes,
-        edges=edges,
+        edges=[TopologyEdge(**vars(edge), reliability=1 - edge.error_ratio) for edge in edges],
         clusters=list(graph.clusters),
         partitions=find_partitions(current, previous, present, parameters.min_calls),
         regions=build_regions(nodes, links, elapsed.end),
@@ -201,6 +208,7 @@ def build_nodes(
                 requests=round(node.requests),
                 errors=round(node.errors),
                 latency_ns=node.latency_ns,
+                reliability=1 - node.errors / node.requests if node.requests else None,
                 neighbours=len(works),
                 reachable=sum(works.values()),
                 centrality=graph.centrality.get(node.place),

@@ -8,6 +8,7 @@ import { type Column, Table } from "../../components/table";
 import { ServiceLink } from "../../components/service-link";
 import { parameter, setParameters } from "../../state/location";
 import { range } from "../../state/range";
+import { Links, qualityColumns } from "./link-quality";
 import type { Region, Topology, TopologyNode } from "./types";
 import "./regions.css";
 
@@ -46,11 +47,12 @@ export function Regions() {
         <ParameterSelect label="Slower from a p95 of" name="slow" values={LATENCY_LIMITS} empty="twice the usual" />
       </div>
       <QueryContent query={query}>
-        {({ nodes, regions, partitions }) => {
+        {({ nodes, edges, regions, partitions }) => {
           const instances = nodes
             .filter((node) => node.type === "service")
             .sort((first, second) => WORST_FIRST.indexOf(first.state) - WORST_FIRST.indexOf(second.state));
           if (!instances.length) return <p class="notice">No service instance sent spans in this time range.</p>;
+          const columns = [...COLUMNS, ...qualityColumns(instances)];
           return (
             <>
               {partitions.map(({ parts, last_minute }) => (
@@ -63,7 +65,8 @@ export function Regions() {
                   <RegionCard key={region.region} region={region} grouping={title} />
                 ))}
               </ul>
-              <Table caption="Instances" columns={COLUMNS} rows={instances} rowKey={(instance) => instance.name} />
+              <Table caption="Instances" columns={columns} rows={instances} rowKey={(instance) => instance.name} />
+              <Links edges={edges} />
             </>
           );
         }}
