@@ -29,6 +29,7 @@ from spanhouse_alerting.leader.periodic_requests import PeriodicRequests
 from spanhouse_alerting.notification import Notification
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.routing.dispatch import dispatch, next_dispatch
+from spanhouse_alerting.rules.floods import FloodCounter
 from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
 from spanhouse_alerting.runtime import Runtime
 from spanhouse_alerting.state import TenantState
@@ -53,6 +54,7 @@ class TenantWorker:
         self._started_at = self._clock()
         self._queries = runtime.rule_queries(tenant)
         self._new_exceptions = NewExceptionCounter(self._queries)
+        self._floods = FloodCounter(self._queries)
         self._future_times = FutureTimes(tenant, self._clock)
         self._awake = asyncio.Event()
         self._has_advanced = False  # whether a round has succeeded since the last chance for a heartbeat
@@ -185,6 +187,10 @@ class TenantWorker:
         if settings.builtin_rules and self._tenant != OWN_TENANT:  # which lacks the rule for these exceptions
             async with self._runtime.query_slots:
                 await self._new_exceptions.update(self._clock())
+        security = self._runtime.rule_groups(self._tenant).get("builtin;security")
+        if security and any(rule.name == "RequestFlood" for rule in security.rules):
+            async with self._runtime.query_slots:
+                await self._floods.update(self._clock(), self._config.evaluation.query_offset)
 
     async def _send_requests(self) -> None:
         runtime = self._runtime

@@ -18,6 +18,34 @@ groups:
     annotations:
       summary: "{{ $labels.job }} denies {{ $value | humanizePercentage }} of its requests"
       description: Somebody guesses credentials, or those of a client have expired.
+  # When the requests of a service triple, Spanhouse stores the shares of up to five clients that send far more than
+  # before (floods.py). In a crowd, no five clients have half of the requests. A single burst ends before `for`.
+  - alert: RequestFlood
+    expr: sum by (service) (last_over_time(traces_flood_share[1m])) > 0.5
+    for: 1m
+    labels:
+      severity: warning
+      type: security-threat
+      signature: request-flood
+    annotations:
+      summary: >-
+        {{ $labels.service }} is flooded by
+        {{ range $i, $client := printf "sort_desc(last_over_time(traces_flood_share{service=%q}[1m]) > 0)"
+        $labels.service | query }}{{ if $i }}, {{ end }}{{ $client.Labels.address }}{{ end }}
+      description: Its requests have at least tripled, and these clients send {{ $value | humanizePercentage }} of them.
+  # Ids cost nothing, but addresses in many networks do. Peers count neither private networks nor their own start.
+  # The count ends with the attack, so the connections tell a recovery from missing data.
+  - alert: PeerSybilAttack
+    expr: |
+      max by (job, network) (last_over_time(spanhouse_peers_new_ids[2m])) >= 20
+      and on (job) last_over_time(spanhouse_peers_connections[2m])
+    labels:
+      severity: error
+      type: security-threat
+      signature: sybil-attack
+    annotations:
+      summary: "{{ $value }} new peer ids from {{ $labels.network }} connected to {{ $labels.job }} in five minutes"
+      description: One operator may pose as many peers, to surround or outvote the others.
   # Traffic varies, but rarely by a factor of five within an hour. The peer must be older than that hour, and one
   # message a second harms nobody.
   - alert: PeerTrafficSpike

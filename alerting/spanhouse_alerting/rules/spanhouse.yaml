@@ -25,6 +25,15 @@ groups:
       description: >-
         These metrics keep their last values, so alerts based on them are unreliable, such as SpanhouseTooManyParts. See
         the log of Spanhouse for the reason.
+  # A large query or merge returns its memory before `for` has passed.
+  - alert: SpanhouseMemoryHigh
+    expr: spanhouse_memory_used_bytes / spanhouse_memory_limit_bytes > 0.9
+    for: 4m
+    labels:
+      severity: warning
+    annotations:
+      summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory"
+      description: The kernel may soon end the process. Give it more memory, or lower engine_memory and query_memory.
   # The wait allows for a change of the key, one collector after the other.
   - alert: SpanhousePrivacyKeysDiffer
     expr: max(spanhouse_privacy_key_fingerprint > 0) != min(spanhouse_privacy_key_fingerprint > 0)

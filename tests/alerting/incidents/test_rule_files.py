@@ -16,6 +16,7 @@ ZERO, GROWING = "0x120", "0+60x120"
 OWN_RULES = {
     "Down": ('up{job="spanhouse",', ZERO, "1x58 0 0 1"),
     "LevelsNotPolled": ('spanhouse_level_poll_failures_total{levels="tables",', GROWING, "0x49 1x20"),
+    "MemoryHigh": ("spanhouse_memory_used_bytes{", "910x120", "890x57 990x5"),
     "RefusesData": ('spanhouse_otlp_requests_total{outcome="overloaded",', GROWING, "0x57 1x20"),
     "CannotWrite": ("spanhouse_log_write_failures_total{", "0x58 1x5", "1x120"),
     "CannotSync": ("spanhouse_log_sync_failures_total{", "0x58 1x5", "1x120"),
@@ -46,6 +47,7 @@ CLUSTER_ALERTS = {
 DAMAGE_ALERTS = {"SpanhouseDataDamaged": "logs", "SpanhousePartsReplaced": "red_1m"}
 KEY_ALERT = "SpanhousePrivacyKeysDiffer"
 LIMITS = {
+    "spanhouse_memory_limit_bytes{": "1000x120",
     "spanhouse_log_quota_bytes{": "1000x120",
     "spanhouse_log_disk_reserve_bytes{": "1000x120",
     "spanhouse_query_requests_total{": GROWING,

@@ -1,0 +1,150 @@
+"""The rules for Sybil attacks, floods and Spanhouse's memory, each with similar cases that are harmless."""
+
+import anyio
+import pytest
+from prometheus_client import CollectorRegistry
+from spanhouse_alerting.rules import builtin_groups
+from spanhouse_alerting.rules.floods import FloodCounter
+from spanhouse_instrumentation.peers import ConnectionMetrics, newcomers
+from spanhouse_runtime.resources import Resources
+from spanhouse_server.internal_telemetry import process_metrics
+from spanhouse_server.internal_telemetry.otlp_metrics import metrics_request
+
+from tests.alerting.evaluation.scenario import Scenario, at
+from tests.support.sdk_metrics import SdkMetrics
+from tests.support.spans import MILLISECOND, SERVER, span
+from tests.support.statements import record_statements
+
+pytestmark = pytest.mark.slow
+
+OFFSET = 10_000
+
+
+def evaluate(system, group, name, minutes):
+    """Return the alerts of a built-in rule that have fired."""
+    scenario = Scenario(system.queries.store, system.queries.tenant, query_offset=OFFSET)
+    scenario.groups = {group: builtin_groups()[group]}
+    anyio.run(scenario.evaluate, *minutes)
+    assert not scenario.rules(group)[name].error
+    return [alert for alert in scenario.alerts(name) if alert.fired_at]
+
+
+def test_only_many_new_ids_from_one_public_network_are_a_sybil_attack(system, monkeypatch):
+    # The pattern of the addresses, and the ids that connect in each minute.
+    burst = {7: range(30)}
+    cases = {
+        "ipv4": ("203.0.113.{}", burst),
+        "ipv6": ("2001:db8:1:{}::1", burst),
+        "dual stack": ("::ffff:203.0.113.9", {6: range(15), 8: range(15, 30)}),
+        "first start": ("203.0.113.{}", {1: range(30)}),
+        "reconnect": ("203.0.113.{}", {1: range(30), **burst}),
+        "slow growth": ("203.0.113.{}", {6: range(15), 12: range(15, 30)}),
+        "many networks": ("198.18.{}.1", burst),
+        "many ipv6 networks": ("2001:db8:{}::1", burst),
+        "rollout": ("10.1.2.{}", burst),
+        "rollout in a vpn": ("100.64.2.{}", burst),
+        "ipv6 rollout": ("fd00::{}", burst),
+        "no address": ("example.org:{}", burst),
+    }
+    exports = b""
+    monkeypatch.setattr(newcomers, "monotonic", lambda: minute * 60)
+    for name, (pattern, ids) in cases.items():
+        minute = 0
+        sdk = SdkMetrics({"service.name": name, "service.instance.id": name}, at(0) * MILLISECOND)
+        connections = ConnectionMetrics(meter_provider=sdk.provider)
+        for minute in range(21):
+            for number in ids.get(minute, ()):
+                connections.opened(peer=f"peer-{number}", address=pattern.format(number))
+            exports += sdk.export(at(minute) * MILLISECOND)
+    system.queries.store.insert_metrics(system.queries.tenant, exports)
+
+    alerts = evaluate(system, "security", "PeerSybilAttack", [2, 9, 13, 20])
+
+    assert {alert.annotations["summary"] for alert in alerts} == {
+        "30 new peer ids from 203.0.113.0/24 connected to ipv4 in five minutes",
+        "30 new peer ids from 2001:db8:1::/48 connected to ipv6 in five minutes",
+        "30 new peer ids from 203.0.113.0/24 connected to dual stack in five minutes",
+    }
+    assert {alert.resolution for alert in alerts} == {"recovered"}
+
+
+def crowd(count):
+    return [f"198.51.100.{number % 200}" for number in range(count)]
+
+
+def requests(service, minutes, addresses, key="client.address"):
+    return [
+        (service, span(kind=SERVER, start=(at(minute) + number) * MILLISECOND, attributes={key: address}))
+        for minute in minutes
+        for number, address in enumerate(addresses)
+    ]
+
+
+def test_only_a_surge_from_few_unusual_clients_is_a_flood(system):
+    proxy, flood = ["10.0.0.1"], ["203.0.113.7"] * 400 + ["2001:db8::7"] * 200
+    # The clients of a usual minute, and of one in the surge.
+    cases = {
+        "shop": (crowd(60), crowd(60) + flood),
+        "backend": (proxy * 60, proxy * 60 + flood),
+        "popular": (crowd(60), crowd(660)),
+        "behind a proxy": (proxy * 55 + crowd(5), proxy * 655 + crowd(5)),
+        "more proxies": (proxy * 60, [f"10.0.0.{number}" for number in range(4)] * 165),
+        "steady caller": (flood, flood),
+        "small": (crowd(5), flood[:100]),
+        "no addresses": ([""] * 60, [""] * 660),
+        "no earlier addresses": ([""] * 60, flood),
+        "first start": ([], flood),
+    }
+    spans = []
+    for service, (usual, surge) in cases.items():
+        key = "net.peer.ip" if service == "backend" else "client.address"
+        spans += requests(service, range(6), usual, key) + requests(service, [6, 7], surge, key)
+    system.send(spans, at(8))
+    counter = FloodCounter(system.queries)
+    for minute in (7, 8, 9):
+        system.send(requests("other", [minute], proxy), at(minute))
+        anyio.run(counter.update, at(minute) + OFFSET, OFFSET)
+
+    alerts = evaluate(system, "security", "RequestFlood", [8, 9, 10])
+
+    assert {alert.annotations["summary"] for alert in alerts} == {
+        f"{service} is flooded by 203.0.113.7, 2001:db8::7" for service in ("shop", "backend")
+    }
+    assert {(alert.fired_at, alert.resolution) for alert in alerts} == {(at(9), "recovered")}
+
+
+def test_steady_traffic_costs_one_read_of_the_rollups_a_minute(system, monkeypatch):
+    system.send(requests("shop", range(8), crowd(600)), at(8))
+    counter, store = FloodCounter(system.queries), system.queries.store
+    statements = record_statements(store.queries, monkeypatch)
+
+    for minute in (8, 8.5, 9):
+        anyio.run(counter.update, at(minute), 0)
+
+    # Only the embedded engine knows that no spans have arrived since.
+    assert len(statements) == (1 if store.is_embedded else 2)
+    assert not any("all_spans" in sql for sql in statements)
+
+
+def test_memory_is_compared_with_the_limit_of_the_process(system, monkeypatch):
+    def create_registry(limit):
+        monkeypatch.setattr(process_metrics, "own_resources", lambda: Resources(limit, 1))
+        process_metrics.ProcessMetrics(registry := CollectorRegistry(), service="spanhouse", version="1")
+        return registry
+
+    read = create_registry(1).get_sample_value
+    used = read("spanhouse_memory_used_bytes")
+    assert 10e6 < used < read("process_resident_memory_bytes")
+    tight, roomy = (list(create_registry(limit).collect()) for limit in (used * 0.8, used * 2))
+    exports = b""
+    for name, full_minutes in {"full": range(9), "roomy": [], "one peak": [3, 4]}.items():
+        resource = {"service.name": "spanhouse", "service.instance.id": name}
+        for minute in range(9):
+            metrics = tight if minute in full_minutes else roomy
+            request = metrics_request(metrics, resource, start_time=0, now=at(minute) * MILLISECOND)
+            exports += request.SerializeToString()
+    system.queries.store.insert_metrics(system.queries.tenant, exports)
+
+    alerts = evaluate(system, "spanhouse-process", "SpanhouseMemoryHigh", [2, 4, 6, 8])
+
+    assert [alert.labels["instance"] for alert in alerts] == ["full"]
