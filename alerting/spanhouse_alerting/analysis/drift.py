@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 import numpy as np
-from spanhouse_query.interface.series import Floats, Integers
+from spanhouse_query.interface.series import Bools, Floats, Integers
 from spanhouse_runtime.units import DAY_MS
 
 from spanhouse_alerting.analysis.history import History, middle_values
@@ -57,7 +57,7 @@ def find_drift(history: History) -> Drift | None:
     if not _matters(history, np.nanmin(levels), np.nanmax(levels)):
         return steady
     # Weekends and noise are factors, so the fit is on logarithms. The offset keeps them finite.
-    offset = mean / 2 + 1e-9
+    offset = mean / 10 + 1e-9
     ramp = fit_ramp(np.log(levels + offset))
     if ramp is None:
         return steady
@@ -98,16 +98,17 @@ def fit_ramp(levels: Floats) -> Ramp | None:
     # A weekly pattern puts the days into groups with a level of their own. More groups need more days.
     patterns = [np.zeros_like(weekdays)]
     if count >= MIN_DAYS + 2:
-        levels = _without_outlier(levels)
-        # A weekend touches three days, which depend on the time zone. They lie between the four largest jumps.
-        jumps = np.bincount(weekdays[1:], np.nan_to_num(np.abs(np.diff(levels))))
-        weekend_start = np.convolve(np.tile(jumps, 2), np.ones(4), "valid").argmax()
-        patterns.append(np.minimum((weekdays - weekend_start) % 7, 3))
+        # A weekend touches three of these days, which depend on the country and the time zone.
+        patterns += [np.minimum((weekdays - first) % 7, 3) for first in range(7)]
     if count >= 14:
         patterns.append(weekdays)
-    ramp = max((_best_ramp(levels, groups) for groups in patterns), key=lambda ramp: ramp.significance)
+    ramps = [_best_ramp(levels, groups) for groups in patterns]
+    is_outlier = _is_outlier(levels)
+    if count >= MIN_DAYS + 2 and is_outlier.any():
+        ramps += [_best_ramp(np.where(is_outlier, np.nan, levels), groups) for groups in patterns]
+    ramp = max(ramps, key=lambda ramp: ramp.significance)
     # Both the old and the new level must have lasted, or an incident would be a change.
-    days = np.flatnonzero(np.isfinite(levels))
+    days = np.flatnonzero(np.isfinite(ramp.levels))
     has_lasted = ramp.first < days[-_LASTING_DAYS - 1] and ramp.last > days[_LASTING_DAYS]
     if ramp.significance < _MIN_SIGNIFICANCE or not has_lasted:
         return None
@@ -115,11 +116,11 @@ def fit_ramp(levels: Floats) -> Ramp | None:
     return ramp if remaining_share > 0.5 else None
 
 
-def _without_outlier(levels: Floats) -> Floats:
-    """Leave out a day, such as a holiday, that stands out from its neighbours far more than any other."""
+def _is_outlier(levels: Floats) -> Bools:
+    """Mark a day, such as a holiday, that stands out from its neighbours far more than any other."""
     medians, _ = middle_values(np.stack([levels[:-2], levels[1:-1], levels[2:]]))
     distances = np.pad(np.nan_to_num(np.abs(levels[1:-1] - medians)), 1)
-    return np.where(distances > 3 * np.sort(distances)[-2], np.nan, levels)
+    return distances > 3 * float(np.sort(distances)[-2])
 
 
 def _best_ramp(levels: Floats, groups: Integers) -> Ramp:

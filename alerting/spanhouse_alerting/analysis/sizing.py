@@ -55,8 +55,12 @@ def forecast_resource(
     level = float(highs[present[-1]])
     if kind == "memory" and (rate := _leak_rate(teeth)):
         return replace(_outlook(level, rate, floor.size / 24, limit), shape="leak", restarts=falls.size)
-    outlooks = [_peak_growth(highs, limit), _top_growth(teeth, limit), *_recent_growth(highs, lows, level, limit)]
+    outlooks = [_peak_growth(highs, limit), _top_growth(teeth, limit)]
     growing = [outlook for outlook in outlooks if outlook and outlook.growth_per_day]
+    # The rise since the last clean-up is routine while the long-term growth explains it.
+    is_routine = falls.size and any(level <= 1.1 * outlook.level for outlook in growing)
+    if not is_routine:
+        growing += _recent_growth(highs, lows, level, limit)
     steady = _outlook(max(level, float(np.nanmax(highs[-24:]))), 0, 0, limit)
     outlook = min(growing, key=lambda outlook: outlook.days_left, default=steady)
     run = teeth[-1]
