@@ -7,10 +7,14 @@ from typing import ClassVar, Literal, NamedTuple, TypeAlias
 
 from spanhouse_alerting.alert import Alert, Labels
 from spanhouse_alerting.record import Record
+from spanhouse_alerting.report import Report
 
-Reason: TypeAlias = Literal["changed", "resolved", "past", "repeated", "escalated", "flapping", "test", "failure"]
+Reason: TypeAlias = Literal[
+    "changed", "resolved", "past", "repeated", "escalated", "flapping", "test", "failure", "report"
+]
 """resolved: all updates are resolved alerts, so integrations without `send_resolved` do not get it, even if other
-alerts still fire. past: alerts fired and resolved before the receiver was notified, so all integrations get it."""
+alerts still fire. past: alerts fired and resolved before the receiver was notified, so all integrations get it.
+report: it has a report and one resolved alert. All integrations get it."""
 Outcome: TypeAlias = Literal["due", "delivered", "failed", "superseded", "skipped"]
 """skipped: this member of a group need not send it, usually because another one has."""
 
@@ -25,6 +29,8 @@ MAX_ALERTS = 100
 """The most alerts in one stored record. Those beyond it are stored as `NotificationPart`."""
 FINISHED_RETENTION = 3_600_000
 """How long a notification with an outcome stays in the current state."""
+# A report stays until the next one is due, as the proof that it need not be sent again.
+_REPORT_RETENTION = 8 * 86_400_000
 
 
 class Change(NamedTuple):
@@ -97,6 +103,7 @@ class Notification(Record):
     skip_reason: str = ""
     route_labels: Labels = field(default_factory=dict)
     alertmanager_reason: str = "unknown"
+    report: Report | None = None
 
     @property
     def key(self) -> str:
@@ -104,7 +111,16 @@ class Notification(Record):
 
     @property
     def expires_at(self) -> int | None:
-        return None if self.finished_at is None else self.finished_at + FINISHED_RETENTION
+        if self.finished_at is None:
+            return None
+        return self.finished_at + (_REPORT_RETENTION if self.report else FINISHED_RETENTION)
+
+    def is_recent(self, now: int) -> bool:
+        return self.finished_at is None or now < self.finished_at + FINISHED_RETENTION
+
+    @property
+    def ignores_send_resolved(self) -> bool:
+        return self.reason in ("past", "report")
 
     @property
     def status(self) -> Literal["firing", "resolved"]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from dataclasses import dataclass, replace
 
 from prometheus_client import CollectorRegistry
@@ -38,6 +38,7 @@ from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.notices import MissingPrimary, StoreOutage, create_alert, create_notice, resolve
 from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.record import Record
+from spanhouse_alerting.report import ReportSchedule
 from spanhouse_alerting.routing import dispatch
 from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.runtime import AlertingOptions, Runtime
@@ -56,6 +57,7 @@ RECORD_TYPES: tuple[type[Record], ...] = (
     GroupStatus,
     Incident,
     IncidentRequest,
+    ReportSchedule,
     RuleOverride,
     StoredGroup,
     StoredSlo,
@@ -209,6 +211,10 @@ class Alerting:
             if self._term is not None and tenant in self._term.workers:
                 self._term.workers[tenant].wake()
 
+    def editing(self) -> AbstractAsyncContextManager[None]:
+        """Return the context for changing a record that the members of a group share."""
+        return self.group_configuration.editing() if self.group_configuration else nullcontext()
+
     async def write(self, tenant: str, records: Sequence[Record]) -> None:
         """Store what a user or another program has sent. Raises StoreError, and what `GroupConfiguration` raises."""
         if self.group_configuration and any(map(is_shared, records)):
@@ -235,19 +241,25 @@ class Alerting:
 
     async def send_test(self, tenant: str, receiver: str) -> Notification:
         """Try once to send a test notification, and return it with the attempts."""
-        result = await self._deliver_test(tenant, receiver, self.config(tenant).destinations)
+        return await self.send_now(tenant, self._create_test(tenant, receiver))
+
+    async def send_now(self, tenant: str, notice: Notification) -> Notification:
+        """Try once to send a notification for which a user waits, and add it to the history."""
+        result = await self._deliver_once(notice, self.config(tenant).destinations)
         await self.journal.write(tenant, [result])
         return result
 
     async def try_receiver(self, tenant: str, record: StoredReceiver) -> Attempt:
         """Send a test notification to a receiver that need not be stored. Nothing is added to the history."""
         destinations = add_destinations(self.file_config(tenant).destinations, tenant, [record], self.receiver_targets)
-        return (await self._deliver_test(tenant, record.name, destinations)).attempts[0]
+        return (await self._deliver_once(self._create_test(tenant, record.name), destinations)).attempts[0]
 
-    async def _deliver_test(self, tenant: str, receiver: str, destinations: Destinations) -> Notification:
+    def _create_test(self, tenant: str, receiver: str) -> Notification:
         now = self.clock()
         alert = create_alert("SpanhouseTest", "This is a test of the receiver. Nothing is wrong.", "info", now)
-        notice = create_notice(tenant, receiver, "test", alert, now)
+        return create_notice(tenant, receiver, "test", alert, now)
+
+    async def _deliver_once(self, notice: Notification, destinations: Destinations) -> Notification:
         result, *_ = await deliver(notice, destinations, self.clock, _MAX_TEST_SECONDS)
         if result.outcome == "due":
             result = replace(result, outcome="failed", finished_at=self.clock())

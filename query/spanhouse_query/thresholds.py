@@ -18,7 +18,7 @@ STRICTNESS = 3.0
 
 _MIN_ERRORS = 3
 # With many requests, a difference of a few percent is more than chance, but no news.
-_WORSE_FACTOR = 1.5
+WORSE_FACTOR = 1.5
 _MIN_RISEN_RATIO, _RARE_ERRORS_FACTOR = 0.005, 2
 # So many errors are never usual, because a fault can be older than the data that it is compared with.
 _BROKEN_RATIO = 0.5
@@ -86,7 +86,7 @@ class SlowdownThreshold:
         return after >= max(self.factor * before, before + self.min_rise)
 
 
-_SLOWDOWN = SlowdownThreshold(_WORSE_FACTOR, 5 * MILLISECOND_NS)
+_SLOWDOWN = SlowdownThreshold(WORSE_FACTOR, 5 * MILLISECOND_NS)
 # Rollups have no histograms of statements and instances, so a greater rise replaces the test for chance.
 STATEMENT_SLOWDOWN = SlowdownThreshold(2, 5 * MILLISECOND_NS)
 INSTANCE_SLOWDOWN = SlowdownThreshold(2, 50 * MILLISECOND_NS)
@@ -156,7 +156,7 @@ def _find_failure(
 def _has_risen(before: Sample, after: Sample) -> bool:
     if not after.has_several_errors:
         return False
-    factor = _WORSE_FACTOR if after.error_ratio >= FAILING_RATIO else _RARE_ERRORS_FACTOR
+    factor = WORSE_FACTOR if after.error_ratio >= FAILING_RATIO else _RARE_ERRORS_FACTOR
     if after.error_ratio < max(_MIN_RISEN_RATIO, factor * before.error_ratio):
         return False
     pooled = (before.errors + after.errors) / (before.requests + after.requests)
@@ -165,7 +165,7 @@ def _has_risen(before: Sample, after: Sample) -> bool:
 
 
 def _fails_worse(whole: Failure, late: Failure) -> bool:
-    return not late.usual and (whole.usual or late.after_ratio >= _WORSE_FACTOR * whole.after_ratio)
+    return not late.usual and (whole.usual or late.after_ratio >= WORSE_FACTOR * whole.after_ratio)
 
 
 def _find_slowdown(

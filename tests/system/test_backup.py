@@ -25,6 +25,7 @@ QUIET = ("--no-local-agent", "--no-self-metrics", "--no-self-tracing")
 MANIFEST = "spanhouse-manifest.json"
 MORE_SETTINGS = {
     "/api/v1/receivers/own-pager": {"type": "webhook", "settings": {"url": "http://127.0.0.1:9/hook"}},
+    "/api/v1/weekly-report/schedule": {"receiver": None, "time_zone": "Asia/Tokyo"},
     "/api/v1/slos/own-goal": {"service": "stock", "objective": 99},
 }
 
@@ -57,7 +58,13 @@ def kill_when(process, path):
 
 def assert_has_settings(server, state):
     assert {path: read(server, path) for path in READS} == state.responses
-    for path, text in {"receivers": b"own-pager", "slos": b"own-goal", "alerts/rules": b"queue[1h]"}.items():
+    texts = {
+        "receivers": b"own-pager",
+        "slos": b"own-goal",
+        "alerts/rules": b"queue[1h]",
+        "weekly-report/schedule": b"Tokyo",
+    }
+    for path, text in texts.items():
         assert text in server.get(f"/api/v1/{path}")[1]
     with client_of(server) as client:
         assert client.post("/api/v1/sign-in", json={"name": "ada", "password": PASSWORD}).status_code == 204

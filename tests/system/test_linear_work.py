@@ -71,6 +71,7 @@ VALUES_BY_PATH = {
     "/context": {"id": "0" * 40},
     "/linking-spans": {"span": "ab" * 8},
     "/link-templates": {"url": "https://a.invalid/{file}"},
+    "/weekly-report": {"receiver": "log", "week": "2026-01-05"},
     "/index/volume": {"query": '{a="1"}'},
     "/loki/": {"query": 'rate({a="1"}[1m])'},
     "/tempo/": {"q": "{} | rate()"},

@@ -148,7 +148,7 @@ class Slo(AlertingAnalysis):
 
     async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
         step = latest_step(now)
-        total, errors, remaining = await _read_totals(queries, self, step, now)
+        total, errors, remaining = await read_totals(queries, self, step, now)
         if not total:
             category, verdict = "no data", "has no requests"
         elif remaining < 0:
@@ -186,13 +186,13 @@ class Slo(AlertingAnalysis):
 
 async def read_budget(queries: TenantQueries, slo: Slo, now: int) -> Budget:
     """Return the current error budget of an objective."""
-    total, errors, remaining = await _read_totals(queries, slo, now, now)
+    total, errors, remaining = await read_totals(queries, slo, now, now)
     recorded = await evaluate_expression(queries, f"slo:burn_rate{{slo={_quote(slo.name)}}}", Steps.at(now), now)
     rates = {own.get("window"): float(value) for own, value in zip(recorded.labels, recorded.values[:, 0], strict=True)}
     return Budget(total, errors, remaining, {window: rates[window] for window in _WINDOWS if window in rates})
 
 
-async def _read_totals(queries: TenantQueries, slo: Slo, at: int, now: int) -> tuple[float, float, float]:
+async def read_totals(queries: TenantQueries, slo: Slo, at: int, now: int) -> tuple[float, float, float]:
     """Return the numbers of all and of bad requests in the window that ends `at`, and the remaining budget."""
     errors, total = [
         float((await evaluate_expression(queries, expr, Steps.at(at), now)).values[0, 0])

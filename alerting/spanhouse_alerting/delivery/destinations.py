@@ -59,7 +59,9 @@ class Destinations:
     def integrations_for(self, notification: Notification) -> Mapping[str, Integration]:
         """Return the integrations that send a notification, by name."""
         integrations = self._integrations.get(notification.receiver, {}) if notification.alerts else {}
-        if notification.reason == "past" or (notification.reason != "resolved" and notification.status == "firing"):
+        if notification.ignores_send_resolved or (
+            notification.reason != "resolved" and notification.status == "firing"
+        ):
             return integrations
         return {name: integration for name, integration in integrations.items() if integration.send_resolved}
 

@@ -149,6 +149,8 @@ def common_pairs(label_sets: Sequence[Labels]) -> dict[str, str]:
 
 def subject_of(notification: Notification) -> str:
     """Return a line with the status, the number of alerts, and the title of the incident or the alerts' names."""
+    if notification.report:
+        return notification.title
     count = sum(alert.state == notification.status for alert in notification.alerts) + notification.omitted_alerts
     title = notification.title or ", ".join(dict.fromkeys(alert.name for alert in notification.alerts))
     return single_line(f"[{notification.status.upper()}:{count}] {title}")

@@ -21,6 +21,7 @@ from spanhouse_alerting.delivery.smtp import SESSION_SECONDS
 from spanhouse_alerting.files.integrations import TimedIntegration
 from spanhouse_alerting.notification import Attempt, Notification
 from spanhouse_alerting.receivers.email import EmailConfig
+from spanhouse_alerting.receivers.report_text import ReportText
 
 _log = logging.getLogger("spanhouse")
 
@@ -61,10 +62,16 @@ async def make_attempt(
             exists = notification.receiver in destinations.receivers
             problem = "no longer sends it with this entry" if exists else "no longer exists"
             raise DeliveryError(f"the receiver {notification.receiver!r} {problem}", is_permanent=True)
-        sends_all = integration.send_resolved or notification.reason == "past"
+        sends_all = integration.send_resolved or notification.ignores_send_resolved
         alerts = tuple(alert for alert in notification.alerts if sends_all or alert.state == "firing")
+        report = None
+        if notification.report:
+            report = ReportText(notification.report, destinations.external_url, destinations.tenant)
+            alerts = tuple(map(report.add_to, alerts))
         selection = replace(notification, alerts=alerts, attempts=tuple(earlier))
         message = Message(selection, destinations.tenant, destinations.external_url, destinations.templates, exchange)
+        if report and hasattr(integration, "send_report"):
+            return str(integration.send_report(message, report))
         return str(integration.send(message))  # type: ignore[attr-defined]
 
     seconds = min(time_limit(notification, name, destinations), max_seconds)
@@ -142,7 +149,7 @@ def _reported(notifications: Iterable[Notification]) -> set[str]:
     events: list[tuple[int, bool, str]] = []
     for notification in (notification for notification in notifications if notification.attempts):
         events += [(attempt.at, True, attempt.integration) for attempt in notification.attempts if attempt.is_delivered]
-        if notification.reason not in ("test", "failure"):
+        if notification.reason not in ("test", "failure", "report"):
             events += [(at, False, name) for name, at in _stuck_since(notification).items()]
     works = {name: is_delivered for _, is_delivered, name in sorted(events)}
     return {name for name in works if not works[name]}

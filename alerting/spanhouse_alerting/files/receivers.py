@@ -41,7 +41,8 @@ class Receiver(Section):
 
     A package adds the key `NAME_configs` with the entry point `NAME` in the group `spanhouse.receivers`. It names a
     subclass of `Integration` with the method `send(self, message: Message) -> str`, which runs in a worker thread and
-    returns the recipient's response or raises `DeliveryError`.
+    returns the recipient's response or raises `DeliveryError`. Types without the method `send_report` get a report as
+    a resolved alert.
     """
 
     # The extra keys are those of custom types.

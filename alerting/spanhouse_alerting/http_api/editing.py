@@ -20,9 +20,7 @@ def edits_configuration(handler: _Handler[P, A]) -> _Handler[P, A]:
 
     @wraps(handler)
     async def edit(alerting: Alerting, context: RequestContext, parameters: P) -> A:
-        if alerting.group_configuration is None:
-            return await handler(alerting, context, parameters)
-        async with alerting.group_configuration.editing():
+        async with alerting.editing():
             return await handler(alerting, context, parameters)
 
     return edit

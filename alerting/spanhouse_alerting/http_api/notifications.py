@@ -39,7 +39,9 @@ async def list_notifications(
         parameters,
         period=lambda item: (item.created_at, item.finished_at),
         includes=lambda item: (
-            parameters.receiver in (None, item.receiver) and parameters.outcome in (None, item.outcome)
+            parameters.receiver in (None, item.receiver)
+            and parameters.outcome in (None, item.outcome)
+            and (parameters.from_ is not None or item.is_recent(alerting.clock()))
         ),
         order=lambda item: (not failed_attempts(item), -item.created_at),
     )

@@ -92,7 +92,8 @@ def _count_by_severity(incidents: Sequence[Incident]) -> dict[Severity, int]:
 
 def _health(alerting: Alerting, tenant: str) -> HealthAnswer:
     state, status = alerting.state(tenant), alerting.status()
-    failures = {**_first_failures(state[Notification].values()), **alerting.failing_requests(tenant)}
+    recent = (item for item in state[Notification].values() if item.is_recent(alerting.clock()))
+    failures = {**_first_failures(recent), **alerting.failing_requests(tenant)}
     deleted = {name for name, record in state[StoredReceiver].items() if record.is_deleted}
     deleted -= alerting.config(tenant).destinations.receivers.keys()
     return HealthAnswer(

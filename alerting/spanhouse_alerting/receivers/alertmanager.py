@@ -20,11 +20,13 @@ from spanhouse_alerting.files.integrations import (
     HttpIntegration,
 )
 from spanhouse_alerting.notification import Attempt
+from spanhouse_alerting.receivers.report_text import ReportText
 from spanhouse_alerting.tenant_scope import alerts_page_url
 
 MAX_HOPS = 10
 # An Alertmanager resolves an alert that is not sent again. This outlasts a few failed requests and a change of leader.
 _VALIDITY = 300_000
+_REPORT_VALIDITY = 900_000  # longer than the usual `group_wait` and `group_interval`
 _API_PATH = "/api/v2/alerts"
 
 
@@ -80,6 +82,13 @@ class AlertmanagerConfig(HttpIntegration):
         if not payload:
             return f"not forwarded: the alerts came from there, or have made {MAX_HOPS} hops"
         return request(message.exchange, _alerts_url(url), self.http_config, payload).status
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        """Forward the report as an informational alert that ends by itself. A resolved one would reach nobody."""
+        alert = replace(message.notification.alerts[0], resolved_at=None)
+        payload = [_describe(alert, alert.labels, time.time_ns() // 1_000_000 + _REPORT_VALIDITY, report.url)]
+        url = _alerts_url(message.exchange.reveal(self.url, self.url_file))
+        return request(message.exchange, url, self.http_config, payload).status
 
 
 def _alerts_url(url: str) -> str:

@@ -17,6 +17,7 @@ from spanhouse_alerting.files.integrations import (
     named_template,
 )
 from spanhouse_alerting.receivers.markup import escape_markdown
+from spanhouse_alerting.receivers.report_text import DISCORD, ReportText
 
 _COLORS = {"firing": 0x992D22, "resolved": 0x2ECC71}
 # Discord rejects a whole message because of its user name or avatar. Without them, it uses those of the webhook.
@@ -59,6 +60,12 @@ class DiscordConfig(HttpIntegration):
                 "roles": sorted(set(re.findall(r"<@&([0-9]+)>", content))),
             },
         )
+        return self._post(message, payload)
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        return self._post(message, {"embeds": [{"title": report.title, "description": report.render(DISCORD, 4096)}]})
+
+    def _post(self, message: Message, payload: object) -> str:
         url = message.exchange.reveal(self.webhook_url, self.webhook_url_file)
         if url in self._deleted_urls:
             raise DeliveryError("404 Not Found: waiting for another webhook_url", needs_correction=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import html
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from email.header import Header
 from email.mime.base import MIMEBase
@@ -12,6 +12,7 @@ from email.mime.multipart import MIMEMultipart
 from email.mime.text import MIMEText
 from email.policy import compat32
 from email.utils import formataddr, formatdate, getaddresses
+from functools import partial
 from typing import Annotated, Literal
 
 from pydantic import Field, field_validator
@@ -25,6 +26,7 @@ from spanhouse_alerting.files.integrations import (
     TimedIntegration,
     named_template,
 )
+from spanhouse_alerting.receivers.report_text import HTML, ReportText
 
 # A line may have 998 characters, and a header without spaces cannot be folded.
 _MAX_HEADER_LENGTH = 900
@@ -66,18 +68,28 @@ class EmailConfig(TimedIntegration, SmtpConfig):
             yield ("headers", name), "this key has no effect: `html` and `text` decide the format"
 
     def send(self, message: Message) -> str:
+        text = message.render(self.text, message.body)
+        page = message.render(self.html, f"<pre>{html.escape(message.body)}</pre>", html=True)
+        shorten = partial(message.shorten, text or message.body, is_incomplete=True)
+        return self._send(message, text if text or page else message.body, page, shorten)
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        page = f"<h2>{html.escape(report.title)}</h2>\n{report.render(HTML)}"
+        page = f'<div style="font-family: sans-serif; line-height: 1.6">{page}</div>'
+        return self._send(message, report.render(), page, lambda length: report.render(max_bytes=length))
+
+    def _send(self, message: Message, text: str, page: str, shorten: Callable[[int], str]) -> str:
+        """Send an email. shorten: returns the text within a length, for a server with a lower size limit."""
         sender, recipients = message.render(self.from_), message.render(self.to)
         from_address, to_addresses = _parse_addresses("from", sender)[0], _parse_addresses("to", recipients)
         headers = self._render_headers(message, sender, recipients)
-        text = message.render(self.text, message.body)
-        page = message.render(self.html, f"<pre>{html.escape(message.body)}</pre>", html=True)
-        content = _compose(headers, text if text or page else message.body, page)
+        content = _compose(headers, text, page)
 
         def fit(max_bytes: int) -> bytes:
             if not max_bytes or len(content) <= max_bytes:
                 return content
             length = max(200, (max_bytes - len(_compose(headers, " "))) // _MAX_BYTES_PER_CHARACTER)
-            return _compose(headers, message.shorten(text or message.body, length, is_incomplete=True))
+            return _compose(headers, shorten(length))
 
         return send_mail(message.exchange, self, from_address, to_addresses, fit)
 
@@ -94,6 +106,8 @@ class EmailConfig(TimedIntegration, SmtpConfig):
             headers["References"] = headers["In-Reply-To"] = f"<group-{message.group_id[:16]}-{day}@spanhouse>"
         for name, text in ({"Subject": _DEFAULT_SUBJECT} | self.headers).items():
             headers[name] = message.render(text, message.subject if name == "Subject" else headers.get(name, ""))
+        if message.notification.report:
+            headers["Subject"] = message.subject
         return headers
 
 

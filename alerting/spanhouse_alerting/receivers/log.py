@@ -9,6 +9,7 @@ from spanhouse_alerting.delivery.message import Message, describe_alert
 from spanhouse_alerting.files.integrations import (
     Integration,
 )
+from spanhouse_alerting.receivers.report_text import ReportText
 
 _log = logging.getLogger("spanhouse.alerts")
 _LISTED_ALERTS = 3
@@ -33,4 +34,8 @@ class LogConfig(Integration):
             parts.append(f"and {others} more")
         level = logging.WARNING if notification.status == "firing" else logging.INFO
         _log.log(level, "%s", " | ".join(truncate(part, 400) for part in parts))
+        return "logged"
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        _log.info("%s | %s", report.title, single_line(report.render()))
         return "logged"

@@ -12,6 +12,7 @@ from spanhouse_alerting.delivery.message import Message, without_empty
 from spanhouse_alerting.files.connections import File, SecretUrl
 from spanhouse_alerting.files.integrations import HttpIntegration, named_template
 from spanhouse_alerting.receivers.markup import escape_mattermost
+from spanhouse_alerting.receivers.report_text import MATTERMOST, ReportText
 from spanhouse_alerting.receivers.slack import SlackField
 
 _MAX_LENGTH = 16_383
@@ -91,6 +92,13 @@ class MattermostConfig(HttpIntegration, Attachment):
             props={"card": card} if card else None,
             priority=self._render_priority(message),
         )
+        return self._post(message, payload)
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        attachment = {"title": report.title, "fallback": report.title, "text": report.render(MATTERMOST, _MAX_LENGTH)}
+        return self._post(message, without_empty(channel=message.render(self.channel), attachments=[attachment]))
+
+    def _post(self, message: Message, payload: object) -> str:
         url = message.exchange.reveal(self.webhook_url, self.webhook_url_file)
         try:
             return request(message.exchange, url, self.http_config, payload).status

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import partial
 from typing import Self
 
 from pydantic import Field, SecretStr, model_validator
@@ -14,6 +15,7 @@ from spanhouse_alerting.delivery.http import request
 from spanhouse_alerting.delivery.message import Message, without_empty
 from spanhouse_alerting.files.connections import File, SecretUrl
 from spanhouse_alerting.files.integrations import HttpIntegration, named_template
+from spanhouse_alerting.receivers.report_text import HTML, ReportText
 
 _RESPONDER_TYPES = ("team", "teams", "user", "escalation", "schedule")
 _MAX_DETAILS_LENGTH = 8000
@@ -63,13 +65,7 @@ class OpsgenieConfig(HttpIntegration):
 
     def send(self, message: Message) -> str:
         """Create or close the alert of a group. Opsgenie recognizes a repetition by its alias."""
-        url = f"{message.exchange.reveal(self.api_url).rstrip('/')}/v2/alerts"
-        headers = {"Authorization": f"GenieKey {message.render_secret(self.api_key, self.api_key_file)}"}
-
-        def call(method: str, action: str, payload: object) -> str:
-            path = f"/{message.group_id}/{action}?identifierType=alias" if action else ""
-            return request(message.exchange, url + path, self.http_config, payload, headers, method=method).status
-
+        call = partial(self._call, message)
         source = without_empty(source=truncate(message.render(self.source), 100))
         if message.notification.status == "resolved":
             return call("POST", "close", source)
@@ -78,6 +74,18 @@ class OpsgenieConfig(HttpIntegration):
         for key in ("message", "description") if self.update_alerts else ():
             call("PUT", key, {key: alert.get(key, "")})
         return status
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        """Create an informational alert without responders, and close it. Opsgenie has no other kind of message."""
+        texts = {"message": truncate(report.title, 130), "description": report.render(HTML, 15_000)}
+        self._call(message, "POST", "", {"alias": message.group_id, "priority": "P5", **texts})
+        return self._call(message, "POST", "close", {"source": "Spanhouse"})
+
+    def _call(self, message: Message, method: str, action: str, payload: object) -> str:
+        url = f"{message.exchange.reveal(self.api_url).rstrip('/')}/v2/alerts"
+        headers = {"Authorization": f"GenieKey {message.render_secret(self.api_key, self.api_key_file)}"}
+        path = f"/{message.group_id}/{action}?identifierType=alias" if action else ""
+        return request(message.exchange, url + path, self.http_config, payload, headers, method=method).status
 
     def _describe(self, message: Message) -> dict[str, object]:
         render = message.render

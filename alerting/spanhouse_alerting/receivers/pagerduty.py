@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any, Self
 
@@ -19,8 +20,10 @@ from spanhouse_alerting.files.integrations import (
     named_template,
 )
 from spanhouse_alerting.receivers.json_templates import render_json
+from spanhouse_alerting.receivers.report_text import ReportText
 
 _VERSION_1_URL = "https://events.pagerduty.com/generic/2010-04-15/create_event.json"
+_EVENTS_PATH = re.compile(r"(/v2/enqueue|/generic/[^?]*)?/?(?=\?|$)")
 # An event may have 512 KB. The remainder is for its other fields.
 _MAX_DETAILS_BYTES = 400_000
 _DEFAULT_DETAILS = {
@@ -128,6 +131,18 @@ class PagerDutyConfig(HttpIntegration):
             images=images,
         )
         return request(exchange, url, self.http_config, event).status
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        """Send a change event, which opens no incident and notifies nobody."""
+        url = _EVENTS_PATH.sub("/v2/change/enqueue", message.exchange.reveal(self.url), count=1)
+        service_key = message.render_secret(self.service_key, self.service_key_file)
+        details = {"report": report.render(max_bytes=_MAX_DETAILS_BYTES // 3)}  # JSON can triple the size
+        event = {
+            "routing_key": service_key or message.render_secret(self.routing_key, self.routing_key_file),
+            "payload": {"summary": report.title, "source": "Spanhouse", "custom_details": details},
+            "links": [{"href": report.url, "text": "Full report"}],
+        }
+        return request(message.exchange, url, self.http_config, event).status
 
     def _render_links(self, message: Message) -> list[dict[str, object]]:
         links = (without_empty(href=message.render(link.href), text=message.render(link.text)) for link in self.links)

@@ -19,6 +19,7 @@ from spanhouse_alerting.files.integrations import (
     named_template,
 )
 from spanhouse_alerting.receivers.markup import escape_slack
+from spanhouse_alerting.receivers.report_text import SLACK, ReportText
 
 # `chat.postMessage` reports errors with the status 200. All others are about the token or the channel.
 _TEMPORARY_ERROR = re.compile("fatal_error|internal_error|rate_?limited|request_timeout|service_unavailable")
@@ -141,6 +142,14 @@ class SlackConfig(HttpIntegration):
             text=message.shorten(markup.render(self.message_text), 40_000),
             attachments=[attachment],
         )
+        return self._post(message, payload)
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        attachment = {"text": report.render(SLACK, 8000), "fallback": report.title, "mrkdwn_in": ["text"]}
+        payload = without_empty(channel=message.render(self.channel), text=report.title, attachments=[attachment])
+        return self._post(message, payload)
+
+    def _post(self, message: Message, payload: object) -> str:
         url = message.exchange.reveal(self.api_url, self.api_url_file)
         token = message.exchange.reveal(self.app_token, self.app_token_file)
         headers = {"Authorization": f"Bearer {token}"} if token else {}

@@ -8,6 +8,7 @@ from spanhouse_alerting.delivery.message import Message
 from spanhouse_alerting.files.connections import File, SecretUrl
 from spanhouse_alerting.files.integrations import HttpIntegration, named_template
 from spanhouse_alerting.receivers.markup import break_links
+from spanhouse_alerting.receivers.report_text import TEAMS, ReportText
 
 # A message may have 28 KB, which Teams counts in UTF-16. A workflow accepts a larger one, and fails afterwards.
 _MAX_TEXT_LENGTH, _MAX_TEXT_BYTES = 12_000, 24_000
@@ -28,7 +29,13 @@ class TeamsConfig(HttpIntegration):
         text = message.shorten(markup.render(self.text, markup.body), _MAX_TEXT_LENGTH)
         while len(encode_json(text)) > _MAX_TEXT_BYTES:
             text = message.shorten(text, len(text) * 9 // 10)
-        color = _COLORS[message.notification.status]
+        return self._post(message, title, text, _COLORS[message.notification.status])
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        # The escapes of JSON can triple the size.
+        return self._post(message, report.title, report.render(TEAMS, _MAX_TEXT_BYTES // 3), "Default")
+
+    def _post(self, message: Message, title: str, text: str, color: str) -> str:
         heading = {"text": title, "style": "heading", "weight": "Bolder", "size": "Medium", "color": color}
         card = {
             "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",

@@ -15,6 +15,7 @@ from spanhouse_alerting.delivery.message import Message, without_empty
 from spanhouse_alerting.files.connections import File, SecretUrl
 from spanhouse_alerting.files.integrations import HttpIntegration, named_template
 from spanhouse_alerting.receivers.markup import break_links
+from spanhouse_alerting.receivers.report_text import ReportText
 
 _MAX_LENGTH = 4096  # without the markup
 # The older Markdown has no escapes within code, links or bold text.
@@ -56,6 +57,10 @@ class TelegramConfig(HttpIntegration):
                     raise
                 note = f"; sent as plain text after {error}"
         return self._post(message, message.shorten(plain.strip() or message.body, _MAX_LENGTH), "") + note
+
+    def send_report(self, message: Message, report: ReportText) -> str:
+        heading = f"{report.title}\n\n"
+        return self._post(message, heading + report.render(max_bytes=_MAX_LENGTH - len(heading)), "")
 
     def _render(self, message: Message) -> tuple[str, str]:
         """Return the text for `parse_mode`, and as plain text."""

@@ -87,6 +87,7 @@ def _default_payload(message: Message) -> dict[str, object]:
         "externalURL": message.external_url,
         "truncatedAlerts": notification.omitted_alerts + len(notification.alerts) - len(alerts),
         **({"title": notification.title, "cause": notification.cause} if notification.title else {}),
+        **({"report": notification.report.model_dump()} if notification.report else {}),
         **tenant_field(message.tenant),
     }
 

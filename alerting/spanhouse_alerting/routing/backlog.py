@@ -43,7 +43,9 @@ class Backlog:
         self.changes: dict[str, Notification] = {}
         self._now = now
         self._queues: defaultdict[str, defaultdict[str, list[Notification]]] = defaultdict(lambda: defaultdict(list))
-        due = (item for item in notifications if item.outcome == "due" and item.reason not in ("test", "failure"))
+        due = (
+            item for item in notifications if item.outcome == "due" and item.reason not in ("test", "failure", "report")
+        )
         for notification in sorted(due, key=lambda item: item.created_at):
             self._queues[notification.receiver][notification.group_key].append(notification)
 

@@ -86,6 +86,9 @@ class Deliveries:
     def _why_needless(self, notification: Notification, state: TenantState, now: int) -> str | None:
         if (senders := self._senders(notification)) and self._member.name not in senders:
             return f"delivered by {', '.join(sorted(senders))}"
+        if notification.report:  # it is not out of date before the next one
+            is_replaced = now - notification.created_at >= _RETENTION
+            return "it was not sent within a week" if is_replaced else None
         if self._standby_since is None or now - max(self._standby_since, notification.created_at) < _PATIENCE:
             return None
         for change in notification.changes:

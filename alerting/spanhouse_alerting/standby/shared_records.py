@@ -1,4 +1,4 @@
-"""Conversion of rules, objectives and receivers to and from the configuration of a group."""
+"""Conversion of rules, objectives, receivers and report schedules to and from the configuration of a group."""
 
 from __future__ import annotations
 
@@ -12,11 +12,13 @@ from spanhouse_alerting.commits.encoding import RecordDecoder, encode_record
 from spanhouse_alerting.files.stored_group import StoredGroup
 from spanhouse_alerting.files.stored_receiver import StoredReceiver, is_secret
 from spanhouse_alerting.record import Record
+from spanhouse_alerting.report import ReportSchedule
 from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.standby.member import Changes, RecordKey, Records, SharedRecord
 from spanhouse_alerting.state import TenantState
 
-_TYPES: tuple[type[RuleOverride | StoredGroup | StoredSlo | StoredReceiver], ...] = (
+_TYPES: tuple[type[ReportSchedule | RuleOverride | StoredGroup | StoredSlo | StoredReceiver], ...] = (
+    ReportSchedule,
     RuleOverride,
     StoredGroup,
     StoredSlo,

@@ -17,7 +17,8 @@ from spanhouse_storage.tables import SETTINGS
 # The table also has alerts, acknowledgements and earlier versions, which include replaced secrets.
 _ALERTING = """
 SELECT * EXCEPT retired FROM alert_acts
-WHERE kind IN ('receiver', 'rule_group', 'rule_override', 'silence', 'slo') AND retired = toDateTime(3900000000, 'UTC')
+WHERE kind IN ('receiver', 'report_schedule', 'rule_group', 'rule_override', 'silence', 'slo')
+    AND retired = toDateTime(3900000000, 'UTC')
 ORDER BY version DESC, batch DESC LIMIT 1 BY tenant, kind, key
 """
 _CHANGES_WITH_USE = {"last_used"}

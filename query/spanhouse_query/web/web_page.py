@@ -44,6 +44,7 @@ PAGE_PATHS = (
     "/rules",
     "/slos",
     "/slos/{name:path}",
+    "/report",
     "/receivers",
     "/links",
     "/privacy",

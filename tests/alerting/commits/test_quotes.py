@@ -29,6 +29,7 @@ IDS = {
     "NotificationGroup": "notification_id",
     "NotificationPart": "id",
     "Progress": "digest",
+    "ReportEntry": "incident",
     "RuleStatus": "id",
     "Silence": "id",
 }
@@ -38,6 +39,7 @@ FIXED_WORDS = {
     "ExternalAlert": "source",
     "Insight": "type category values",
     "Notification": "skip_reason alertmanager_reason",
+    "Report": "path",
 }
 FROM_USERS_AND_THEIR_PROGRAMS = {
     "Acknowledgement": "by comment",
@@ -54,6 +56,7 @@ FROM_USERS_AND_THEIR_PROGRAMS = {
     "Matcher": "name value",
     "Notification": "receiver omitted_names",
     "Progress": "analysis",
+    "ReportSchedule": "name receiver time_zone",
     "RuleOverride": "name receivers",
     "RuleStatus": "name",
     "Silence": "created_by comment annotations",
@@ -78,6 +81,7 @@ NAMES_OF_NODES_AND_VERSIONS = {
     "Incident": "services latest_event",
     "NewEdge": "client server",
     "NewVersion": "service version environment",
+    "ReportEntry": "path",
 }
 SAFE_FIELDS = {
     f"{class_name}.{name}"

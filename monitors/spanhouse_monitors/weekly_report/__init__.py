@@ -1,0 +1,1 @@
+"""The weekly report: its sections, its schedule and its endpoints."""

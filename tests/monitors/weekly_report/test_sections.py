@@ -1,0 +1,70 @@
+import re
+
+import anyio
+import pytest
+from spanhouse_monitors.weekly_report import sections
+from spanhouse_monitors.weekly_report.sections import Limits
+from spanhouse_monitors.weekly_report.week import Week
+from spanhouse_runtime.units import DAY_MS
+from spanhouse_storage import StoreUnavailable
+
+from tests.monitors.weekly_report.reporting import MONDAY, create_reports, store_eventful_week
+from tests.query.service import fresh_tenant
+
+pytestmark = [pytest.mark.anyio, pytest.mark.slow]
+
+
+@pytest.fixture(scope="module")
+def tenant(shared_store, tmp_path_factory):
+    tenant = fresh_tenant()
+    anyio.run(store_eventful_week, shared_store, tenant, tmp_path_factory.mktemp("week"))
+    return tenant
+
+
+async def read(store, tenant, entries=10):
+    reports = create_reports(store, lambda: MONDAY + 2 * DAY_MS)
+    await reports.alerting.refresh()
+    report = await reports.create(tenant, Week.last_complete(reports.schedule(tenant), MONDAY), Limits(entries, 600))
+    return {section.title: section for section in report.sections}
+
+
+def lines(section):
+    return [f"{entry.state} {entry.title}: {entry.text}" for entry in section.entries]
+
+
+async def test_each_section_has_what_happened_in_the_week(shared_store, tenant):
+    report = await read(shared_store, tenant)
+    assert report["SLOs"].summary == "1 missed, 1 unknown, 1 met."
+    missed, idle, met = lines(report["SLOs"])
+    assert re.match(r"failing checkout: (89|90)\.\d+% of 4,\d+ requests .*; 0% of the budget for 30d", missed)
+    assert idle == "unknown idle: no requests"
+    assert re.match(r"ok catalog: 100% of .*; 100% of the budget", met)
+    [incident] = report["Incidents"].entries
+    assert re.fullmatch(r"critical, began Fri \d+ \w+ 00:00, lasted 1h\.", incident.text)
+    assert "ledger" in incident.cause
+    assert lines(report["Uptime"]) == [
+        "failing shop: 99.107% up, down for 1h30m",
+        "unknown new: 100% up; no results for 85.7% of the week",
+        "ok blog: 100% up",
+    ]
+    errors, latency = lines(report["Regressions"])
+    assert errors.startswith("warning checkout: errors 0% → ")
+    assert re.fullmatch(r"warning search: p95 1\d\d ms → [34]\d\d ms", latency)
+    [release] = lines(report["Releases"])
+    assert release.startswith("info search: 1.1 → 2.0, Wed")
+    assert any("/data" in line for line in lines(report["Insights"]))
+
+
+async def test_tenant_without_data_has_only_unknown_sections(shared_store, tenant):
+    report = await read(shared_store, fresh_tenant())
+    assert [(section.known, section.entries) for section in report.values()] == [(False, [])] * 6
+
+
+async def test_failing_section_is_unknown_and_a_limit_keeps_the_total(shared_store, tenant, monkeypatch):
+    async def fail(*_):
+        raise StoreUnavailable("no connection")
+
+    monkeypatch.setattr(sections, "services", fail)
+    report = await read(shared_store, tenant, entries=1)
+    assert [title for title, section in report.items() if not section.known] == ["Regressions"]
+    assert (len(report["Uptime"].entries), report["Uptime"].total) == (1, 3)
