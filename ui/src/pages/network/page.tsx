@@ -5,7 +5,8 @@ import { QueryContent } from "../../components/query-content";
 import { SelectionPanel } from "../../components/selection-panel";
 import { LocationMap } from "../../locations/location-map";
 import { link, parameter, setParameters } from "../../state/location";
-import { AgentCommand } from "./agent-command";
+import { AddHosts } from "./add-hosts";
+import { EnrolledHosts } from "./enrolled-hosts";
 import { Groups, Links } from "./groups";
 import { Instances } from "./instances";
 import "./network.css";
@@ -50,7 +51,9 @@ export function NetworkPage() {
         </QueryContent>
         <LocationMap />
         <NodeList fallback={query.data?.groups.length ? null : <NoNodes />} />
+        <EnrolledHosts />
         <Instances />
+        <AddHosts />
       </div>
       {parameter("node") && (
         <SelectionPanel name="node">
@@ -63,9 +66,10 @@ export function NetworkPage() {
 
 function NoNodes() {
   return (
-    <EmptyState icon="network" title="No hosts yet" action={<AgentCommand />}>
+    <EmptyState icon="network" title="No hosts yet">
       An agent reports the CPU, memory, disks and network of its machine, and runs <a href={link("/checks")}>checks</a>{" "}
-      from there. Start one on each machine. With <code>--region</code> and <code>--zone</code>, hosts appear in groups.
+      from there. <em>Add hosts</em> shows the command that starts one.
+      With <code>--region</code> and <code>--zone</code>, hosts appear in groups.
     </EmptyState>
   );
 }

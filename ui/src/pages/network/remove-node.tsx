@@ -11,10 +11,15 @@ import type { Node } from "./types";
 /** Changes with each removal, so that queries load again. */
 export const nodesRevision = signal("");
 
-/** A button that removes a host after a confirmation. Hosts that report have none. */
+/** Hosts that report have no button here, because they would return unless they are enrolled. */
 export function RemoveNode({ node: { id, name, status } }: { node: Node }) {
-  const [isOpen, setOpen] = useState(false);
   if (!["down", "not_reporting", "stopped"].includes(status)) return null;
+  return <RemoveHost id={id} name={name} />;
+}
+
+/** A button that removes a host after a confirmation. */
+export function RemoveHost({ id, name }: { id: string; name: string }) {
+  const [isOpen, setOpen] = useState(false);
   const submit = async () => {
     const { error } = await sendJson("DELETE", `/api/v1/nodes/${encodeURIComponent(id)}`);
     if (error) return error;
@@ -31,7 +36,8 @@ export function RemoveNode({ node: { id, name, status } }: { node: Node }) {
       {isOpen && (
         <FormDialog title="Remove host" action="Remove" submit={submit} close={() => setOpen(false)}>
           <p>
-            <Name value={name} /> leaves the lists, and its alert ends. Its metrics stay, and it returns if its agent reports again.
+            <Name value={name} /> leaves the lists, and its alert ends. Its metrics stay. If it is enrolled, its token is
+            revoked. Otherwise it returns if its agent reports again.
           </p>
         </FormDialog>
       )}
