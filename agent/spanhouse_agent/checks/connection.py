@@ -12,7 +12,7 @@ import socket
 import ssl
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, TypeAlias, TypeVar
 from urllib.parse import urlsplit
 
@@ -123,6 +123,7 @@ async def open_first(addresses: Sequence[Address], open_socket: Opener) -> socke
     raise min(errors, key=lambda error: isinstance(error, Failure) and error.type == "unsupported")
 
 
+@lru_cache(maxsize=1024)  # Each HTTP request needs the result several times.
 def parse_endpoint(text: str, default_port: int | None = None) -> tuple[str, int]:
     """Return the host and port of HOST:PORT or [ADDRESS]:PORT."""
     try:

@@ -77,6 +77,11 @@ class Response:
                 await asyncio.sleep(0)
         self.is_cut = not self._is_complete
 
+    @property
+    def body_size(self) -> int:
+        """The number of bytes before decompression."""
+        return len(self._body)
+
     def combined_header(self, name: str) -> str | None:
         """Return the values of all headers with a lower-case name, with commas between them."""
         values = [value for field_name, value in self._fields if field_name == name]

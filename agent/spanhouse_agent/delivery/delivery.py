@@ -18,8 +18,8 @@ from spanhouse_instrumentation.threads import ExportThread
 
 from spanhouse_agent.delivery.access import CollectorAccess
 from spanhouse_agent.delivery.compaction import MAX_ITEMS
-from spanhouse_agent.delivery.encoding import Series, encode_points, encode_samples, encode_spans
-from spanhouse_agent.delivery.stream import METRICS, SAMPLES, TRACES, Signal, Stream
+from spanhouse_agent.delivery.encoding import encode_points, encode_spans
+from spanhouse_agent.delivery.stream import METRICS, SAMPLES, TRACES, Signal, Stream, take_batches
 from spanhouse_agent.telemetry import Attributes, Point, Span
 
 T = TypeVar("T")
@@ -66,7 +66,7 @@ class Delivery:
         ]
         self._points: deque[Point] = deque()
         self._spans: deque[Span] = deque()
-        self._samples: deque[tuple[Series, bytes]] = deque()
+        self._samples: deque[Batch] = deque()
         self._thread = ExportThread("encoding", _BATCH_SECONDS, export_all=self._encode)
 
     def start(self) -> None:
@@ -79,7 +79,7 @@ class Delivery:
         self._points.extend(points)
         self._spans.extend(spans)
 
-    def emit_samples(self, samples: Iterable[tuple[Series, bytes]]) -> None:
+    def emit_samples(self, samples: Iterable[Batch]) -> None:
         """Queue scraped samples, without blocking."""
         self._samples.extend(samples)
 
@@ -122,8 +122,8 @@ class Delivery:
             self._put(METRICS, encode_points(self.resource, points))
         for spans in _drain(self._spans):
             self._put(TRACES, encode_spans(self.resource, spans))
-        for samples in _drain(self._samples):
-            self._put(SAMPLES, encode_samples(samples))
+        while batch := take_batches(self._samples, SAMPLES):
+            self._put(SAMPLES, batch)
 
     def _put(self, signal: Signal, batch: Batch) -> None:
         for stream in self._streams:

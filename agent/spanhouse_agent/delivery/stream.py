@@ -116,20 +116,21 @@ class Stream:
 
     @suppress_errors(default=None)
     def _send_queued(self) -> None:
-        while batch := self._take():
+        while batch := take_batches(self._queue, self.signal):
             if not self._sender.send(batch) and not self._sender.closing.is_set():
                 merge_small_files(self._spool)
                 self._replay.wake()
 
-    def _take(self) -> Batch | None:
-        """Remove the first batches from the queue, and return them as one."""
-        bodies, items = [], 0
-        while items < MAX_ITEMS:
-            try:
-                batch = self._queue.popleft()
-            except IndexError:  # `close` also takes batches, in another thread
-                break
-            bodies.append(batch.body)
-            items += batch.spans
-        body = b"".join(bodies)
-        return Batch(body, items, partial(self.signal.split, body)) if bodies else None
+
+def take_batches(queue: deque[Batch], signal: Signal) -> Batch | None:
+    """Remove the first batches from the queue, and return them as one."""
+    bodies, items = [], 0
+    while items < MAX_ITEMS:
+        try:
+            batch = queue.popleft()
+        except IndexError:  # `close` also takes batches, in another thread
+            break
+        bodies.append(batch.body)
+        items += batch.spans
+    body = b"".join(bodies)
+    return Batch(body, items, partial(signal.split, body)) if bodies else None

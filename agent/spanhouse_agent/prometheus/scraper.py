@@ -1,26 +1,29 @@
-"""The scrapes of each target, with the series that describe them and the end of vanished series."""
+"""The scrapes of each target, with the series that describe them."""
 
 from __future__ import annotations
 
 import asyncio
 import logging
-import math
 import time
 from collections.abc import Callable, Sequence
+
+from spanhouse_instrumentation.spans.batch_encoder import Batch
 
 from spanhouse_agent.checks.failure import Failure
 from spanhouse_agent.checks.resolver import Resolver
 from spanhouse_agent.checks.targets import Targets
 from spanhouse_agent.delivery.delivery import Delivery
-from spanhouse_agent.delivery.encoding import Series, encode_header, encode_sample, encode_series
-from spanhouse_agent.prometheus.samples import SampleReader, Scrape
+from spanhouse_agent.delivery.sample_encoding import RequestTemplate, Series
+from spanhouse_agent.prometheus.samples import SampleReader
 from spanhouse_agent.prometheus.target import Target
 
-_UP = encode_header("up", "1 if the scrape succeeded, and 0 otherwise.")
-_DURATION = encode_header("scrape_duration_seconds", "Time until the target's response was complete.")
-_SCRAPED = encode_header("scrape_samples_scraped", "Samples in the target's response.")
-_REMAINING = encode_header("scrape_samples_post_metric_relabeling", "Samples in the target's response.")
-_ADDED = encode_header("scrape_series_added", "Approximate number of new series in the scrape.")
+_REPORT = {
+    "up": "1 if the scrape succeeded, and 0 otherwise.",
+    "scrape_duration_seconds": "Time until the target's response was complete.",
+    "scrape_samples_scraped": "Samples in the target's response.",
+    "scrape_samples_post_metric_relabeling": "Samples in the target's response.",
+    "scrape_series_added": "Series that the previous response did not have.",
+}
 
 logger = logging.getLogger(__name__)
 
@@ -38,7 +41,7 @@ async def scrape_targets(
         due = time.monotonic() + phase * interval
         while True:
             await asyncio.sleep(due - time.monotonic())
-            delivery.emit_samples(await scraper.scrape(clock() // 1_000_000))
+            delivery.emit_samples(await scraper.scrape(clock()))
             due = max(due + interval, time.monotonic())
 
     await asyncio.gather(*(repeat(target, index / len(targets)) for index, target in enumerate(targets)))
@@ -55,11 +58,11 @@ class TargetScraper:
         self._resolver = resolver
         self._parsing = parsing
         self._reader = SampleReader(target)
-        self._previous = Scrape(0)
+        self._report = RequestTemplate([Series.create(name, target.merge_labels({})) for name in _REPORT], _REPORT)
         self._failure_type = ""
 
-    async def scrape(self, at: int) -> list[tuple[Series, bytes]]:
-        """Return the current samples, stale markers, and `up` with its related series. at: unix milliseconds."""
+    async def scrape(self, at: int) -> list[Batch]:
+        """Return the current samples, stale markers, and `up` with its related series. at: unix nanoseconds."""
         request = self._target.request
         started_at = time.monotonic()
         try:
@@ -69,7 +72,7 @@ class TargetScraper:
                 scrape = await self._reader.read(body, content_type, at)
         except Failure as failure:
             duration = time.monotonic() - started_at
-            scrape = Scrape(at)
+            scrape = await self._reader.read(b"", "", at)  # ends all series
             if failure.type != self._failure_type:
                 logger.warning("cannot scrape %s of job %r: %s", request.public_target, request.name, failure.message)
             self._failure_type = failure.type
@@ -77,22 +80,5 @@ class TargetScraper:
             if self._failure_type:
                 logger.info("scraping %s of job %r works again", request.public_target, request.name)
             self._failure_type = ""
-        stale_markers = self._end_vanished_series(scrape)
-        return [*scrape.samples.items(), *scrape.dated_samples, *stale_markers, *self._report(scrape, duration)]
-
-    def _end_vanished_series(self, scrape: Scrape) -> list[tuple[Series, bytes]]:
-        vanished = self._previous.samples.keys() - scrape.samples.keys()
-        self._previous = scrape
-        marker = encode_sample(scrape.at, math.nan, is_stale=True)
-        return [(series, marker) for series in vanished]
-
-    def _report(self, scrape: Scrape, duration: float) -> list[tuple[Series, bytes]]:
-        labels = self._target.merge_labels({})
-        values = {
-            _UP: not self._failure_type,
-            _DURATION: duration,
-            _SCRAPED: scrape.count,
-            _REMAINING: scrape.count,
-            _ADDED: scrape.new_series,
-        }
-        return [(encode_series(header, labels), encode_sample(scrape.at, value)) for header, value in values.items()]
+        values = [not self._failure_type, duration, scrape.samples, scrape.samples, scrape.new_series]
+        return [*scrape.batches, self._report.fill([at] * len(values), values)]

@@ -6,6 +6,7 @@ import asyncio
 from base64 import b64encode
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from spanhouse_agent.checks.attempt import Attempt
 from spanhouse_agent.checks.check import Check
@@ -17,6 +18,7 @@ from spanhouse_agent.checks.http_response import Response
 from spanhouse_agent.checks.probe import probe
 from spanhouse_agent.checks.resolver import Resolver
 
+_SMALL_BYTES = 32 * 1024  # take less time to decompress than to pass to a thread
 _ACCEPT = "text/plain;version=1.0.0;escaping=allow-utf-8,text/plain;version=0.0.4;q=0.9,*/*;q=0.1"
 
 
@@ -61,7 +63,8 @@ class Target:
         if attempt.failure:
             raise attempt.failure
         response = responses.pop()
-        body = await asyncio.to_thread(response.decompress_body, needs_end=not response.is_cut)
+        decompress = partial(response.decompress_body, needs_end=not response.is_cut)
+        body = decompress() if response.body_size < _SMALL_BYTES else await asyncio.to_thread(decompress)
         if response.is_cut:
             raise Failure("content", f"the response exceeds the body_size_limit of {self.body_size_limit} bytes")
         return body, response.headers.get("content-type", "")

@@ -1,5 +1,6 @@
 import gzip
 import random
+import threading
 import time
 from contextlib import ExitStack
 
@@ -9,6 +10,7 @@ from spanhouse_agent.delivery.access import CollectorAccess
 from spanhouse_agent.delivery.compaction import merge_small_files
 from spanhouse_agent.delivery.delivery import Delivery
 from spanhouse_agent.delivery.encoding import encode_points
+from spanhouse_agent.delivery.sample_encoding import RequestTemplate, Series
 from spanhouse_agent.telemetry import Metric, Point, Span
 from spanhouse_instrumentation.export.counts import ExportCounts
 from spanhouse_instrumentation.export.request import compress
@@ -172,3 +174,25 @@ def test_files_stay_if_the_merged_one_cannot_be_written(tmp_path):
         spool.store(compress(encode_points(RESOURCE, [Point(METRIC, 1, value)]).body), 1)
     merge_small_files(create_spool(tmp_path / "spool", max_size=10))
     assert len(spool.list_unclaimed()) == 20
+
+
+def test_points_do_not_wait_for_a_request_with_scraped_samples(start, collector):
+    has_arrived, may_finish = threading.Event(), threading.Event()
+    respond = collector.respond
+
+    def hold_samples(path, headers, body):
+        if b"{prometheus}" in gzip.decompress(body):
+            has_arrived.set()
+            may_finish.wait(MAX_SECONDS)
+        return respond(path, headers, body)
+
+    collector.respond = hold_samples
+    delivery = start([collector], timeout=MAX_SECONDS)
+    delivery.emit_samples([RequestTemplate([Series.create("up", {})], {}).fill([1], [1])])
+    delivery.send_now()
+    assert has_arrived.wait(MAX_SECONDS)
+    send(delivery, 1)
+    eventually(lambda: values_at(collector))
+    assert not collector.series("up")
+    may_finish.set()
+    eventually(lambda: collector.series("up"))

@@ -13,7 +13,6 @@ from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportM
 from spanhouse_agent.checks.resolver import Resolver
 from spanhouse_agent.checks.targets import Targets
 from spanhouse_agent.command.scrape_targets import read_targets
-from spanhouse_agent.delivery.encoding import encode_samples
 from spanhouse_agent.prometheus.samples import SampleReader
 from spanhouse_agent.prometheus.scraper import TargetScraper
 from spanhouse_collector.transports.remote_write.families import is_counter
@@ -58,7 +57,7 @@ class Exporter:
     def scrape(self, body, status=200, headers=None):
         """Return the name, the labels that the target lacks, the value, and any own timestamp of each sample."""
         self.response = status, headers or {}, body
-        self.request = encode_samples(asyncio.run(self.scraper.scrape(NOW))).body
+        self.request = b"".join(batch.body for batch in asyncio.run(self.scraper.scrape(NOW * 10**6)))
         samples, self.report = [], {}
         for name, point, _ in decode_points(self.request):
             labels = dict(attributes_of(point).items() - self.target.labels.items())
@@ -134,7 +133,7 @@ def test_only_vanished_series_without_timestamps_end(exporter):
         ((b"a one",), "the line 'a one' is invalid"),
         ((b"a 1 Inf",), "the line 'a 1 Inf' is invalid"),
         ((b'a{b="1",b="2"} 1',), "'b' is empty or repeated"),
-        ((b'a{b="\xff"} 1',), "utf-8"),
+        ((b'a{b="\xff"} 1',), "not UTF-8"),
         ((b"a 1", 200, {"Content-Length": 9}), "before the end of the response"),
         ((gzip.compress(b"a 1\n")[:-8], 200, {"Content-Encoding": "gzip"}), "not valid gzip"),
         ((b"a 1\nb 1\nc 1",), "sample_limit of 2"),
@@ -189,6 +188,14 @@ def test_current_credentials_are_sent_over_tls(exporter, tmp_path, job, header):
     assert exporter.requests[-1][1]["Authorization"] == header
 
 
+def test_values_stay_with_their_series_when_a_large_response_changes(exporter):
+    exporter.start()
+    for offset, numbers in enumerate([range(1100), range(1100), [7, *range(1100)]]):
+        body = b"".join(b'a{b="%060d"} %d\n' % (number, number + offset) for number in numbers)
+        values = [(int(labels["b"]), value) for _, labels, value in exporter.scrape(body)]
+        assert sorted(values) == [(number, number + offset) for number in range(1100)]
+
+
 def test_other_tasks_run_while_a_large_response_is_parsed(exporter):
     body = b"".join(b'a{b="%0100d"} 1\n' % index for index in range(2000))
 
@@ -198,7 +205,7 @@ def test_other_tasks_run_while_a_large_response_is_parsed(exporter):
         while not reading.done():
             turns += 1
             await asyncio.sleep(0)
-        assert len(reading.result().samples) == 2000
+        assert reading.result().samples == 2000
         return turns
 
     assert asyncio.run(count_turns()) > 10
