@@ -19,6 +19,7 @@ VERSION_TEMPLATES = {
     "deploy/Containerfile": ("spanhouse:{}",),
     "deploy/README.md": ("spanhouse:{}",),
     "deploy/compose.yaml": ("spanhouse:{}",),
+    "deploy/failover/compose.yaml": ("spanhouse:{}",),
     "deploy/helm/Chart.yaml": ("\nversion: {}", "\nappVersion: {}"),
     "deploy/kubernetes/base/kustomization.yaml": ("newTag: {}",),
     "deploy/kubernetes/overlays/cluster/kustomization.yaml": ("newTag: {}",),

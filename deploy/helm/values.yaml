@@ -45,6 +45,21 @@ query:
     requests: {cpu: 250m, memory: 256Mi}
     limits: {memory: 1Gi}
 
+# An agent on each node. It mounts directories of the host, so the namespace must allow `privileged` pods.
+agent:
+  enabled: false
+  options: {}  # those of spanhouse-agent; by default, it reports to this release from the location `kubernetes`
+  tokenSecret: ""  # the name of an existing secret with the key `token`
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
+    limits: {memory: 192Mi}
+  nodeSelector: {kubernetes.io/os: linux}
+  tolerations:
+  - operator: Exists
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
 # An ingress for the web UI and the APIs. It takes its host and path from `options.public_url`.
 ingress:
   enabled: false
@@ -55,6 +70,8 @@ ingress:
 # These apply to all pods.
 podAnnotations: {}
 podLabels: {}
+
+# These apply to all pods but the agents.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 10001

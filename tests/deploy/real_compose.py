@@ -14,13 +14,13 @@ from tests.deploy.environments import SERVICES, write_env_file
 
 @pytest.fixture
 def checkout(tmp_path):
-    shutil.copytree(DEPLOY, tmp_path / "deploy", ignore=shutil.ignore_patterns(".env"))
+    shutil.copytree(DEPLOY, tmp_path / "deploy", ignore=shutil.ignore_patterns(".env", "secrets"))
     return tmp_path
 
 
-def read_config(checkout):
+def read_config(checkout, file="deploy/compose.yaml"):
     """Run Compose without the Docker daemon and the settings of the user."""
-    command = ["docker-compose", "-f", "deploy/compose.yaml", "config", "--format=json"]
+    command = ["docker-compose", "-f", file, "config", "--format=json"]
     environment = {"PATH": os.environ["PATH"], "HOME": str(checkout), "DOCKER_HOST": f"unix://{checkout}/none"}
     return subprocess.run(command, cwd=checkout, env=environment, capture_output=True, text=True)
 
@@ -52,3 +52,14 @@ def test_first_command_of_the_readme_completes_the_configuration(checkout):
     # Docker would mount an empty directory in place of a missing file.
     (bind_mount,) = (volume for volume in services["clickhouse"]["volumes"] if volume["type"] == "bind")
     assert Path(bind_mount["source"]).is_file()
+
+
+def test_script_creates_the_secrets_of_the_failover_group(checkout):
+    subprocess.run([checkout / "deploy/failover/create-secrets.sh"], check=True)
+
+    result = read_config(checkout, "deploy/failover/compose.yaml")
+
+    assert (result.returncode, result.stderr) == (0, "")
+    config = json.loads(result.stdout)
+    assert [Path(secret["file"]).is_file() for secret in config["secrets"].values()] == [True] * 3
+    assert [secret["target"] for secret in config["services"]["agent-east"]["secrets"]] == ["/run/secrets/cert.pem"]

@@ -7,18 +7,19 @@ import secrets
 
 import pytest
 import yaml
+from spanhouse_agent.command.options import read_options
 
 from tests.cli.readiness import is_ready
 from tests.deploy.conftest import DEPLOY
 from tests.deploy.control_plane import running_control_plane
 from tests.deploy.environments import image_environment, set_password
-from tests.deploy.real_kubernetes import NEEDS_RUNNING_PODS, wait_for_pods
+from tests.deploy.real_kubernetes import NEEDS_RUNNING_PODS, NODE, wait_for_pods
 from tests.support.command import http_request, invoke_command, running_command
 from tests.support.polling import eventually
 from tests.support.ports import free_ports
 
 GUIDE = (DEPLOY / "helm" / "README.md").read_text()
-EMBEDDED, EXISTING_SERVER, VALUES, _ = GUIDE.split("\n## ")
+EMBEDDED, EXISTING_SERVER, VALUES, AGENTS, _ = GUIDE.split("\n## ")
 
 
 @pytest.fixture(scope="module")
@@ -120,6 +121,27 @@ def test_upgrade_applies_options_files_and_the_ingress(plane, tmp_path):
     assert (rule["host"], rule["http"]["paths"][0]["path"]) == ("ops.example.com", "/spanhouse")
 
 
+def test_agents_are_off_by_default_and_report_to_their_release(plane, caplog):
+    install(plane, "agents", EMBEDDED)
+    assert plane.objects("agents", "daemonsets") == {}
+    plane.output(f"echo '{json.dumps(NODE)}' | kubectl create -f -")
+
+    label, upgrade = re.findall(r"^    (.*)", AGENTS, re.MULTILINE)
+    plane.output(label.replace("namespace spanhouse", "namespace agents"))
+    values = "agent.tokenSecret=sender,agent.options.save_checks=false,agent.options.spool_size=20000000"
+    result = plane.run(f"{upgrade.replace('-n spanhouse', '-n agents')} --set {values}")
+    assert (result.returncode, result.stderr) == (0, "")
+
+    (pod,) = eventually(lambda: plane.objects("agents", "pods -l app.kubernetes.io/component=agent")).values()
+    agent = read_options({}, variables(pod))
+    assert caplog.messages == []
+    assert (agent.location, agent.save_checks, agent.spool_size) == ("kubernetes", False, 20_000_000)
+    assert agent.collectors == ("http://spanhouse-otlp.agents.svc:4318",)
+    assert eventually(lambda: commands_behind_services(plane, "agents").get("spanhouse-otlp")) == ["up"]
+    mounts = {mount["name"]: mount["mountPath"] for mount in pod["spec"]["containers"][0]["volumeMounts"]}
+    assert mounts == {"data": str(agent.data_dir), "host": str(agent.host_root), "token": str(agent.key_file.parent)}
+
+
 def test_ipv6_changes_the_hosts_but_not_the_ports(plane):
     objects = yaml.safe_load_all(plane.output("helm template spanhouse deploy/helm --set ipv6=true"))
     (workload,) = [item for item in objects if item and item["kind"] == "StatefulSet"]
@@ -139,6 +161,9 @@ def test_ipv6_changes_the_hosts_but_not_the_ports(plane):
         ("clickhouse.passwordSecret=clickhouse", "clickhouse.url is not"),
         ("persistence.size=20GB", "not match pattern"),
         ("options.public_url=ops.example.com/spanhouse", "not match pattern"),
+        ("agent.enable=true", "enable"),
+        ("agent.enabled=true,agent.options.host_name=a", "agent.options.host_name cannot be set"),
+        ("agent.enabled=true,agent.options.key_file=a,agent.tokenSecret=b", "set either"),
         ("ingress.enabled=true", "needs options.public_url"),
     ],
 )

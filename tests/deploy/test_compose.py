@@ -6,12 +6,12 @@ import pytest
 
 from tests.deploy.conftest import DEPLOY, ROOT
 
-COMPOSE = f"{DEPLOY}/compose.yaml"
+FILES = [DEPLOY / "compose.yaml", DEPLOY / "failover/compose.yaml"]
 
 
 @pytest.mark.slow
-def test_file_matches_the_compose_specification():
-    command = [sys.executable, "-m", "check_jsonschema", "--builtin-schema", "vendor.compose-spec", COMPOSE]
+def test_files_match_the_compose_specification():
+    command = [sys.executable, "-m", "check_jsonschema", "--builtin-schema", "vendor.compose-spec", *FILES]
     result = subprocess.run(command, capture_output=True, text=True)
     assert (result.returncode, result.stderr) == (0, ""), result.stdout
 
