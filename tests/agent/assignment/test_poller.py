@@ -1,3 +1,4 @@
+import socket
 from contextlib import ExitStack
 
 import pytest
@@ -191,3 +192,13 @@ def test_configured_interval_applies_from_the_first_assignment(create, collector
     assert poller.poll() == first_pause
     collector.key, collector.headers = "", {"X-Spanhouse-Poll": "5"}
     assert poller.poll() == interval
+
+
+def test_silent_collector_is_given_up_after_the_timeout(host, tmp_path, stack):
+    listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+    url, access = f"http://127.0.0.1:{listener.getsockname()[1]}", CollectorAccess(timeout=0.01)
+    poller = Poller([url], {}, access, AssignmentFile(tmp_path / "a", location="eu", collectors=[url]), host.clock)
+    stack.callback(poller.close)
+    poller.poll()
+    assert access.destination(url).timeout == 0.01
+    assert len(poller.problems) == 1

@@ -13,7 +13,7 @@ SECOND = 10**9
 class Simulation(selectors.DefaultSelector):
     """A selector that advances the time instead of waiting. `jump` is the difference of the unix time from it."""
 
-    def __init__(self, seconds_since_collector=0):
+    def __init__(self, seconds_since_collector=0, poll_interval=None):
         super().__init__()
         self.now, self.jump = 0.0, 0
         self.points, self.spans, self.attempts, self.targets = [], [], [], {}
@@ -23,6 +23,7 @@ class Simulation(selectors.DefaultSelector):
             emit=lambda points, spans: (self.points.extend(points), self.spans.extend(spans)),
             clock=lambda: round((self.now + self.jump) * SECOND),
             seconds_since_collector=lambda: seconds_since_collector,
+            poll_interval=poll_interval,
             probe=self._probe,
         )
 
@@ -181,8 +182,9 @@ def test_failure_is_unknown_when_nothing_has_responded_for_two_intervals():
     assert simulation.results() == {5: "refused", 35: "refused", 65: "isolated", 95: "isolated"}
 
 
-def test_pause_between_requests_for_checks_is_no_isolation():
-    simulation = Simulation(seconds_since_collector=33)
+@pytest.mark.parametrize(("pause", "poll_interval"), [(33, None), (330, 300)])
+def test_pause_between_requests_for_checks_is_no_isolation(pause, poll_interval):
+    simulation = Simulation(seconds_since_collector=pause, poll_interval=poll_interval)
     simulation.run(30, simulation.check(target=failing(error="timeout"), takes=10, interval_ms=10_000))
     assert simulation.results() == {5: "timeout"}
 

@@ -30,6 +30,7 @@ function Details({ node }: { node: NodeDetails }) {
     Address: node.address,
     System: node.os,
     "Agent version": node.version,
+    Capabilities: node.capabilities.join(", "),
     "Agent ID": node.id,
     Collector: node.collector,
     "Last report": formatTime(node.last_report),
