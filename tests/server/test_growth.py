@@ -43,6 +43,8 @@ READS_OF_HISTORY = (
     r"rollup of metrics: SELECT .* FROM metric_rolled ",
     # Which services and operations ever existed, and since when, from one row for each operation and day.
     r".*(min\((r.)?first_seen\)|groupUniqArray\(service::String\)).* FROM red_1d ",
+    # Insights compare three weeks of hourly rollups.
+    r"Insights: .* FROM (red_1h|metric_series) ",
     # The catalogue of metrics includes series that have ended.
     r"(Metrics|Instances|rollup of metrics|rules.*): .* FROM metric_series ",
 )

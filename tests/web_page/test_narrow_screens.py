@@ -35,6 +35,8 @@ PATHS = [
     "/incidents",
     "/rules",
     "/slos?new=1",
+    "/insights",
+    "/report",
     "/checks",
     "/network",
     "/metric",

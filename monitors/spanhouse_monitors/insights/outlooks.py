@@ -83,7 +83,9 @@ def _summarize(usage: Usage, outlook: Outlook) -> str:
         summary += f" of {usage.format(usage.limit)}"
     if usage.resource.method == "peak":
         summary += " at peak times"
-    summary += f", and {usage.format(outlook.growth_per_day)} more each day."
+    if outlook.growth_per_day:
+        summary += f", and {usage.format(outlook.growth_per_day)} more each day"
+    summary += "."
     if outlook.restarts:
         summary += " The growth returns after each restart."
     return summary
@@ -92,6 +94,8 @@ def _summarize(usage: Usage, outlook: Outlook) -> str:
 def _recommend(usage: Usage, outlook: Outlook) -> str:
     if outlook.shape == "leak":
         weekly_growth = usage.format(7 * outlook.growth_per_day)
+        if not (usage.subject.service or usage.subject.part):
+            return f"Find the program that grows. Each week needs {weekly_growth} more."
         return f"Compare two heap profiles to find the leak. A week without a restart needs {weekly_growth} more."
     if usage.unit == "ratio":
         size = f"{math.ceil(10 * outlook.size) / 10:g} times the present capacity"
@@ -101,4 +105,6 @@ def _recommend(usage: Usage, outlook: Outlook) -> str:
         size = f"{math.ceil(outlook.size)} CPUs"
     else:
         size = f"{math.ceil(outlook.size)} connections"
+    if not outlook.growth_per_day:  # the demand above the limit is unknown
+        return f"Provide at least {size}."
     return f"Provide {size} to last {PLANNING_DAYS} days."

@@ -41,6 +41,7 @@ PAGE_PATHS = (
     "/network",
     "/metric",
     "/start",
+    "/insights",
     "/rules",
     "/slos",
     "/slos/{name:path}",

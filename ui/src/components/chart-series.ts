@@ -52,6 +52,8 @@ export interface ChartProps {
   isCount?: boolean;
   /** A horizontal line, such as the threshold of an alert. With `onChange`, users can drag it. */
   threshold?: { value: number; onChange?: (value: number) => void };
+  /** Whether the axis reaches the outliers from the start. */
+  showsOutliers?: boolean;
   /** The height of the plot in pixels. */
   height?: number;
   /** The share of each step that its values cover, see `stepCoverage`. Steps below 1 are marked as incomplete. */

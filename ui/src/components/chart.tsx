@@ -19,7 +19,7 @@ export function Chart(whole: ChartProps) {
   const shortened = useMemo(() => (emptySteps ? dropSteps(whole, emptySteps) : {}), [whole.times, whole.series, emptySteps]);
   const props = { ...whole, ...shortened };
   const { title, times, format, panel } = props;
-  const [isFullScale, setFullScale] = useState(false);
+  const [isFullScale, setFullScale] = useState(props.showsOutliers ?? false);
   const [showsTable, setTable] = useState(false);
   const isTable = props.isTable ?? showsTable;
   const [selected, select] = useState("");

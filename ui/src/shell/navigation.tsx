@@ -17,10 +17,10 @@ import { TenantSelect } from "./tenant-select";
 
 /** The names of pages by the label of their group. */
 const GROUPS = {
-  "": ["", "incidents"],
+  "": ["", "incidents", "insights"],
   Explore: ["services", "map", "traces", "logs", "errors", "explain", "metric", "dashboards"],
   Infrastructure: ["databases", "queues", "network"],
-  Monitor: ["rules", "slos", "checks"],
+  Monitor: ["rules", "slos", "checks", "report"],
 };
 const BAR_PAGES = ["", "incidents", "services", "map", "traces", "errors"];
 

@@ -111,6 +111,13 @@ export const PAGES: readonly Page[] = [
     component: lazy(async () => (await import("../pages/incidents/page")).IncidentsPage),
   },
   {
+    name: "insights",
+    title: "Insights",
+    icon: "insights",
+    shortcut: "h",
+    component: lazy(async () => (await import("../pages/insights/page")).InsightsPage),
+  },
+  {
     name: "rules",
     title: "Alert rules",
     icon: "alerts",
@@ -131,6 +138,13 @@ export const PAGES: readonly Page[] = [
     icon: "checks",
     shortcut: "c",
     component: lazy(async () => (await import("../pages/checks/page")).ChecksPage),
+  },
+  {
+    name: "report",
+    title: "Weekly report",
+    icon: "table",
+    shortcut: "k",
+    component: lazy(async () => (await import("../pages/report/page")).ReportPage),
   },
   {
     name: "network",
@@ -190,7 +204,7 @@ export const PAGES: readonly Page[] = [
   },
 ];
 
-const ALERTING_PAGES = ["incidents", "rules", "slos", "receivers"];
+const ALERTING_PAGES = ["incidents", "rules", "slos", "report", "receivers"];
 
 const ADMIN_PAGES: Record<string, Action> = { access: "manage_access", privacy: "read_privacy", links: "change_links" };
 

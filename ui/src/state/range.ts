@@ -6,7 +6,7 @@ import { parameter, pathSegments, setParameters } from "./location";
 
 export const LIVE_RANGES = ["5m", "15m", "1h", "6h", "24h", "7d", "30d"] as const;
 const DEFAULT = "1h";
-const PAGES_WITHOUT_TIME = ["start", "rules", "slos", "receivers", "checks", "network", "privacy", "links", "status", "access", "sign-in"];
+const PAGES_WITHOUT_TIME = ["start", "insights", "rules", "slos", "report", "receivers", "checks", "network", "privacy", "links", "status", "access", "sign-in"];
 const NO_INSTANT = "is not a time such as now-1d, 2026-01-31T12:00:00Z or a Unix time.";
 
 // Computed separately, so that `now` in them is not evaluated again when other parameters change.
