@@ -2,6 +2,7 @@
 
 import os
 import pwd
+import re
 import subprocess
 import tempfile
 import uuid
@@ -77,7 +78,8 @@ class Libvirt:
         return file
 
     def qemu(self, name):
-        return psutil.Process(int((self.root / f"libvirt/qemu/run/{name}.pid").read_text()))
+        status = (self.root / f"libvirt/qemu/run/{name}.xml").read_text("utf-8")
+        return psutil.Process(int(re.search(r"<domstatus .* pid='([1-9]\d*)'", status)[1]))
 
     def wait_until_off(self, name):
         eventually(lambda: name not in self.virsh("list", "--name").splitlines())
@@ -96,5 +98,5 @@ def running_libvirt():
         finally:
             libvirt.stop()
             for file in libvirt.root.glob("libvirt/qemu/run/*.xml"):
-                with suppress(psutil.NoSuchProcess, FileNotFoundError):
+                with suppress(psutil.NoSuchProcess):
                     libvirt.qemu(file.stem).kill()

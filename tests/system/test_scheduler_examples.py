@@ -29,13 +29,13 @@ def reports(now):
         at = (now - age) * 10**9
         metrics = [
             gauge("system.cpu.utilization", number(cpu, at=at), unit="1"),
-            gauge("vm.hypervisor.up", number(is_up, at=at)),
+            gauge("vm.hypervisor.up", number(is_up, at=at), unit=""),
         ]
         if host == "web-1":
             for peer, (seconds, success) in PEERS.items():
                 labels = {"peer.id": f"id-{peer}"}
                 metrics.append(gauge("probe.peer.duration", number(seconds, labels, at=at), unit="s"))
-                metrics.append(gauge("probe.peer.success", number(success, labels, at=at)))
+                metrics.append(gauge("probe.peer.success", number(success, labels, at=at), unit=""))
         resource = {"service.instance.id": f"id-{host}", "host.name": host}
         request.MergeFrom(metrics_request({"spanhouse-agent": metrics}, resource=resource))
     return request

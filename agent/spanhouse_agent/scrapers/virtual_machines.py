@@ -68,6 +68,7 @@ class VirtualMachineScraper:
             return
         results = self._calls.run(self._requests)
         yield Point(_UP, now, int("states" in results))
+        previous_reasons = self._failures.reasons
         if "states" in results:
             self._failures.update(self._events, results["states"], now)
             self._events.clear()
@@ -76,6 +77,9 @@ class VirtualMachineScraper:
         # Also while libvirt is silent, which is no evidence of a recovery.
         for name, reason in self._failures.reasons.items():
             yield Point(_FAILED, now, 1, {"vm.name": name, "reason": reason})
+        # Without this, the alert could not tell a recovery from missing data.
+        for name, reason in previous_reasons.items() - self._failures.reasons.items():
+            yield Point(_FAILED, now, 0, {"vm.name": name, "reason": reason})
         yield from self._usage(results.get("usage", ()), now)
 
     def _usage(self, domains: Sequence[Domain], now: int) -> Iterator[Point]:

@@ -168,9 +168,10 @@ groups:
         {{ or $labels.mountpoint $labels.system_filesystem_mountpoint }} has become read-only
         on host {{ or $labels.host $labels.host_name $labels.instance $labels.job }}
       description: Writes fail. The kernel does this after errors of a disk; see its log.
-  # The agent decides what is unexpected. A machine that was restarted at once has only one point.
+  # The agent decides what is unexpected. A machine that was restarted at once has only one point with 1.
+  # The longer window keeps the final 0 visible, which ends the alert.
   - alert: VirtualMachineFailed
-    expr: max_over_time(vm_failed[5m])
+    expr: max_over_time(vm_failed[5m]) == 1 or last_over_time(vm_failed[15m]) == 1
     labels:
       severity: error
       type: errors

@@ -35,7 +35,8 @@ def connect(host, timeout=MAX_SECONDS):
 
 
 def labels(points, metric, attribute):
-    return {point.attributes["vm.name"]: point.attributes[attribute] for point in points if point.metric.name == metric}
+    series = [point.attributes for point in points if point.metric.name == metric and point.value]
+    return {attributes["vm.name"]: attributes[attribute] for attributes in series}
 
 
 def failures(scrapers, now=0):

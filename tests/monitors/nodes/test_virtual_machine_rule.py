@@ -25,7 +25,7 @@ def test_crash_between_two_evaluations_fires_for_five_minutes(shared_store, tmp_
     (tmp_path / "run/libvirt/libvirt-sock-ro").touch()
     monkeypatch.setattr(LibvirtClient, "read_domains", lambda *_: domains)
     scraper, series = VirtualMachineScraper(tmp_path, MAX_SECONDS), OpenSeries()
-    for second, stats in ((0, RUNNING), (5, CRASHED), (10, RUNNING)):
+    for second, stats in ((0, RUNNING), (5, CRASHED), (10, RUNNING), (15, RUNNING)):
         domains = [Domain("{{ db }}", 1, stats), Domain("backup", -1, SHUT_DOWN)]
         now = at(0) * 10**6 + second * 10**9
         points = series.replace(list(scraper(now)), now)
@@ -37,4 +37,5 @@ def test_crash_between_two_evaluations_fires_for_five_minutes(shared_store, tmp_
         return [alert.annotations["summary"] for alert in alerts if alert.state == "firing"]
 
     assert firing(1) == ["Virtual machine {{ db }} on host kvm-1 stopped unexpectedly (crashed)"]
+    assert firing(5) != []
     assert firing(7) == []

@@ -50,7 +50,7 @@ function GuestList({ title, guests }: { title: string; guests: [string, Guest][]
               <Name value={name} />
               <p class="quiet">{describeUsage(guest)}</p>
             </div>
-            {guest.failure && <StateLabel state="down" text={guest.failure.metric.reason} />}
+            {guest.failure && <StateLabel state="down" text={guest.failure.metric.reason ?? "failed"} />}
             {!guest.failure && guest.state?.metric.state && <StateLabel state={guest.state.metric.state} />}
           </li>
         ))}
@@ -66,7 +66,7 @@ function guestsQuery(id: string): string {
   const fields = {
     unreadable: `vm_hypervisor_up${host} == 0`,
     state: `vm_state${host}`,
-    failure: `vm_failed${host}`,
+    failure: `vm_failed${host} == 1`,
     cpu: `${rate("vm_cpu_time_seconds")} or ${rate("container_cpu_time_seconds")}`,
     memory: `vm_memory_usage_bytes${host} or container_memory_usage_bytes${host}`,
     disk: rate("vm_disk_io_bytes"),
