@@ -100,12 +100,14 @@ def fit_ramp(levels: Floats) -> Ramp | None:
     if count >= MIN_DAYS + 2:
         # A weekend touches three of these days, which depend on the country and the time zone.
         patterns += [np.minimum((weekdays - first) % 7, 3) for first in range(7)]
-    if count >= 14:
-        patterns.append(weekdays)
     ramps = [_best_ramp(levels, groups) for groups in patterns]
-    is_outlier = _is_outlier(levels)
-    if count >= MIN_DAYS + 2 and is_outlier.any():
-        ramps += [_best_ramp(np.where(is_outlier, np.nan, levels), groups) for groups in patterns]
+    # Looser models are the second choice, because they can explain a step as a trend.
+    if max(ramp.significance for ramp in ramps) < 2 * _MIN_SIGNIFICANCE:
+        if count >= 14:
+            ramps.append(_best_ramp(levels, weekdays))
+        is_outlier = _is_outlier(levels)
+        if count >= MIN_DAYS + 2 and is_outlier.any():
+            ramps += [_best_ramp(np.where(is_outlier, np.nan, levels), groups) for groups in patterns]
     ramp = max(ramps, key=lambda ramp: ramp.significance)
     # Both the old and the new level must have lasted, or an incident would be a change.
     days = np.flatnonzero(np.isfinite(ramp.levels))

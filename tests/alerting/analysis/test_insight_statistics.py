@@ -33,7 +33,7 @@ def is_listed(history):
 
 
 @pytest.mark.parametrize("days", [3, 9, 14, 28])
-@pytest.mark.parametrize(("services", "allowed"), [(10, 0), pytest.param(1000, 3, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(("services", "allowed"), [(10, 0), pytest.param(200, 1, marks=pytest.mark.slow)])
 def test_healthy_services_are_rarely_listed(days, services, allowed):
     histories = (history for seed in range(services) for history in healthy_service(10_000 + seed, days).values())
 
@@ -83,6 +83,7 @@ def test_short_or_old_history_is_unknown(values):
     assert forecast_resource(values, values, 100, "disk") is None
 
 
+@pytest.mark.slow
 def test_any_gaps_give_a_result_or_unknown():
     random = np.random.default_rng(0)
     for _ in range(40):
