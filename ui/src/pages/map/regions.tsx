@@ -8,7 +8,7 @@ import { type Column, Table } from "../../components/table";
 import { ServiceLink } from "../../components/service-link";
 import { parameter, setParameters } from "../../state/location";
 import { range } from "../../state/range";
-import { Links, qualityColumns } from "./link-quality";
+import { LinkQuality } from "./link-quality";
 import type { Region, Topology, TopologyNode } from "./types";
 import "./regions.css";
 
@@ -52,7 +52,6 @@ export function Regions() {
             .filter((node) => node.type === "service")
             .sort((first, second) => WORST_FIRST.indexOf(first.state) - WORST_FIRST.indexOf(second.state));
           if (!instances.length) return <p class="notice">No service instance sent spans in this time range.</p>;
-          const columns = [...COLUMNS, ...qualityColumns(instances)];
           return (
             <>
               {partitions.map(({ parts, last_minute }) => (
@@ -65,8 +64,8 @@ export function Regions() {
                   <RegionCard key={region.region} region={region} grouping={title} />
                 ))}
               </ul>
-              <Table caption="Instances" columns={columns} rows={instances} rowKey={(instance) => instance.name} />
-              <Links edges={edges} />
+              <Table caption="Instances" columns={COLUMNS} rows={instances} rowKey={(instance) => instance.name} />
+              <LinkQuality nodes={nodes} edges={edges} />
             </>
           );
         }}
