@@ -89,7 +89,7 @@ function groupByName(samples: Sample[], label: string): [string, Guest][] {
 }
 
 function describeUsage(guest: Guest): string {
-  if (guest.state?.metric.state === "stopped") return "";
+  if (guest.failure || guest.state?.metric.state === "stopped") return "";
   return Object.entries(USAGE)
     .filter(([field]) => guest[field])
     .map(([field, format]) => format(Number(guest[field]?.value[1])))
