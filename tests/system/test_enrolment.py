@@ -37,7 +37,7 @@ def test_collectors_follow_a_separate_query_service(tmp_path):
 
         assert enrol(first, answer.json()["token"], secret, "web")[0] == 200
         assert enrol(second, answer.json()["token"], agent_secret(), "web")[0] == 409
-        assert get_checks() == 200
+        eventually(lambda: get_checks() == 200)  # 503 while the store is slow
         assert http_request(address, "DELETE", "/api/v1/nodes/id-web")[0] == 204
         eventually(lambda: get_checks() == 401)
 
