@@ -1,5 +1,6 @@
 """Enrolment at servers with and without a login. test_permissions.py tries the tokens at the query API."""
 
+import json
 import secrets
 import sys
 import time
@@ -145,3 +146,23 @@ def test_life_of_an_agent(site, secret, tmp_path):
     ) as job:
         assert job.wait() == 0
     assert "a token with the role sender" in (tmp_path / "log").read_text()
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("site", ["required"], indirect=True)
+def test_checks_and_scrapes_of_an_enrolled_agent_are_accepted(site, tmp_path):
+    def series(query):
+        return site.api.get("/prometheus/api/v1/query", params={"query": query}).json()["data"]["result"]
+
+    # Both fail without a token, and a failed check has a span.
+    site.api.put("/api/v1/checks/a", json={"http": f"{site.server.url}/metrics", "interval": "5s"}).raise_for_status()
+    job = {"job_name": "app", "scrape_interval": "2s", "static_configs": [{"targets": [site.server.addresses["http"]]}]}
+    (tmp_path / "prometheus.yml").write_text(json.dumps({"scrape_configs": [job]}))
+    token = create_enrolment(site.server, site.headers, scraping=True)["token"]
+    flags = f"--collector={site.server.http_url}", f"--scrape={tmp_path / 'prometheus.yml'}", "--region=eu", "--zone=a"
+
+    with enrolling_agent(tmp_path, token, *flags) as log:
+        eventually(lambda: series('up{job="app"}'))
+        eventually(lambda: series('probe_success{check_location="a"}'))
+        eventually(lambda: site.api.get("/api/v1/traces", params={"service": "spanhouse-agent"}).json()["traces"])
+        assert "may not send" not in log()
