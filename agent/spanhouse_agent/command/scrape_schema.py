@@ -40,7 +40,7 @@ def _size_limit(text: str) -> int:
 
 
 # A schema is a parser for text, a list with the schema of its items, or a mapping, in which `str` is any label name.
-_INHERITED = {
+_INHERITED: dict[object, object] = {
     "scrape_interval": _milliseconds,
     "scrape_timeout": _milliseconds,
     "sample_limit": _sample_limit,

@@ -84,7 +84,7 @@ def _create_targets(job: Settings) -> Iterator[Target]:
             )
 
 
-def _url(job: Settings, address: str, labels: dict[str, str]) -> str:
+def _url(job: Settings, address: str, labels: Settings) -> str:
     if not _ADDRESS.fullmatch(address):
         raise ValueError(f"expected a target such as db:9100 or [fd00::5]:9100, not {address.rpartition('@')[2]!r}")
     parse_endpoint(address, default_port=80)  # validates the numbers
