@@ -84,14 +84,14 @@ def _create_targets(job: Settings) -> Iterator[Target]:
             )
 
 
-def _url(job: Settings, address: str, labels: Settings) -> str:
+def _url(job: Settings, address: str, labels: dict[str, str]) -> str:
     if not _ADDRESS.fullmatch(address):
         raise ValueError(f"expected a target such as db:9100 or [fd00::5]:9100, not {address.rpartition('@')[2]!r}")
     parse_endpoint(address, default_port=80)  # validates the numbers
-    scheme = labels.get("__scheme__", job.get("scheme", "http")).lower()
-    if scheme not in ("http", "https"):
+    scheme = labels.get("__scheme__") or job.get("scheme", "http")
+    if scheme.lower() not in ("http", "https"):
         raise ValueError("the scheme must be http or https")
-    path = labels.get("__metrics_path__", job.get("metrics_path", "/metrics"))
+    path = labels.get("__metrics_path__") or job.get("metrics_path", "/metrics")
     path = quote(path.removeprefix("/"), safe="/:@$&+,;=")
     overrides = {name.removeprefix("__param_"): value for name, value in labels.items() if name.startswith("__param_")}
     query = urlencode(job.get("params", {}) | overrides, doseq=True)
