@@ -12,7 +12,7 @@ from urllib.parse import quote, urlencode
 
 from spanhouse_alerting.alert import SEVERITIES
 from spanhouse_alerting.analysis.slo import Slo, read_totals
-from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
+from spanhouse_alerting.evaluation.promql import QUERY_ERRORS
 from spanhouse_alerting.evaluation.status import GroupStatus
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.report import EntryState, ReportEntry, ReportSection
@@ -84,8 +84,9 @@ class SectionReader:
                     summary, entries, omitted = await read(context)
             except NoData as reason:
                 section.summary = f"Unknown: {reason}."
-            except QUERY_ERRORS as error:
-                logger.warning("the section %s of a weekly report is unknown: %s", title, describe_error(error))
+            except Exception as error:  # of any kind: otherwise one section could stop the reports of all tenants
+                is_bug = not isinstance(error, QUERY_ERRORS)
+                logger.warning("the section %s of a weekly report is unknown: %r", title, error, exc_info=is_bug)
                 section.summary = "Unknown: the query failed. The log of Spanhouse has the reason."
             else:
                 shown, total = entries[: self.limits.entries], len(entries) + omitted
