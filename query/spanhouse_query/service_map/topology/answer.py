@@ -43,7 +43,7 @@ class Centrality(BaseModel):
 class NodeCapacity(BaseModel):
     """What a peer and the host of its location reported in the last five minutes of the range; otherwise null."""
 
-    connections: int | None = Field(None, description="Number of connections that the peer accepts.")
+    connections: int | None = Field(default=None, description="Number of connections that the peer accepts.")
     host_cpus: int | None = None
     host_memory_bytes: int | None = None
 
@@ -52,7 +52,7 @@ class TopologyEdge(Edge):
     """Calls from one node to another, with the quality of their link."""
 
     reliability: float = Field(description="Share of the calls that succeeded.")
-    bandwidth: float | None = Field(None, description="Bytes per second that arrived; null if unknown.")
+    bandwidth: float | None = Field(default=None, description="Bytes per second that arrived; null if unknown.")
 
 
 class TopologyNode(BaseModel):
@@ -80,8 +80,10 @@ class TopologyNode(BaseModel):
     requests: int
     errors: int
     latency_ns: Latency
-    reliability: float | None = Field(None, description="Share of the requests that succeeded; null without any.")
-    bandwidth: float | None = Field(None, description="Bytes per second, sent and received; null if unknown.")
+    reliability: float | None = Field(
+        default=None, description="Share of the requests that succeeded; null without any."
+    )
+    bandwidth: float | None = Field(default=None, description="Bytes per second, sent and received; null if unknown.")
     capacity: NodeCapacity = Field(default_factory=NodeCapacity)
     neighbours: int = Field(description="Number of nodes with a known link to this node; see Network.connectivity.")
     reachable: int = Field(description="Number of neighbours with a successful call in the range.")
