@@ -115,6 +115,9 @@ def _relative_noise(history: History, roots: Floats, expected: Floats) -> float:
     """Return the standard deviation that few events do not explain, as a share of the expected value."""
     excess = (roots - expected) ** 2 - history.sampling_variance(expected**2)
     is_usable = np.isfinite(excess) & (expected > 0)
+    if history.kind != "level":
+        # Fewer than four expected events differ from day to day by chance alone.
+        is_usable &= expected**2 >= 16 * history.sampling_variance(expected**2)
     variances = np.sort(excess[is_usable] / expected[is_usable] ** 2)
     if not variances.size:
         return _MIN_NOISE

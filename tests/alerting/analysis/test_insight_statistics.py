@@ -148,3 +148,10 @@ def test_size_is_four_fifths_full_after_three_months():
     outlook = forecast_resource(40 + DAYS, 40 + DAYS, None, "disk")
 
     assert 0.8 * outlook.size == pytest.approx(40 + 14 + 90, rel=0.01)
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_rare_errors_do_not_hide_an_outage(seed):
+    errors = np.random.default_rng(seed).binomial(40, np.where(DAYS > 13.8, 0.4, 0.005))
+
+    assert is_listed(History(errors / 40, MONDAY, HOUR_MS, "ratio", np.full(DAYS.size, 40), 0.005))
