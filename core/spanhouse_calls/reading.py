@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
-from spanhouse_runtime.units import MINUTE_S
+from spanhouse_runtime.units import MINUTE_S, ceil_div
 from spanhouse_storage.columns import Columns, Flags, Names, columns_of
 
 from spanhouse_calls.distant_spans import DistantSpans, Unmatched
@@ -83,7 +83,7 @@ def split(spans_by_minute: Mapping[int, int], max_spans: int) -> list[Part]:
     parts: list[Part] = []
     free = 0
     for minute, count in spans_by_minute.items():
-        slices = -(-count // max_spans)
+        slices = ceil_div(count, max_spans)
         if slices > 1:
             parts += [Part([minute], slices, number) for number in range(slices)]
             free = 0

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from decimal import Decimal
 
-from spanhouse_runtime.units import DAY_NS, HOUR_NS, MICROSECOND_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MICROSECOND_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS, ceil_div
 
 _UNITS = {
     "ns": 1,
@@ -44,7 +44,7 @@ def parse_duration_ns(value: object) -> int:
 
 def parse_duration_ms(value: object) -> int:
     """Round up, because 0 often selects a default."""
-    return -(-parse_duration_ns(value) // MILLISECOND_NS)
+    return ceil_div(parse_duration_ns(value), MILLISECOND_NS)
 
 
 def parse_duration_s(value: object) -> float:

@@ -5,6 +5,13 @@ from __future__ import annotations
 import re
 import time
 from fractions import Fraction
+from typing import TYPE_CHECKING, TypeVar
+
+if TYPE_CHECKING:
+    import numpy as np
+    from numpy.typing import NDArray
+
+_Integers = TypeVar("_Integers", int, "NDArray[np.int64]")
 
 MINUTE_S = 60
 HOUR_S = 60 * MINUTE_S
@@ -37,6 +44,16 @@ _DURATION_UNITS = {"d": 86_400.0, "h": 3600.0, "m": 60.0, "s": 1.0, "ms": 1e-3, 
 
 _SIZE = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([kmgt]?i?b|[kmgt]i)?", re.IGNORECASE)
 _SIZE_UNITS_LOWERCASE = {name.lower().removesuffix("b"): size for name, size in _SIZE_UNITS.items()}
+
+
+def ceil_div(dividend: _Integers, divisor: int) -> _Integers:
+    """Divide and round up. `math.ceil` would need a float, which cannot hold a time in nanoseconds exactly."""
+    return -(-dividend // divisor)
+
+
+def round_up(value: _Integers, step: int) -> _Integers:
+    """Return the lowest multiple of a step that is at least the value."""
+    return ceil_div(value, step) * step
 
 
 def unix_milliseconds() -> int:

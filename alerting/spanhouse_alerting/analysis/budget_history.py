@@ -8,7 +8,7 @@ import numpy as np
 from spanhouse_query.interface.series import Floats, Steps
 from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import format_duration_ms
-from spanhouse_runtime.units import MINUTE_MS
+from spanhouse_runtime.units import MINUTE_MS, round_up
 
 from spanhouse_alerting.analysis.slo import Slo
 from spanhouse_alerting.evaluation.promql import evaluate_expression
@@ -36,7 +36,7 @@ async def read_history(queries: TenantQueries, slo: Slo, now: int) -> BudgetHist
         if steps and step == steps.step:
             break
         # The last step ends now. The others end at multiples of their length, where the rollups are exact.
-        steps = Steps(start - start % step + step, -(-now // step) * step, step)
+        steps = Steps(start - start % step + step, round_up(now, step), step)
         total = await _read(queries, slo.expressions(format_duration_ms(step))[1], steps, now)
         if not total.any():
             return BudgetHistory(steps, total, total)

@@ -12,7 +12,7 @@ from pydantic import FiniteFloat, model_validator
 from spanhouse_query.interface.series import Floats, Matrix, Steps, fit_trend
 from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.config_file import Duration, format_duration_ms
-from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, MINUTE_MS, ceil_div, round_up
 
 from spanhouse_alerting.alert import Labels
 from spanhouse_alerting.analysis.base import STEP, Result, Sample, latest_step
@@ -90,7 +90,7 @@ class Capacity(SeriesAnalysis):
 
     async def run(self, queries: TenantQueries, state: TenantState, now: int) -> Result:
         history = self.history or max(HOUR_MS, min(4 * self.horizon, _MAX_DEFAULT_HISTORY))
-        step, end = -(-history // (_MAX_STEPS * STEP)) * STEP, latest_step(now)
+        step, end = ceil_div(history, _MAX_STEPS * STEP) * STEP, latest_step(now)
         steps = Steps(end - history // step * step, end, step)
         matrix = await evaluate_expression(queries, self.expr, steps, now)
         return await to_thread.run_sync(self._forecast, matrix, steps, min(self.horizon // 4, history // 2))
@@ -134,7 +134,7 @@ class Capacity(SeriesAnalysis):
     def _overview(self, series: int, learning: int, at_risk: int, steps: Steps, min_age: int) -> Finding:
         summary = f"{self.name}: {at_risk} of {series} series may reach {self.limit:g}"
         summary += f" within {format_duration_ms(self.horizon)}"
-        needed = format_duration_ms(-(-max(min_age, (_MIN_VALUES - 1) * steps.step) // steps.step) * steps.step)
+        needed = format_duration_ms(round_up(max(min_age, (_MIN_VALUES - 1) * steps.step), steps.step))
         summary += f"; {learning} have too little history for a forecast, which needs {needed}" if learning else ""
         status = self._status(series, learning, summary, {"series": series, "at_risk": at_risk})
         return replace(status, start=steps.start, end=steps.last)

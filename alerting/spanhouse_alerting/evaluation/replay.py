@@ -9,6 +9,7 @@ from anyio import to_thread
 from spanhouse_query.interface.promql import BadExpression
 from spanhouse_query.interface.series import Steps
 from spanhouse_query.interface.tenant_data import TenantQueries
+from spanhouse_runtime.units import round_up
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
@@ -54,7 +55,7 @@ async def replay(
     Raises BadExpression for a range without instants or with too many, and StoreError or TimeoutError if the store
     does not answer.
     """
-    first, end = -(-start // group.interval) * group.interval, min(end, now)
+    first, end = round_up(start, group.interval), min(end, now)
     if first > end:
         raise BadExpression("the range has no instant at which the group is evaluated; use a longer range")
     new_groups = [other for other in other_groups if other != group and other not in groups_in_use]

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from spanhouse_runtime.clock_steps import warn_of_setback
-from spanhouse_runtime.units import MINUTE_MS
+from spanhouse_runtime.units import MINUTE_MS, round_up
 
 from spanhouse_collector.background_job import DatabaseTask
 from spanhouse_collector.metric_rollup.fragments import DAYS, FIVE_MINUTES, HOURS, Tier, timestamp
@@ -43,7 +43,7 @@ class FutureVersions(DatabaseTask):
             return
 
         def in_periods(column: str, tier: Tier) -> str:
-            first, last = (-(-at // tier.seconds) * tier.seconds for at in (earliest[tier](newest), now // 1000))
+            first, last = (round_up(at, tier.seconds) for at in (earliest[tier](newest), now // 1000))
             start, end = (timestamp(f"{seconds * 1000}::Int64") for seconds in (first, last))
             return f"{column} > {start} AND {column} <= {end}"
 

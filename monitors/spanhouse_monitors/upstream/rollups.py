@@ -8,7 +8,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.metrics.v1.metrics_pb2 import AGGREGATION_TEMPORALITY_DELTA, ExponentialHistogramDataPoint
-from spanhouse_runtime.units import MINUTE_MS
+from spanhouse_runtime.units import MINUTE_MS, round_up
 
 from spanhouse_monitors.upstream.histogram import KEY_OFFSET, SCALE, Histogram
 
@@ -42,7 +42,7 @@ def build_key(metric: str, unit: str, attributes: Mapping[str, str], origin: Ori
 
 def end_of_minute(at: int) -> int:
     """Return the end of the minute that contains a time. As in queries, a minute includes its end, not its start."""
-    return -(-at // MINUTE_MS) * MINUTE_MS
+    return round_up(at, MINUTE_MS)
 
 
 def build_buckets(zeros: int, positive: tuple[int, Sequence[int]], negative: tuple[int, Sequence[int]]) -> Counter[int]:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import chain
 
 from anyio import to_thread
-from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS, round_up
 
 from spanhouse_query.explain.answer import ExaminedRange, ExplainedCause, Explanation, SummaryLine, Trigger, Verdict
 from spanhouse_query.explain.attributes import Separation, separate
@@ -169,7 +169,7 @@ async def _find_queues(
     ranges = []
     for exact, aligned in zip((question.baseline, question.window), _align(context, question), strict=True):
         # A minute that is partly outside of a range would bring in other messages.
-        start = -(-exact.start // MINUTE_NS) * MINUTE_NS
+        start = round_up(exact.start, MINUTE_NS)
         end = aligned.end if exact.end >= now - _SPAN_DELAY else exact.end // MINUTE_NS * MINUTE_NS
         inner = _clip(aligned, start, end)
         ranges.append(inner if inner.start < inner.end else aligned)

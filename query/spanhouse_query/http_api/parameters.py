@@ -8,7 +8,7 @@ from typing import Annotated, Any, ClassVar
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationInfo, WithJsonSchema, model_validator
 from pydantic_core import PydanticCustomError
 from spanhouse_runtime.durations import parse_duration_ns
-from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
+from spanhouse_runtime.units import MINUTE_NS, SECOND_NS, ceil_div
 
 from spanhouse_query.http_api.problems import invalid_parameter
 from spanhouse_query.store_access.time_range import (
@@ -190,4 +190,4 @@ def _default_step(time_range: TimeRange, min_step: int, points: int) -> int:
     length = time_range.end - time_range.start
     candidates = (step for step in _ROUND_STEPS if step >= min_step and length / step <= points - 1)
     longest = _ROUND_STEPS[-1]
-    return next(candidates, -(-length // ((points - 1) * longest)) * longest)
+    return next(candidates, ceil_div(length, (points - 1) * longest) * longest)

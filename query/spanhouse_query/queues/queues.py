@@ -1,6 +1,7 @@
 """Endpoints for all queues with their producers and consumers, and for one queue over time."""
 
 from __future__ import annotations
+from spanhouse_runtime.units import 
 
 import math
 

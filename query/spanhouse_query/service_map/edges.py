@@ -12,7 +12,7 @@ from spanhouse_calls.addresses import ServiceAddress
 from spanhouse_calls.edges import LATENCIES
 from spanhouse_calls.reading import READ_SETTINGS
 from spanhouse_runtime.concurrently import run_both
-from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS, round_up
 from spanhouse_storage import QueryTooLarge, Retention
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -101,7 +101,7 @@ def align_window(time_range: TimeRange, now: int, retention: Retention | None = 
     retention: if set, the range is also extended to whole hours or days where data by minute is already deleted.
     """
     minutes = time_range.align(MINUTE_NS)
-    latest = -(-(now + _MAX_AHEAD) // MINUTE_NS) * MINUTE_NS
+    latest = round_up(now + _MAX_AHEAD, MINUTE_NS)
     start = min(max(minutes.start, DAY_NS), latest - MINUTE_NS)
     window = TimeRange(start, max(min(minutes.end, latest), start + MINUTE_NS))
     return align_to_tiers(window, retention, now) if retention else window

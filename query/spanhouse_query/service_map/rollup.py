@@ -17,7 +17,7 @@ from spanhouse_calls import EdgeTable
 from spanhouse_calls.edges import EDGE, NO_EDGES
 from spanhouse_calls.rollup_tables import DAYS, DURATION_SUMS, HOURS, MINUTES, EdgeTier
 from spanhouse_runtime.concurrently import run_all
-from spanhouse_runtime.units import DAY_NS, DAY_S, HOUR_NS, HOUR_S, SECOND_NS
+from spanhouse_runtime.units import DAY_NS, DAY_S, HOUR_NS, HOUR_S, SECOND_NS, ceil_div
 from spanhouse_storage import StoreUnavailable
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -165,7 +165,7 @@ async def _read_units(context: RequestContext, window: TimeRange, last_step: int
         units = await _read_versions(context, last_step, sql, since=since, until=until)
         return _select_ranges(units, [window])
 
-    tiers = [tier for tier in TIERS if -(-window.start // tier.unit) < window.end // tier.unit]
+    tiers = [tier for tier in TIERS if ceil_div(window.start, tier.unit) < window.end // tier.unit]
     return dict(zip(tiers, await run_all([fetch(tier) for tier in tiers]), strict=True))
 
 

@@ -11,7 +11,7 @@ from anyio import to_thread
 from numpy.typing import NDArray
 from spanhouse_calls.groups import group_rows
 from spanhouse_calls.sketches import Sketches, bucket_midpoints
-from spanhouse_runtime.units import SECOND_NS
+from spanhouse_runtime.units import SECOND_NS, ceil_div
 from spanhouse_storage.columns import Columns, Names, columns_of
 
 from spanhouse_query.filters.span_filter import MAX_DURATION
@@ -72,9 +72,9 @@ class Steps:
     @classmethod
     def covering(cls, time_range: TimeRange, unit: int, max_count: int) -> Steps:
         start = time_range.start // unit * unit
-        units = -(-(time_range.end - start) // unit)
-        length = -(-units // max_count) * unit
-        return cls(start, length, -(-(time_range.end - start) // length))
+        units = ceil_div(time_range.end - start, unit)
+        length = ceil_div(units, max_count) * unit
+        return cls(start, length, ceil_div(time_range.end - start, length))
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS, round_up
 from spanhouse_storage import Retention
 
 from spanhouse_query.store_access.time_range import TimeRange
@@ -46,7 +46,7 @@ TierPredicate = Callable[[Tier, int], bool]
 def retention_start(tier: Tier, retention: Retention, now: int) -> int:
     """Return the start of the first day for which a rollup still has all rows."""
     seconds = {"minute": retention.minutes, "hour": retention.hours, "day": retention.days}[tier.name]
-    return 0 if seconds is None else max(0, -(-(now - seconds * SECOND_NS) // DAY_NS) * DAY_NS)
+    return 0 if seconds is None else max(0, round_up(now - seconds * SECOND_NS, DAY_NS))
 
 
 def spans_retention_start(retention: Retention, now: int) -> int:
@@ -68,7 +68,7 @@ def align_to_tiers(time_range: TimeRange, retention: Retention, now: int) -> Tim
     """Widen a time range to whole minutes, hours or days, as stored in the finest rollup that still has data there."""
     start_unit = finest_tier(time_range.start, retention, now).unit
     end_unit = finest_tier(time_range.end - 1, retention, now).unit
-    return TimeRange(time_range.start // start_unit * start_unit, -(-time_range.end // end_unit) * end_unit)
+    return TimeRange(time_range.start // start_unit * start_unit, round_up(time_range.end, end_unit))
 
 
 def split_by_tier(

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 
 from spanhouse_runtime.durations import parse_duration_ns
-from spanhouse_runtime.units import SECOND_NS
+from spanhouse_runtime.units import SECOND_NS, round_up
 
 _NUMBER = re.compile(r"[0-9]{1,19}(?:\.[0-9]{1,9})?")
 _RELATIVE = re.compile(r"now(?:([+-])(.+))?")
@@ -66,7 +66,7 @@ class TimeRange:
 
     def align(self, step: int) -> TimeRange:
         """Return the time range, widened until both ends are multiples of `step`."""
-        return TimeRange(self.start // step * step, -(-self.end // step) * step)
+        return TimeRange(self.start // step * step, round_up(self.end, step))
 
 
 def range_parameters(time_range: TimeRange) -> dict[str, int]:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import Any, NamedTuple
 
-from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MILLISECOND_NS, MINUTE_NS, SECOND_NS, ceil_div
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.rollups import select_red_source
@@ -97,7 +97,7 @@ async def plan_reading(context: RequestContext, time_range: TimeRange, longest: 
         return Plan([Slice(time_range, reach)] if total else [], 1.0, rows)
     if unit == HOUR_NS:
         hours = [count.period.align(HOUR_NS) for count in _inside(counts, time_range)]
-        hours = hours[:: -(-len(hours) // _SLICES[-1])]
+        hours = hours[:: ceil_div(len(hours), _SLICES[-1])]
         (condition,) = conditions_by_tier([TierRange(MINUTE_TIER, hour) for hour in hours]).values()
         source = f"red_1m WHERE tenant = {{tenant:String}} AND {condition.sql}"
         counts = await _read_counts(context, source, "minute", condition.parameters)

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 import orjson
-from spanhouse_runtime.units import MILLISECOND_NS
+from spanhouse_runtime.units import MILLISECOND_NS, ceil_div
 from starlette.responses import Response
 
 from spanhouse_query.compat.tempo.answers import any_value
@@ -81,7 +81,7 @@ async def _series(
             sides.append(series)
             is_partial |= is_side_partial
         return apply_stages(calculate(query.operator, *sides), query.stages), is_partial
-    grid = Grid(-(-(time_range.end - time_range.start) // step), step)
+    grid = Grid(ceil_div(time_range.end - time_range.start, step), step)
     where = await build_span_filter(context.reader, time_range, query.spans, q=text)
     if query.metric.selection:
         return await comparison_series(context.reader, query.metric.selection, where, grid, text), False
@@ -102,7 +102,7 @@ def _answer(context: RequestContext, series: Sequence[dict[str, Any]], is_partia
 
 def _limit_exemplars(series: Sequence[Series], limit: int) -> list[Series]:
     """Reduce the example traces of all series to at most `limit`, by taking every n-th one."""
-    interval = max(1, -(-sum(len(one.exemplars) for one in series) // max(1, limit)))
+    interval = max(1, ceil_div(sum((len(one.exemplars) for one in series)), max(1, limit)))
     number = count()
     return [
         replace(one, exemplars=[exemplar for exemplar in one.exemplars if next(number) % interval == 0 and limit])

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, M
 from dataclasses import dataclass
 from itertools import groupby
 
-from spanhouse_runtime.units import HOUR_MS
+from spanhouse_runtime.units import HOUR_MS, ceil_div, round_up
 
 from spanhouse_query.metrics.clickhouse.evaluation import Result
 from spanhouse_query.metrics.series.matrix import Matrix
@@ -92,13 +92,13 @@ class HourCache:
 
     async def _read_arrivals(self, hours: Sequence[Steps], window: int) -> Mapping[int, int]:
         """Return the latest time at which a data point of each hour arrived, in unix milliseconds."""
-        after, until = (hours[0].start - window) // HOUR_MS * 3600, -(-hours[-1].end // HOUR_MS) * 3600
+        after, until = (hours[0].start - window) // HOUR_MS * 3600, ceil_div(hours[-1].end, HOUR_MS) * 3600
         rows = await self._reader.rows(_ARRIVALS, after=max(after, 0), until=max(until, 0))
         return {row["until_seconds"] // 3600: row["newest"] for row in rows}
 
     def _hour_key(self, query: WindowQuery, hour: Steps, arrivals: Mapping[int, int]) -> Hashable | None:
         """Return the cache key for the results of an hour, or None if some data points may not be visible yet."""
-        hours_read = range((hour.start - query.window) // HOUR_MS + 1, -(-hour.end // HOUR_MS) + 1)
+        hours_read = range((hour.start - query.window) // HOUR_MS + 1, ceil_div(hour.end, HOUR_MS) + 1)
         newest = max((arrivals.get(number, 0) for number in hours_read), default=0)
         if newest > self._reader.now // 1_000_000 - _INSERT_DELAY:
             return None
@@ -112,7 +112,7 @@ def _split_by_hour(steps: Steps) -> Iterator[Steps]:
     """
     first = steps.start - (steps.start - 1) % HOUR_MS // steps.step * steps.step
     while first <= steps.last:
-        end = -(-first // HOUR_MS) * HOUR_MS
+        end = round_up(first, HOUR_MS)
         hour = Steps(first, min(end, steps.last), steps.step)
         yield Steps(hour.start, hour.last, steps.step)
         first = hour.last + steps.step

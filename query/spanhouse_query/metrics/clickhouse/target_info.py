@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 import numpy as np
+from spanhouse_runtime.units import round_up
 
 from spanhouse_query.metrics.clickhouse.catalogue import TARGET_INFO
 from spanhouse_query.metrics.clickhouse.matchers import filter_values
@@ -116,7 +117,7 @@ def target_info_samples(series: Sequence[Series], after: int, until: int) -> Sam
     for row, s in enumerate(series):
         since = int(s.resource["since"])
         first, last = max(since, after + 1), min(int(s.resource["until"]), until)
-        whole_minutes = np.arange(-(-first // _INTERVAL) * _INTERVAL, last, _INTERVAL)
+        whole_minutes = np.arange(round_up(first, _INTERVAL), last, _INTERVAL)
         ones_at = np.unique(np.concatenate(([since], whole_minutes, [last])))
         ones_at = ones_at[(ones_at >= first) & (ones_at <= last)]
         end = np.array([int(s.resource.get("end", 0))])

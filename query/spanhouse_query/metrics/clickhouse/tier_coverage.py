@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from spanhouse_runtime.concurrently import run_both
-from spanhouse_runtime.units import DAY_MS, HOUR_MS
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, round_up
 
 from spanhouse_query.metrics.series.annotations import add_warning
 from spanhouse_query.metrics.series.steps import Steps
@@ -98,7 +98,7 @@ def replace_deleted_points(reader: Reader, slices: Sequence[TierSlice]) -> list[
         if part.tier or not lacks_points(reader, part.after, part.until):
             result.append(part)
             continue
-        boundary = min(part.until, -(-reader.points_start // FIVE_MINUTES.window) * FIVE_MINUTES.window)
+        boundary = min(part.until, round_up(reader.points_start, FIVE_MINUTES.window))
         result.append(TierSlice(FIVE_MINUTES, part.after, boundary))
         if boundary < part.until:
             result.append(TierSlice(None, boundary, part.until))
@@ -163,7 +163,7 @@ def _split(after: int, until: int, tiers: Sequence[Tier], *, hours_until: int, d
     if not tiers:
         return [TierSlice(None, after, until)] if after < until else []
     tier, *finer = tiers
-    first = -(-after // tier.window) * tier.window
+    first = round_up(after, tier.window)
     last = min(until, days_until if tier.window == DAY_MS else hours_until) // tier.window * tier.window
     if last <= first:
         return _split(after, until, finer, hours_until=hours_until, days_until=days_until)

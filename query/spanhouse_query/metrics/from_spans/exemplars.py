@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 from spanhouse_calls.edges import EDGE
 from spanhouse_calls.rollup_tables import EdgeTier
-from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, SECOND_NS
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_NS, SECOND_NS, ceil_div
 from spanhouse_storage.span_columns import CLIENT_ERROR, HAS_FAILED, IS_NESTED_SERVER
 
 from spanhouse_query.filters.span_filter import MAX_DURATION
@@ -84,7 +84,7 @@ async def read_exemplars(
     window = TimeRange((after + 1) * MILLISECOND_NS, (until + 1) * MILLISECOND_NS)
     if window.end <= window.start or metric.signal == "logs":
         return []
-    interval = max(60, -(-(window.end - window.start) // MINUTE_NS // _MAX_INTERVALS) * 60)
+    interval = max(60, ceil_div(window.end - window.start, MINUTE_NS * _MAX_INTERVALS) * 60)
     read = _read_calls if metric.is_of_calls else _read_spans
     exemplars: dict[Identity, dict[tuple[int, str], Exemplar]] = defaultdict(dict)
     for labels, exemplar in await read(context, metric, alternatives, window, interval):

@@ -10,7 +10,7 @@ from typing import TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 from spanhouse_calls.sketches import BUCKETS_PER_OCTAVE, ZERO_BUCKET, bucket_midpoints
-from spanhouse_runtime.units import SECOND_NS
+from spanhouse_runtime.units import SECOND_NS, ceil_div
 
 from spanhouse_query.metrics.clickhouse.points.numbers import number_label
 from spanhouse_query.metrics.from_spans.counters import GROWTH_FUNCTIONS, RATES, Bools, Counters
@@ -203,7 +203,7 @@ def divide_series(
 def _add_classic_buckets(counters: Counters, counts: Counts, first: int) -> Counters:
     """Return counters with a column for each bucket of a classic histogram."""
     bucket = _buckets(counts)
-    columns = np.clip(-(-(bucket + 1 - _FIRST) // _STEP), 0, len(LE_VALUES) - 1)
+    columns = np.clip(ceil_div(bucket + 1 - _FIRST, _STEP), 0, len(LE_VALUES) - 1)
     counters = counters.add_buckets(counts, first, columns, len(LE_VALUES))
     return replace(counters, increments=np.cumsum(counters.increments[:, :, 1:], axis=2))
 

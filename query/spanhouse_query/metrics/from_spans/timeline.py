@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
-from spanhouse_runtime.units import DAY_MS, HOUR_MS, MILLISECOND_NS, MINUTE_MS, SECOND_NS
+from spanhouse_runtime.units import DAY_MS, HOUR_MS, MILLISECOND_NS, MINUTE_MS, SECOND_NS, ceil_div, round_up
 from spanhouse_storage import Retention
 
 from spanhouse_query.metrics.series.limits import TooManySamples
@@ -104,9 +104,9 @@ class TimelineBuilder:
         if (steps.last - steps.start + window) // MINUTE_MS > 20 * _MAX_NODES:
             raise _too_many_nodes()
         if steps.step <= window or steps.count == 1:
-            minutes = np.arange((steps.start - window) // MINUTE_MS, -(-steps.last // MINUTE_MS) + 1) * MINUTE_MS
+            minutes = np.arange((steps.start - window) // MINUTE_MS, ceil_div(steps.last, MINUTE_MS) + 1) * MINUTE_MS
         else:
-            offsets = np.arange(-(-window // MINUTE_MS) + 1) * MINUTE_MS
+            offsets = np.arange(ceil_div(window, MINUTE_MS) + 1) * MINUTE_MS
             if offsets.size * ends.size > _MAX_NODES:
                 raise _too_many_nodes()
             minutes = ((ends - window) // MINUTE_MS * MINUTE_MS)[:, np.newaxis] + offsets
@@ -135,7 +135,7 @@ class TimelineBuilder:
         instants = np.clip(instants, DAY_MS, latest)
         coarse = np.where(instants >= self.hours_since, HOUR_MS, DAY_MS)
         unit = np.where(instants >= self.minutes_since, MINUTE_MS, coarse)
-        return np.concatenate([instants // unit * unit, -(-instants // unit) * unit])
+        return np.concatenate([instants // unit * unit, round_up(instants, unit)])
 
 
 def _too_many_nodes() -> TooManySamples:

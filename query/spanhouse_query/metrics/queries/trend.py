@@ -7,7 +7,7 @@ from typing import Literal
 import numpy as np
 from anyio import to_thread
 from pydantic import BaseModel, Field
-from spanhouse_runtime.units import MILLISECOND_NS
+from spanhouse_runtime.units import MILLISECOND_NS, ceil_div
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Duration
@@ -109,7 +109,7 @@ async def metrics_trend(context: RequestContext, parameters: TrendParameters) ->
 
 
 def _forecast_steps(horizon: int | None, step: int, count: int) -> int:
-    steps = -(-count // 4) if horizon is None else -(-horizon // step)
+    steps = ceil_div(count, 4) if horizon is None else ceil_div(horizon, step)
     if steps > MAX_FORECAST:
         raise query_too_large(f"horizon has {steps} steps, more than the limit of {MAX_FORECAST}; use a longer step")
     return steps

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from pydantic import BaseModel, Field
+from spanhouse_runtime.units import ceil_div
 
 from spanhouse_query.filters import parse_search
 from spanhouse_query.filters.ast import Attribute, Node, names_in
@@ -134,7 +135,7 @@ async def compare_attributes(
 ) -> SelectionComparison:
     """Compare the selected spans among `all_spans` with the rest. sizes: the numbers of both."""
     selected, rest = sizes
-    selected_step, rest_step = (max(1, -(-size // _SAMPLE_SIZE)) for size in sizes)
+    selected_step, rest_step = (max(1, ceil_div(size, _SAMPLE_SIZE)) for size in sizes)
     rows = await context.reader.rows(
         values_sql(all_spans, selection),
         {**all_spans.parameters, **selection.parameters},

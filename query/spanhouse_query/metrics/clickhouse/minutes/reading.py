@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 from anyio import to_thread
 from numpy.typing import NDArray
-from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
+from spanhouse_runtime.units import HOUR_MS, MINUTE_MS, round_up
 from spanhouse_storage.columns import Columns, Names, Table, blocks_of
 from spanhouse_storage.counter_resets import CounterPoint, is_reset
 
@@ -64,7 +64,7 @@ class Hours:
         """Return the hours and minutes that the time windows of a query overlap."""
         start, end = query.steps.start - query.window, query.steps.last
         part = HourPart.covering(start // MINUTE_MS, (end - start) // MINUTE_MS)
-        return cls(start // HOUR_MS * HOUR_MS, -(-end // HOUR_MS) * HOUR_MS, part)
+        return cls(start // HOUR_MS * HOUR_MS, round_up(end, HOUR_MS), part)
 
     @property
     def count(self) -> int:

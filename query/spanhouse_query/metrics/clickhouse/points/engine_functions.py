@@ -17,6 +17,7 @@ from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
+from spanhouse_runtime.units import ceil_div
 from spanhouse_storage import StoreError
 from spanhouse_storage.errors import is_unsupported
 
@@ -151,7 +152,7 @@ def _decode(answer: bytes, series: Sequence[Series], query: WindowQuery, *, per_
     per_second: whether the values are sums that have to be divided by the length of the time window.
     """
     steps = query.steps.count
-    length_size = -(-steps.bit_length() // 7)  # RowBinary writes the length of an array as a varint
+    length_size = ceil_div(steps.bit_length(), 7)  # RowBinary writes the length of an array as a varint
     layout = [("series", "<u8"), ("needs_samples", "u1"), ("length", f"V{length_size}"), ("grid", "<f8", (steps,))]
     rows: NDArray[np.void] = np.frombuffer(answer, np.dtype(layout))
     row = RowIndex([s.ids for s in series]).rows_of(rows["series"])
