@@ -1,13 +1,12 @@
 """Endpoints for all queues with their producers and consumers, and for one queue over time."""
 
 from __future__ import annotations
-from spanhouse_runtime.units import 
 
 import math
 
 from anyio import to_thread
 from spanhouse_runtime.concurrently import run_both
-from spanhouse_runtime.units import MINUTE_NS
+from spanhouse_runtime.units import MINUTE_NS, ceil_div
 
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import RangeParameters
@@ -36,7 +35,8 @@ async def get_queue(context: RequestContext, parameters: PeerParameters) -> Queu
     """Return the messages, wait times and backlog of a queue over time. The range is extended to whole steps."""
     name, timeline = parameters.name, Timeline.of(context, parameters.range, parameters.step)
     # The messages that wait at the start were sent before it.
-    earlier = min(-(-context.settings.lookback * MINUTE_NS // timeline.step), timeline.window.start // timeline.step)
+    lookback_steps = ceil_div(context.settings.lookback * MINUTE_NS, timeline.step)
+    earlier = min(lookback_steps, timeline.window.start // timeline.step)
     extended = Timeline(TimeRange(timeline.window.start - earlier * timeline.step, timeline.window.end), timeline.step)
     window = align_window(parameters.range, context.reader.now, context.settings.retention)
     edges, queues = await read_queues(context, window, name)

@@ -102,7 +102,7 @@ def _answer(context: RequestContext, series: Sequence[dict[str, Any]], is_partia
 
 def _limit_exemplars(series: Sequence[Series], limit: int) -> list[Series]:
     """Reduce the example traces of all series to at most `limit`, by taking every n-th one."""
-    interval = max(1, ceil_div(sum((len(one.exemplars) for one in series)), max(1, limit)))
+    interval = max(1, ceil_div(sum(len(one.exemplars) for one in series), max(1, limit)))
     number = count()
     return [
         replace(one, exemplars=[exemplar for exemplar in one.exemplars if next(number) % interval == 0 and limit])
