@@ -80,7 +80,7 @@ function buildChart(entry: InsightEntry): ChartProps {
     series.push({ name: "forecast", values: [...values.map(() => null), ...forecast], ...style });
   }
   const chart: ChartProps = {
-    title: `Hourly ${measure}`,
+    title: isForecast(entry) ? `Used ${measure}` : `Hourly ${measure}`,
     format: unit === "ratio" ? formatPercent : metricFormat(unit).format,
     times: series.at(-1)!.values.map((_, hour) => seconds(entry.chart.start) + (first + hour) * HOUR),
     series,
