@@ -27,6 +27,25 @@ CONFIGURATION = Path(__file__).parent / "reference/configuration.md"
 INSTRUMENTATION = Path(__file__).parent / "reference/instrumentation.md"
 METRICS = Path(__file__).parent / "reference/own-metrics.md"
 
+# An error message explains the whole syntax of an option. The page explains these parts once, above its tables.
+_COMMON_SYNTAX = (
+    "the path of ",
+    " that this user can read",
+    " that exists or can be created",
+    "; ~ is the home directory, variables such as ${HOME} are not replaced",
+    " that is not empty",
+    "; variables such as ${HOME} are not replaced",
+    ", such as 127.0.0.1:4318 or [::1]:4318; 0.0.0.0 is every interface, port 0 any free port",
+    " with at most 107 bytes of path",
+    ", such as 64MiB, 1.5GB or 1048576 (bytes)",
+    " with its unit, such as 500ms, 1.5s or 1m30s",
+    " with its unit, such as 36h, 30d or 2w",
+    " (or yes, no, on, off, 1, 0)",
+    "a size from ",
+    "a time from ",
+    "a whole number from ",
+)
+
 
 def _declared(metrics: type) -> list[DeclaredMetric]:
     return [value for value in vars(metrics).values() if isinstance(value, DeclaredMetric)]
@@ -52,7 +71,7 @@ def instrumentation_options() -> str:
 
 def metrics() -> str:
     """Return a section with a table for each kind of process."""
-    head = ("metric", "type", "unit", "labels", "meaning")
+    head = ("metric", "type", "labels", "meaning")
     sections = (
         ("Collector", "`spanhouse up` and `spanhouse collector` have these metrics.", COLLECTOR_METRICS),
         ("Query service", "`spanhouse up` and `spanhouse query` have these metrics.", QUERY_METRICS),
@@ -72,7 +91,10 @@ def _option_cells(option: Option) -> list[str]:
     if option.is_switch:
         flag += f", `{option.flag_for('false')}`"
     default = f"`{option.default}`" if option.default else "none"
-    return [f"`{option.name}`", f"{flag}<br>`{option.env}`", default, option.description, option.type.syntax]
+    allowed = option.type.syntax
+    for phrase in _COMMON_SYNTAX:
+        allowed = allowed.replace(phrase, "")
+    return [f"`{option.name}`", f"{flag}<br>`{option.env}`", default, option.description, allowed]
 
 
 def _variable_cells(option: Field[Any]) -> list[str]:
@@ -84,7 +106,7 @@ def _variable_cells(option: Field[Any]) -> list[str]:
 
 def _metric_cells(metric: DeclaredMetric) -> list[str]:
     labels = ", ".join(f"`{label}`" for label in metric.labels)
-    return [f"`{metric.name}`", metric.kind, metric.unit, labels, metric.meaning]
+    return [f"`{metric.name}`", metric.kind, labels, metric.meaning]
 
 
 def _table(head: Sequence[str], rows: Iterable[Iterable[str]]) -> str:
