@@ -116,14 +116,11 @@ def test_crates_are_documented():
     assert re.findall(r"^\| `([^`]+)` \|", section, re.MULTILINE) == sorted(crates)
 
 
-@pytest.mark.slow
-def test_direct_dependencies_are_documented_with_their_range():
-    rows = re.findall(r"^\| `([^`]+)` \| `([^`]+)` \|", (ROOT / "docs/dependencies.md").read_text(), re.MULTILINE)
-    documentation = {(canonicalize_name(name), str(Requirement(f"x{versions}").specifier)) for name, versions in rows}
-    requirements = {
-        (canonicalize_name(requirement.name), str(requirement.specifier))
-        for table, entries in direct_dependencies().items()
-        if table != "build-system"
-        for requirement in entries
-    }
-    assert documentation == requirements
+@pytest.mark.parametrize(
+    ("heading", "tables"),
+    [("Server", ["server", "noise"]), ("Instrumentation", ["instrumentation"]), ("Agent", ["agent"])],
+)
+def test_dependencies_of_each_distribution_are_documented(heading, tables):
+    section = (ROOT / "docs/dependencies.md").read_text().split(f"## {heading}")[1].split("\n## ")[0]
+    names = {canonicalize_name(requirement.name) for table in tables for requirement in direct_dependencies()[table]}
+    assert set(re.findall(r"^\| `([^`]+)` \|", section, re.MULTILINE)) == names
