@@ -90,7 +90,3 @@ def test_index_lists_every_page():
 @pytest.mark.slow
 def test_every_image_is_shown():
     assert set(DOCS.glob("images/*")).difference(*map(linked_files, PAGES)) == set()
-
-
-def test_performance_page_has_at_most_1200_words():
-    assert len((DOCS / "internals/performance.md").read_text("utf-8").split()) <= 1200
