@@ -191,6 +191,8 @@ def test_upstream_instance_lists_the_insights_of_its_regions(shared_store, read,
 
     async def snapshot(reader, min_nodes):
         days = (reader.now // 10**6 - END) / DAY_MS
+        if days < -2.5:  # the hosts exist from the first hourly step
+            return build_snapshot([], {}, {}, min_nodes)
         agents = [SimpleNamespace(id=zone, region="eu", zone=zone, location=zone) for zone in "ab"]
         nodes = [
             Node(agent=agents[0], status="healthy", cpu=0.3, disk=0.8 + 0.04 * days),
