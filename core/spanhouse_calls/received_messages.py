@@ -2,6 +2,14 @@
 
 The outer span receives the message, or processes a batch. The inner span processes the message, and is the call.
 A span has a row for its parent and one for each link. Their `key` refers to that span, and `related` is its own key.
+
+A span of the same service and destination is the inner span of a processing span in these cases:
+
+1. It is a child of the outer span or links to it, and starts during it, as a framework's span below that of a library.
+2. It has the same PRODUCER span as a link or parent, and the outer span has several links, as the siblings of a batch.
+3. It is a child of the PRODUCER span that the outer span links to, and starts during it, as in a batch of one message.
+
+In the first two cases it can start later, within the lookback, if the outer span has links and has not failed.
 """
 
 from __future__ import annotations

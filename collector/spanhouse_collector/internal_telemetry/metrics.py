@@ -211,8 +211,7 @@ class CollectorMetrics(DeclaredMetrics):
     ingest_lag = histogram(
         "spanhouse_ingest_lag_seconds",
         "seconds",
-        "Time from the creation of a segment until its data can be queried. Requests are acknowledged later than their "
-        "segment is created, so none of them took longer from its acknowledgement to the first query that finds it. "
+        "Time from the creation of a segment until its data can be queried. None of its requests waited longer. "
         "Without segments from quarantine.",
         _LONG,
         ("signal",),

@@ -1,4 +1,18 @@
-"""Run the tests of other projects with and without spanhouse-run, and compare the result of each test."""
+"""Run the tests of other projects with and without spanhouse-run, and compare the result of each test.
+
+    make test-suites ARGS="--python /path/to/python3.13 --sources /path/to/checkouts"
+    make test-suites ARGS="--python /path/to/python3.13 sqlite3 logging"   # CPython's suites need no checkout
+
+This needs Linux with `unshare` and `ip`, and a Python that includes the package `test`, as those of pyenv do. Put a
+checkout of each library into one directory, with the name of its suite and at the release in requirements.txt.
+
+The command fails if a test differs that the manual does not list, or if the expected spans or log records do not
+arrive. Other versions of Python can show further differences. Reports and logs are in build/test-suites/. The results
+without tracing are reused until you delete them there.
+
+The suites can reach only loopback. CPython's tests run within a span, so that threads, queues and processes have a
+context to carry. Their child processes with `-I` or `-E` are not traced.
+"""
 
 import argparse
 import os
@@ -37,7 +51,11 @@ def main():
 
 def _parse_arguments():
     suites_by_name = {suite.name: suite for suite in SUITES}
-    parser = argparse.ArgumentParser(prog="python -m tests.instrumentation.suites", description=__doc__)
+    parser = argparse.ArgumentParser(
+        prog="python -m tests.instrumentation.suites",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
     parser.add_argument("names", nargs="*", metavar="SUITE", help=f"default: {', '.join(suites_by_name)}")
     parser.add_argument("--sources", type=Path, default=ROOT / "build/sources", help="has a checkout of each library")
     parser.add_argument("--python", default=sys.executable, help="a Python that has the package `test`")
@@ -49,7 +67,7 @@ def _parse_arguments():
     suites = [suites_by_name[name] for name in options.names or suites_by_name]
     for suite in suites:
         if suite.checkout and not (options.sources / suite.checkout).is_dir():
-            parser.error(f"{options.sources / suite.checkout} is missing; see {MANUAL.relative_to(ROOT)}")
+            parser.error(f"{options.sources / suite.checkout} is missing; see --help")
     if not (shutil.which("unshare") and shutil.which("ip")):
         parser.error("the suites need Linux with `unshare` and `ip`, which keep them on loopback")
     return options, suites
