@@ -17,7 +17,11 @@ _ALMOST = 7 / 8
 
 @dataclass(frozen=True, slots=True)
 class Resources:
-    """memory: bytes. cores: rounded up."""
+    """The memory and the cores that a process may use.
+
+    memory: bytes.
+    cores: rounded up.
+    """
 
     memory: int
     cores: int

@@ -11,7 +11,11 @@ _NAME = re.compile(PATTERN)
 
 
 class PartName(NamedTuple):
-    """first, last: the numbers of the inserted blocks in the part. level: how often they were merged."""
+    """The parsed name of a ClickHouse part.
+
+    first, last: the numbers of the inserted blocks in the part.
+    level: how often they were merged.
+    """
 
     partition: str
     first: int

@@ -13,7 +13,11 @@ _ASSIGNMENT = re.compile(r"\s*[\w.]+ = ")
 
 @dataclass(frozen=True, slots=True)
 class TtlRules:
-    """expiry: SQL for the time at which all rows are deleted; empty for never. others: such as moves to a volume."""
+    """The TTL clause of a table, divided into its retention and its other rules.
+
+    expiry: SQL for the time at which all rows are deleted; empty for never.
+    others: such as moves to a volume.
+    """
 
     expiry: str = ""
     others: tuple[str, ...] = ()

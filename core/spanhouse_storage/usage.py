@@ -37,7 +37,12 @@ class Partition:
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """bytes: without `cold_bytes`. bytes_per_day: what new data adds, before any is deleted. oldest: unix seconds."""
+    """The disk space that one kind of data takes.
+
+    bytes: without `cold_bytes`.
+    bytes_per_day: what new data adds, before any is deleted.
+    oldest: unix seconds.
+    """
 
     bytes: int
     bytes_per_day: int | None = None

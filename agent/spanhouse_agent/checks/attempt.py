@@ -16,9 +16,12 @@ Phase: TypeAlias = Literal["resolve", "connect", "tls", "processing", "transfer"
 
 @dataclass(slots=True)
 class Attempt:
-    """phases: their durations in seconds, summed over redirects. phase: the current one, at the end the last one.
+    """One try of a check, with its measurements and its failure.
 
-    peer: the host or address that the attempt has reached last. certificate_expiry: unix seconds.
+    phases: their durations in seconds, summed over redirects.
+    phase: the current one, at the end the last one.
+    peer: the host or address that the attempt has reached last.
+    certificate_expiry: unix seconds.
     steps: those that have begun, each with the seconds since the start of the attempt.
     """
 

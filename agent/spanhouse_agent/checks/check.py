@@ -16,7 +16,12 @@ FEATURES = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Expectations:
-    """status: ranges that include both ends. body: a part of the response. reads: the start of the response."""
+    """What a response must have for a check to pass.
+
+    status: ranges that include both ends.
+    body: a part of the response.
+    reads: the start of the response.
+    """
 
     status: Sequence[Sequence[int]] = _SUCCESS
     body: str = ""
@@ -37,9 +42,12 @@ class Expectations:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Check:
-    """offset_ms: of the runs within the interval. peer: the id of the agent that this check watches.
+    """A check as the agent runs it.
 
-    steps: requests whose targets are relative to that of the check. extract: the values that a step passes on.
+    offset_ms: of the runs within the interval.
+    peer: the id of the agent that this check watches.
+    steps: requests whose targets are relative to that of the check.
+    extract: the values that a step passes on.
     """
 
     name: str

@@ -38,7 +38,10 @@ _ERRORS = {
 
 @dataclass(slots=True)
 class _Response:
-    """headers: with the trailers."""
+    """The response to a gRPC health request, as far as it has arrived.
+
+    headers: with the trailers.
+    """
 
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes = b""

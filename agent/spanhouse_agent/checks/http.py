@@ -32,7 +32,10 @@ _CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 
 @dataclass(frozen=True, slots=True)
 class _Request:
-    """headers: those of the check, with lower-case names and with references to secrets and `values`."""
+    """One HTTP request of a check. Each redirect creates another.
+
+    headers: those of the check, with lower-case names and with references to secrets and `values`.
+    """
 
     method: str
     url: str

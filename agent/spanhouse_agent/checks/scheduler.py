@@ -28,7 +28,11 @@ _LONGEST_SLEEP_SECONDS = 30
 
 
 class Scheduler:
-    """clock: corrected unix nanoseconds. Raises ValueError if one of the `targets` is invalid."""
+    """Runs each assigned check at its interval, and emits the results.
+
+    clock: corrected unix nanoseconds.
+    Raises ValueError if one of the `targets` is invalid.
+    """
 
     def __init__(
         self,

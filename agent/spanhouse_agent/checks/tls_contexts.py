@@ -21,7 +21,10 @@ _MAX_CONTEXTS = 256
 
 
 class _Settings(NamedTuple):
-    """identity: the client's certificate and key, with references to files."""
+    """The settings by which TLS contexts are cached.
+
+    identity: the client's certificate and key, with references to files.
+    """
 
     verify: bool
     ca_file: str

@@ -27,7 +27,11 @@ _NO_LIMIT = 1 << 62  # version 1 has a larger number in place of `max`
 
 
 class _Usage(NamedTuple):
-    """cpu: seconds since the start. memory, limit: bytes. Some hosts, such as a Raspberry Pi, do not count memory."""
+    """The resources that a container uses.
+
+    cpu: seconds since the start.
+    memory, limit: bytes. Some hosts, such as a Raspberry Pi, do not count memory.
+    """
 
     cpu: float
     memory: int | None = None

@@ -30,7 +30,11 @@ _TOKEN_MARGIN_SECONDS = 30
 
 
 class Response(NamedTuple):
-    """status: such as `200 OK`. json: the body, if it was read and is a JSON object."""
+    """The successful response of a receiver.
+
+    status: such as `200 OK`.
+    json: the body, if it was read and is a JSON object.
+    """
 
     status: str
     json: Mapping[str, Any]

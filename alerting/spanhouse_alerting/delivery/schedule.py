@@ -33,7 +33,11 @@ class Delivery:
 
 @dataclass(slots=True)
 class _Queue:
-    """subjects: the groups and alerts of the notifications that are ahead. ready: those that can be sent."""
+    """The deliveries to one recipient, while the next ones are chosen.
+
+    subjects: the groups and alerts of the notifications that are ahead.
+    ready: those that can be sent.
+    """
 
     running: list[Delivery] = field(default_factory=list)
     subjects: set[str] = field(default_factory=set)

@@ -207,7 +207,10 @@ class Connection(SectionWithSecrets):
 
 @dataclass(slots=True)
 class AccessToken:
-    """expires_at: a time of the monotonic clock."""
+    """A cached OAuth 2.0 token.
+
+    expires_at: a time of the monotonic clock.
+    """
 
     value: SecretStr | None = None
     expires_at: float = 0

@@ -135,7 +135,10 @@ def _texts(value: Any) -> Iterator[str]:
 
 
 class TimedIntegration(Integration):
-    """timeout: the limit for one attempt; 0 selects the default."""
+    """An integration whose time limit can be configured.
+
+    timeout: the limit for one attempt; 0 selects the default.
+    """
 
     timeout: Duration = 0
 

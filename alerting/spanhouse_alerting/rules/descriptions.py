@@ -7,7 +7,10 @@ from typing import NamedTuple
 
 
 class Description(NamedTuple):
-    """condition: what the threshold applies to, or the whole condition if `unit` is None and it cannot be changed."""
+    """How the web UI presents a built-in rule.
+
+    condition: what the threshold applies to, or the whole condition if `unit` is None and it cannot be changed.
+    """
 
     title: str
     condition: str

@@ -46,7 +46,11 @@ _COLLECTING = ("dict", "args", "list")
 
 
 class _Value(NamedTuple):
-    """example: a value of the same type, or None if the type is unknown. is_constant: whether it is the value."""
+    """What is known about an expression of a template without running it.
+
+    example: a value of the same type, or None if the type is unknown.
+    is_constant: whether it is the value.
+    """
 
     example: object = None
     is_constant: bool = False

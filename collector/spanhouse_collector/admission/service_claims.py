@@ -41,7 +41,11 @@ _SENDS_SPANS = """id IN (
 
 
 class Claim(NamedTuple):
-    """since: unix milliseconds. renewed: when the namespace last sent spans, in unix seconds and up to an hour ago."""
+    """The right of a namespace to the plain name of a service.
+
+    since: unix milliseconds.
+    renewed: when the namespace last sent spans, in unix seconds and up to an hour ago.
+    """
 
     since: int
     namespace: str

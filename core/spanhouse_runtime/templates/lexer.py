@@ -31,7 +31,10 @@ _CONTROL_CHARACTERS = dict(zip(b"abfnrtv\\", b"\a\b\f\n\r\t\v\\", strict=True))
 
 
 class Token(NamedTuple):
-    """kind: `text`, `open`, `end` or a group of _TOKEN; for a symbol, the symbol itself."""
+    """A lexical unit of a Go template.
+
+    kind: `text`, `open`, `end` or a group of _TOKEN; for a symbol, the symbol itself.
+    """
 
     kind: str
     text: str

@@ -16,7 +16,10 @@ _RUN = re.compile("m+|d+")
 
 
 class Markup(str):
-    """mask: for each character, `m` for markup or `d` for data. By default, all are markup."""
+    """Text that remembers which characters are markup, so that only the data in it is escaped.
+
+    mask: for each character, `m` for markup or `d` for data. By default, all are markup.
+    """
 
     mask: str
 

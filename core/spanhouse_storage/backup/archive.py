@@ -53,8 +53,11 @@ class Source(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Manifest:
-    """created_at: unix nanoseconds. migrations: checksums by version. files: the CRC-32 of each other member.
+    """The description of a backup, which is stored in its archive.
 
+    created_at: unix nanoseconds.
+    migrations: checksums by version.
+    files: the CRC-32 of each other member.
     metadata: the directory in `engine` with the definitions of the tables; empty if the backup has only settings.
     """
 

@@ -24,7 +24,12 @@ INVENTORY_FILE, _ACCESS_FILE = "inventory.json", "access_parts.json"
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """parts: the active ones. names: of all parts on the disk, by table. definitions: SQL by table."""
+    """A record of the engine's parts and tables, by which missing ones are noticed.
+
+    parts: the active ones.
+    names: of all parts on the disk, by table.
+    definitions: SQL by table.
+    """
 
     parts: list[Part]
     names: dict[str, list[PartName]] = field(default_factory=dict)

@@ -55,7 +55,10 @@ SECRET_COLUMNS = (RECEIVERS, CHECKS)
 
 @dataclass(frozen=True, slots=True)
 class SecretKey:
-    """material: the content of a key file, which must be random."""
+    """A key for the encryption of stored secrets.
+
+    material: the content of a key file, which must be random.
+    """
 
     material: bytes = field(repr=False)
 
@@ -78,7 +81,11 @@ class SecretKey:
 
 @dataclass(frozen=True, slots=True)
 class SecretKeys:
-    """current: encrypts; without it, values stay plain text. previous: only decrypts."""
+    """The configured keys. There are two while a key is replaced.
+
+    current: encrypts; without it, values stay plain text.
+    previous: only decrypts.
+    """
 
     current: SecretKey | None = None
     previous: SecretKey | None = None

@@ -47,8 +47,10 @@ _INSERT_SETTINGS: Settings = {**LOAD_SETTINGS, "max_partitions_per_insert_block"
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """parts: for each shard, its rows in the format `Native`. last: the greatest key, or None at the end of the rows.
+    """Rows of one table that are copied together.
 
+    parts: for each shard, its rows in the format `Native`.
+    last: the greatest key, or None at the end of the rows.
     rows: their approximate number, unless this is the last block.
     """
 

@@ -43,7 +43,12 @@ class Step(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """id: part of all deduplication tokens. switched_at: unix seconds. shards: how many the target used then."""
+    """The steps that copy the embedded database to a server.
+
+    id: part of all deduplication tokens.
+    switched_at: unix seconds.
+    shards: how many the target used then.
+    """
 
     id: str
     switched_at: int

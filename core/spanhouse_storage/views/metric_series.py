@@ -46,7 +46,11 @@ JOIN (SELECT tenant, series, first FROM ({_AFFECTED}) WHERE NOT is_unknown) AS a
 
 @dataclass(frozen=True, slots=True)
 class SeriesRepair:
-    """known: series that were completed. unknown: the greatest number of series of a day that have no labels."""
+    """The result of repairing the table of metric series.
+
+    known: series that were completed.
+    unknown: the greatest number of series of a day that have no labels.
+    """
 
     known: int
     unknown: int

@@ -51,7 +51,11 @@ class _Plan:
 
 @dataclass(slots=True)
 class _Tenant:
-    """agents: the last ones that could be read. failed_at: when they last could not."""
+    """What is cached to assign the checks of one tenant.
+
+    agents: the last ones that could be read.
+    failed_at: when they last could not.
+    """
 
     agents: Sequence[Agent] | None = None
     failed_at: int | None = None

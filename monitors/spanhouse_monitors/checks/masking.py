@@ -84,7 +84,10 @@ def restore_secrets(definition: StoredDefinition, previous: Definition | None) -
 
 
 class _Restoration:
-    """keys: those whose masks it has replaced."""
+    """Puts the stored secrets back into a check that was sent with masks.
+
+    keys: those whose masks it has replaced.
+    """
 
     def __init__(self) -> None:
         self.keys: list[str] = []

@@ -79,7 +79,11 @@ class Period:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """cells: the rows of `Statements.values` by place and step. groups: how many there are, within the limit or not."""
+    """The values of an analysis for one period.
+
+    cells: the rows of `Statements.values` by place and step.
+    groups: how many there are, within the limit or not.
+    """
 
     period: Period
     cells: dict[tuple[int, int], Cell]

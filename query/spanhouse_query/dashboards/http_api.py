@@ -26,7 +26,11 @@ _SUMMARY = """id, toString(updated) AS updated, JSONExtractString(content, 'name
 
 @dataclass(frozen=True, slots=True)
 class Dashboards:
-    """stored: the dashboards of users. shipped: function that returns the read-only ones by id."""
+    """The dashboards that the endpoints serve.
+
+    stored: the dashboards of users.
+    shipped: function that returns the read-only ones by id.
+    """
 
     stored: Documents
     shipped: Callable[[], Mapping[str, Dashboard]]

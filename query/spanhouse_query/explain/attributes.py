@@ -40,7 +40,10 @@ _SAID_ELSEWHERE = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Separation:
-    """phrase: the best attribute for the end of a sentence, or nothing."""
+    """The attributes that distinguish the affected spans of a finding from the others.
+
+    phrase: the best attribute for the end of a sentence, or nothing.
+    """
 
     attributes: list[AttributeDifference]
     phrase: str = ""

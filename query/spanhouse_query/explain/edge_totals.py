@@ -21,7 +21,10 @@ _MAX_EDGES = 2000
 
 @dataclass(frozen=True, slots=True)
 class EdgeTotals:
-    """durations: evenly spaced quantiles, which stand for a sample of the calls, by the names in LATENCIES."""
+    """The calls along one edge in one time range.
+
+    durations: evenly spaced quantiles, which stand for a sample of the calls, by the names in LATENCIES.
+    """
 
     stored: float
     calls: float

@@ -37,10 +37,13 @@ def no_spans() -> Integers:
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """is_strong: whether it can make a cause likely. other: a node that is the cause if `node` is not.
+    """A change at one node, which is evidence for a cause.
 
+    is_strong: whether it can make a cause likely.
+    other: a node that is the cause if `node` is not.
     affected, unaffected: indexes of spans in the forest whose attributes may show what they have in common.
-    subject: what was measured, if several searches can find it. calls: those whose statement shows what takes the time.
+    subject: what was measured, if several searches can find it.
+    calls: those whose statement shows what takes the time.
     """
 
     node: str

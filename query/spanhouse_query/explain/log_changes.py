@@ -28,7 +28,11 @@ _MAX_ORDINARY_SCORE = 2 * LIKELY_Z
 
 
 class _Change(NamedTuple):
-    """before, after: shares of the operation's traces with the message. affected: the changed spans of the window."""
+    """A log message whose frequency differs between the baseline and the window.
+
+    before, after: shares of the operation's traces with the message.
+    affected: the changed spans of the window.
+    """
 
     node: str
     message: Message

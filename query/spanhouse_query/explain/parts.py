@@ -27,7 +27,11 @@ class Part(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Parts:
-    """of_span: the number of each span's part. types: index in PART_TYPES, and example: a span, of each part."""
+    """The division of the sampled spans into parts, which are compared between the two ranges.
+
+    of_span: the number of each span's part.
+    types: index in PART_TYPES, and example: a span, of each part.
+    """
 
     forest: Forest
     of_span: Integers

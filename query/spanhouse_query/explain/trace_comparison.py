@@ -47,9 +47,12 @@ _OPERATIONS_PER_SPAN = 10_000
 
 @dataclass(frozen=True, slots=True)
 class Changes:
-    """common_factor: by which most services have become slower. is_worse: whether the requests have.
+    """The result of comparing the sampled traces of the baseline and the window.
 
-    seconds: the times that the sampled requests of baseline and window stand for. effect: what clients notice.
+    common_factor: by which most services have become slower.
+    is_worse: whether the requests have.
+    seconds: the times that the sampled requests of baseline and window stand for.
+    effect: what clients notice.
     """
 
     forest: Forest

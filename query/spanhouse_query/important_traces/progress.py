@@ -44,7 +44,10 @@ ORDER BY start
 
 
 class Progress:
-    """pending: the hours and tenants that may have changed. After a start, these are all."""
+    """Tracks which stored data has not been examined for important traces yet.
+
+    pending: the hours and tenants that may have changed. After a start, these are all.
+    """
 
     def __init__(self, pool: QueryPool) -> None:
         self._pool = pool

@@ -34,9 +34,13 @@ _HOST_AND_PORT = re.compile(r"(\[.*\]|[^:]*):(\d+)")
 
 
 class Operation(NamedTuple):
-    """target: HTTP method and path, RPC method, statement or model. peer: the called service, or else the host.
+    """What a span does, independent of the version of the semantic conventions.
 
-    error: the type of its error. status: its HTTP, RPC or database status code. query: that of its URL.
+    target: HTTP method and path, RPC method, statement or model.
+    peer: the called service, or else the host.
+    error: the type of its error.
+    status: its HTTP, RPC or database status code.
+    query: that of its URL.
     """
 
     protocol: Literal["", "http", "rpc", "database", "model", "messaging"] = ""

@@ -78,7 +78,11 @@ class Details(NamedTuple):
 
 
 class Trace(NamedTuple):
-    """details: for each span of the tree. is_settled: all stored spans were read, and none came in the last minute."""
+    """A trace of the sample.
+
+    details: for each span of the tree.
+    is_settled: all stored spans were read, and none came in the last minute.
+    """
 
     id: str
     tree: SpanTree
@@ -88,7 +92,10 @@ class Trace(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """is_partial: whether the range has more traces."""
+    """The traces that are examined for faults of their instrumentation.
+
+    is_partial: whether the range has more traces.
+    """
 
     traces: Sequence[Trace]
     resources: Mapping[int, Resource]

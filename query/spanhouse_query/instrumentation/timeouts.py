@@ -48,7 +48,10 @@ SELECT service, operation, stored, {_P99}[1] AS p99 FROM
 
 
 class _Edge(NamedTuple):
-    """operation: the name of the server span, or of the client span if there is none."""
+    """The calls from one service to one operation of another.
+
+    operation: the name of the server span, or of the client span if there is none.
+    """
 
     caller: str
     callee: str
@@ -57,7 +60,11 @@ class _Edge(NamedTuple):
 
 
 class _Timeout(NamedTuple):
-    """calls: those that it ended. usual: the durations of the edge's calls in traces without a failed call."""
+    """A time limit that was inferred from the durations of failed calls.
+
+    calls: those that it ended.
+    usual: the durations of the edge's calls in traces without a failed call.
+    """
 
     edge: _Edge
     duration: int

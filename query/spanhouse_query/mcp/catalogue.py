@@ -36,7 +36,10 @@ class ToolResult(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Tool:
-    """handler: has the name of the tool. The annotation of its `arguments` is their model."""
+    """A tool that coding agents can call.
+
+    handler: has the name of the tool. The annotation of its `arguments` is their model.
+    """
 
     handler: Callable[[Source, Any], Awaitable[Report]]
     description: str

@@ -24,7 +24,11 @@ class _Section:
 
 @dataclass(slots=True)
 class Report:
-    """finding: the first line. link: the page of the web UI that shows the same."""
+    """The text that a tool returns, while it is built.
+
+    finding: the first line.
+    link: the page of the web UI that shows the same.
+    """
 
     finding: str
     link: str

@@ -64,7 +64,10 @@ def find_environment(attributes: Mapping[str, str]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Ownership:
-    """environments: sorted names; an empty one stands for resources without an environment."""
+    """The team of a service, and the environments in which it runs.
+
+    environments: sorted names; an empty one stands for resources without an environment.
+    """
 
     environments: Sequence[str] = ()
     team: str | None = None

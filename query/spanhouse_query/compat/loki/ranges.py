@@ -48,8 +48,10 @@ _REPORTED_ERRORS = ("", _MISSING_PARSER, "JSONParserErr", "LogfmtParserErr", *_C
 
 
 class _Function(NamedTuple):
-    """bucket: the aggregate function in SQL. window: PromQL's function that joins buckets, or '' if ClickHouse does.
+    """How a range function of LogQL is computed.
 
+    bucket: the aggregate function in SQL.
+    window: PromQL's function that joins buckets, or '' if ClickHouse does.
     aggregation: the one over series that can be applied to their records instead.
     """
 

@@ -22,7 +22,11 @@ _MAX_SQL_LENGTH = 200_000
 
 @dataclass(frozen=True, slots=True)
 class _Lookup:
-    """inputs: SQL for an array of texts. table, conditions: the rows in which they occur."""
+    """A conversion that Python computes for the distinct inputs, and whose results the statement looks up.
+
+    inputs: SQL for an array of texts.
+    table, conditions: the rows in which they occur.
+    """
 
     name: str
     inputs: str
@@ -33,7 +37,10 @@ class _Lookup:
 
 
 class Statement:
-    """conditions: on the rows of `logs`."""
+    """The SQL of a LogQL pipeline while it is built.
+
+    conditions: on the rows of `logs`.
+    """
 
     def __init__(self, within: Condition) -> None:
         self.conditions = [within.sql]

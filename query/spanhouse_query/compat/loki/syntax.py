@@ -51,14 +51,20 @@ class LineFilter:
 
 @dataclass(frozen=True, slots=True)
 class Json:
-    """paths: the labels to extract; without any, all members become labels."""
+    """The stage `json`.
+
+    paths: the labels to extract; without any, all members become labels.
+    """
 
     paths: tuple[tuple[str, JsonPath], ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Logfmt:
-    """keys: the labels to extract; without any, all pairs become labels."""
+    """The stage `logfmt`.
+
+    keys: the labels to extract; without any, all pairs become labels.
+    """
 
     keys: tuple[tuple[str, str], ...]
     is_strict: bool
@@ -94,7 +100,10 @@ class LineFormat:
 
 @dataclass(frozen=True, slots=True)
 class LabelFormat:
-    """assignments: for each label a template, or the label that is renamed to it."""
+    """The stage `label_format`.
+
+    assignments: for each label a template, or the label that is renamed to it.
+    """
 
     assignments: tuple[tuple[str, LineTemplate | str], ...]
 

@@ -38,7 +38,10 @@ _COUNT_HINT = 'count records as in count_over_time({app="shop"}[5m])'
 
 @dataclass(frozen=True, slots=True)
 class LogRange:
-    """labels: those by which the query around the call groups or joins series."""
+    """A range function of LogQL, which a selector stands for in the translation to PromQL.
+
+    labels: those by which the query around the call groups or joins series.
+    """
 
     call: RangeCall
     labels: tuple[str, ...]

@@ -16,7 +16,10 @@ _WILDCARD = re.compile(r'(?:\.|\[\^\\?"\])[*+]\??')
 
 
 class CapturedLabel(NamedTuple):
-    """pattern: selects values of the label, and a part of them. Empty for all values."""
+    """The label that the regular expression of a Grafana variable extracts.
+
+    pattern: selects values of the label, and a part of them. Empty for all values.
+    """
 
     label: str
     pattern: str

@@ -23,7 +23,10 @@ _SECONDS = {"s": 1, "m": 60, "h": 3_600, "d": 86_400}
 
 @dataclass(frozen=True, slots=True)
 class Conversion:
-    """notes: sentences on what was left out or changed."""
+    """A dashboard that was converted from Grafana's format.
+
+    notes: sentences on what was left out or changed.
+    """
 
     dashboard: Dashboard
     notes: list[str]
