@@ -59,6 +59,8 @@ def is_from_zipkin(row: JsonObject) -> bool:
 def to_jaeger_span(row: JsonObject, repairs: Repairs) -> JsonObject:
     parent = {"refType": "CHILD_OF", "traceID": row["traceID"], "spanID": row.get("parentSpanID")}
     references = objects(_list(row.get("references")), "reference", repairs)
+    if str(parent["spanID"] or "").strip("0"):
+        references = [parent, *references]
     fields = [
         {"key": key, "value": row[column]}
         for column, key in _TAGS_BY_COLUMN.items()
@@ -67,7 +69,7 @@ def to_jaeger_span(row: JsonObject, repairs: Repairs) -> JsonObject:
     return {
         **{name: row.get(name) for name in ("traceID", "spanID", "operationName")},
         **{name: _microseconds(row.get(name)) for name in ("startTime", "duration")},
-        "references": [parent] * bool(str(parent["spanID"] or "").strip("0")) + references,
+        "references": references,
         "tags": _list(row.get("tags")) + fields,
         "logs": _logs(row, repairs),
         "warnings": _list(row.get("warnings")),

@@ -47,7 +47,9 @@ class _Plan(NamedTuple):
 
     @property
     def estimated(self) -> tuple[str, ...]:
-        return ("quantile", "distinct") if self.is_frugal else ("quantile",) * (self.one_in > 1)
+        if self.is_frugal:
+            return ("quantile", "distinct")
+        return ("quantile",) if self.one_in > 1 else ()
 
     def estimates(self, groups: Sequence[Name], measure: Measure) -> bool:
         if self.lead > _TRACE_REACH and _reads_traces(groups, measure):
@@ -190,8 +192,10 @@ class Analysis:
         )
         is_narrowed = parameters.service or parameters.operation or parameters.kind or node
         conditions = [where.sql, IS_NO_PART]
-        conditions += [IS_ENTRY_SPAN] * (parameters.spans == "entry")
-        conditions += [IS_NO_CHECK] * (parameters.checks == "false" and not is_narrowed)
+        if parameters.spans == "entry":
+            conditions.append(IS_ENTRY_SPAN)
+        if parameters.checks == "false" and not is_narrowed:
+            conditions.append(IS_NO_CHECK)
         return replace(where, sql=" AND ".join(conditions))
 
 

@@ -199,7 +199,9 @@ class Grammar:
             return Matcher(name, "=", self._string())
         minus = self.tokens.accept("-") or ""
         if (token := self.tokens.take()).kind != "number":
-            raise token.error("a number", *["a string in double quotes"] * (sign in ("=", "==", "!=")))
+            if sign in ("=", "==", "!="):
+                raise token.error("a number", "a string in double quotes")
+            raise token.error("a number")
         text, unit = self._convert(token, "a number, a duration or a size", literals.parse_quantity)
         return syntax.Comparison(name, sign, minus + text, unit)
 

@@ -160,7 +160,8 @@ class Pipeline:
                 self._extract_all(CapturedText(line, stage))
             case syntax.Logfmt(keys, is_strict):
                 logfmt = LogfmtText(statement, line.text)
-                self.errors += [(logfmt.fails(), "LogfmtParserErr")] * is_strict
+                if is_strict:
+                    self.errors.append((logfmt.fails(), "LogfmtParserErr"))
                 for name, key in keys:
                     self._extract(name, logfmt.value(key))
                 if not keys:
