@@ -90,7 +90,7 @@ def test_base_image_has_a_supported_python(instructions):
 
 def test_images_of_other_projects_name_their_registry():
     text = "".join(path.read_text() for path in (DEPLOY / "Containerfile", *DEPLOY.rglob("*.yaml")))
-    images = set(re.findall(r"(?:image: |_IMAGE=)([^\s:]+)", text)) - {"spanhouse"}
+    images = set(re.findall(r"(?:image: |_IMAGE=)([^\s:{]+)", text)) - {"spanhouse"}
     assert len(images) == 4
     assert [image for image in images if not image.startswith("docker.io/")] == []
 
