@@ -46,12 +46,12 @@ _SIZE = re.compile(r"([0-9]+(?:\.[0-9]+)?)\s*([kmgt]?i?b|[kmgt]i)?", re.IGNORECA
 _SIZE_UNITS_LOWERCASE = {name.lower().removesuffix("b"): size for name, size in _SIZE_UNITS.items()}
 
 
-def ceil_div(dividend: _Integers, divisor: int) -> _Integers:
+def ceil_div(dividend: _Integers, divisor: _Integers | int) -> _Integers:
     """Divide and round up. `math.ceil` would need a float, which cannot hold a time in nanoseconds exactly."""
     return -(-dividend // divisor)
 
 
-def round_up(value: _Integers, step: int) -> _Integers:
+def round_up(value: _Integers, step: _Integers | int) -> _Integers:
     """Return the lowest multiple of a step that is at least the value."""
     return ceil_div(value, step) * step
 
