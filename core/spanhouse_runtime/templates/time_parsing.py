@@ -1,4 +1,12 @@
-"""Reads times with the layouts of Go's package time."""
+"""Reads times with the layouts of Go's package time.
+
+A layout shows how Monday, 2 January 2006, 15:04:05 MST at the offset -0700 is written. Parsing has two steps:
+
+1. The layout is split into elements and the literal text between them, and each part consumes its piece of the input.
+   With the layout `Jan 2, 15:04`, the input `Mar 7, 09:30` gives the fields month=Mar, day=7, hour=09 and minute=30.
+2. The fields are checked and combined. As in Go, missing ones are those of 1 January of the year 0 at 00:00 UTC, and
+   the weekday is read but ignored.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +15,7 @@ from datetime import UTC, timedelta, timezone, tzinfo
 
 from spanhouse_runtime.templates.errors import spend
 from spanhouse_runtime.templates.times import LAYOUT_ELEMENT, MONTHS, WEEKDAYS, Time, from_calendar
+from spanhouse_runtime.units import HOUR_S, MINUTE_S
 
 _SHORT_MONTHS = [name[:3] for name in MONTHS]
 # The field that an element of a layout sets, and its pattern.
@@ -26,12 +35,18 @@ _ELEMENTS = {
     "MST": ("zone", r"UTC|ChST|MeST|WITA|(?:GMT)?[-+]\d\d?|[A-Z]{3,4}T|[A-Z]{3}"),
 }
 _NUMBERS = {"1": "month", "2": "day", "3": "hour", "4": "minute", "5": "second"}
+_DATE_ELEMENTS = {"month": "1", "day": "2", "year_day": "002"}
+_TWELVE_HOUR_ELEMENTS = ("3", "03")
+_OPTIONAL_FRACTION = r"(?:[.,]\d+)?"
+_NANOSECOND_DIGITS = 9
+_CENTURY_PIVOT = 69
+"""Years with two digits are those from 1969 to 2068."""
 
 
 def parse_time(layout: str, text: str) -> Time:
     """Return the time that a string in a layout stands for, by default in UTC. Raises ValueError."""
     try:
-        return _time(_read_fields(layout, text))
+        return _combine_fields(_read_fields(layout, text))
     except ValueError:
         raise ValueError(f"{text!r} is not a time in the layout {layout!r}") from None
 
@@ -44,6 +59,7 @@ def parse_time_or_zero(layout: str, text: str) -> Time:
 
 
 def _read_fields(layout: str, text: str) -> dict[str, str]:
+    """Return the text of each field. Raises ValueError unless the layout matches the whole input."""
     fields, position = {}, 0
 
     def read(pattern: str) -> str:
@@ -54,50 +70,92 @@ def _read_fields(layout: str, text: str) -> dict[str, str]:
         position = match.end()
         return match[0]
 
-    literals = [r"(?: +|\Z)".join(map(re.escape, re.split(" +", part))) for part in LAYOUT_ELEMENT.split(layout)]
+    literals = [_literal_pattern(part) for part in LAYOUT_ELEMENT.split(layout)]
     elements = LAYOUT_ELEMENT.findall(layout)
     has_fraction = any(element[0] in ".," for element in elements)
     for literal, element in zip(literals, elements, strict=False):
         read(literal)
         name, pattern = _ELEMENTS.get(element) or _numeric_element(element)
         fields[name] = read(pattern)
-        if element in ("3", "03") and int(fields[name]) > 12:
+        if element in _TWELVE_HOUR_ELEMENTS and int(fields[name]) > 12:
             raise ValueError
         if name == "second" and not has_fraction:
-            fields["fraction"] = read(r"(?:[.,]\d+)?")
+            # Go accepts a fraction after the seconds even if the layout has none.
+            fields["fraction"] = read(_OPTIONAL_FRACTION)
     read(literals[-1] + r"\Z")
     return fields
 
 
+def _literal_pattern(literal: str) -> str:
+    """Return the pattern for the text between elements. Spaces match one or more spaces, or the end of the input."""
+    words = re.split(" +", literal)
+    return r"(?: +|\Z)".join(map(re.escape, words))
+
+
 def _numeric_element(element: str) -> tuple[str, str]:
-    if element[0] in ".,":
-        return "fraction", r"(?:[.,]\d+)?" if element[1] == "9" else "[.,]" + r"\d" * len(element[1:])
-    if element[0] in "-Z":
-        return "offset", "Z|" * (element[0] == "Z") + r"[-+]\d\d" + element[3:].replace("00", r"[0-5]\d")
-    return _NUMBERS[element[-1]], r"\d\d" if element[0] == "0" else r"\d\d?"
+    """Return the field and the pattern of a fraction (`.000`, `.999`), an offset (`Z07:00`) or a number (`4`, `04`)."""
+    first, rest = element[0], element[1:]
+    if first in ".,":
+        if rest.startswith("9"):
+            return "fraction", _OPTIONAL_FRACTION
+        return "fraction", "[.,]" + r"\d" * len(rest)
+    if first in "-Z":
+        pattern = r"[-+]\d\d" + rest.removeprefix("07").replace("00", r"[0-5]\d")
+        if first == "Z":
+            pattern = f"Z|{pattern}"
+        return "offset", pattern
+    if first == "0":
+        return _NUMBERS[rest], r"\d\d"
+    return _NUMBERS[element], r"\d\d?"
 
 
-def _time(fields: dict[str, str]) -> Time:
+def _combine_fields(fields: dict[str, str]) -> Time:
     if fields.get("month", "").isalpha():
-        fields["month"] = str(_SHORT_MONTHS.index(fields["month"][:3].title()) + 1)
-    year, hour, minute, second = (int(fields.get(name, 0)) for name in ("year", "hour", "minute", "second"))
-    if len(fields.get("year", "")) == 2:
-        year += 1900 if year >= 69 else 2000
-    if "half" in fields and hour <= 12:
-        hour = hour % 12 + 12 * (fields["half"].upper() == "PM")
-    month, day = (1, fields["year_day"]) if "year_day" in fields else (fields.get("month", 1), fields.get("day", 1))
-    time = from_calendar(year, int(month), int(day), hour * 3600 + minute * 60 + second, _zone(fields))
-    date = {"month": "1", "day": "2", "year_day": "002"}
-    has_overflow = any(int(fields[name]) != int(time.format(date[name])) for name in date.keys() & fields)
-    if has_overflow or hour > 23 or max(minute, second) > 59:
+        short_name = fields["month"][:3].title()
+        fields["month"] = str(_SHORT_MONTHS.index(short_name) + 1)
+    if "year_day" in fields:
+        month, day = 1, int(fields["year_day"])
+    else:
+        month, day = int(fields.get("month", 1)), int(fields.get("day", 1))
+    time = from_calendar(_year(fields), month, day, _second_of_day(fields), _zone(fields))
+
+    # Days overflow into later months. The day of the year relies on that, but 30 February must be an error.
+    for name, element in _DATE_ELEMENTS.items():
+        if name in fields and int(fields[name]) != int(time.format(element)):
+            raise ValueError
+
+    digits = fields.get("fraction", "").lstrip(".,")
+    nanoseconds = int(digits[:_NANOSECOND_DIGITS].ljust(_NANOSECOND_DIGITS, "0"))
+    return time.add(nanoseconds)
+
+
+def _year(fields: dict[str, str]) -> int:
+    digits = fields.get("year", "0000")
+    year = int(digits)
+    if len(digits) == 2:
+        year += 1900 if year >= _CENTURY_PIVOT else 2000
+    return year
+
+
+def _second_of_day(fields: dict[str, str]) -> int:
+    hour, minute, second = (int(fields.get(name, 0)) for name in ("hour", "minute", "second"))
+    if hour > 23 or minute > 59 or second > 59:
         raise ValueError
-    return time.add(int(fields.get("fraction", "")[1:10].ljust(9, "0")))
+    half_of_day = fields.get("half", "").upper()
+    if half_of_day == "PM" and hour < 12:
+        hour += 12
+    elif half_of_day == "AM" and hour == 12:
+        hour = 0
+    return hour * HOUR_S + minute * MINUTE_S + second
 
 
 def _zone(fields: dict[str, str]) -> tzinfo:
-    """As in Go, an abbreviation such as CET has no effect on the offset."""
+    """Return the zone with a fixed offset. As in Go, an abbreviation such as CET has no effect on the offset."""
     name, offset = fields.get("zone", ""), fields.get("offset", "Z")
-    seconds = sum(int(part) * unit for part, unit in zip(re.findall(r"\d\d", offset), (3600, 60, 1), strict=False))
-    if name == "UTC" or not (name or seconds):
+    parts = re.findall(r"\d\d", offset)
+    seconds = sum(int(part) * unit for part, unit in zip(parts, (HOUR_S, MINUTE_S, 1), strict=False))
+    if offset.startswith("-"):
+        seconds = -seconds
+    if name == "UTC" or (not name and seconds == 0):
         return UTC
-    return timezone(timedelta(seconds=-seconds if offset[0] == "-" else seconds), name)
+    return timezone(timedelta(seconds=seconds), name)
