@@ -1,14 +1,26 @@
-"""The conditions of checks that become alerts."""
+"""Turns the states of checks into conditions: the labels and texts of the alerts that should fire now.
+
+A check runs in several locations. Each location has a vote, and the votes give the state of the check.
+
+- `Failures` reports CheckDown for a check that is down, and CheckPartial for one that keeps failing in some locations.
+- `UnknownChecks` reports CheckUnknown for a check that stays without usable results.
+- `heartbeat_conditions` reports CheckDown for a job that is late or has failed.
+- `certificate_conditions` reports CertificateExpiring.
+
+Each call returns all conditions that hold. A state has only the outcomes of runs. Their error messages, the details,
+need a query, so the two classes remember them from call to call. Times are in milliseconds.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from itertools import islice
+from typing import NamedTuple
 from urllib.parse import urlencode
 
 from spanhouse_query.interface.tenant_data import Reader
-from spanhouse_runtime.units import MINUTE_MS
+from spanhouse_runtime.units import MINUTE_MS, SECOND_MS
 
 from spanhouse_monitors.agreement.details import read_details
 from spanhouse_monitors.agreement.state import CheckState, Details, Run
@@ -28,36 +40,65 @@ _MAX_NAMED_LOCATIONS = 10
 _PERMANENT_ERRORS = frozenset({"unsupported", "file", "not_allowed", "invalid", "permission"})
 # Shorter than the validity of an alert, so that a new leader renews it in time.
 _MAX_UNKNOWN_TIME = 5 * MINUTE_MS
+_MIN_UNKNOWN_TIME = MINUTE_MS
+_ATTEMPTS_PER_RUN = 2  # the first one and a retry
+
+
+class _Situation(NamedTuple):
+    """The facts about a failing check whose change gives it a new condition. A new error message alone does not."""
+
+    check: Check
+    state: str
+    since: int | None
+    failing_locations: list[str]
+    location_count: int
+
+
+class _ReportedFailure(NamedTuple):
+    """A condition and what it describes. is_complete: whether it has the details of all failed runs."""
+
+    condition: Condition
+    situation: _Situation
+    is_complete: bool
 
 
 class Failures:
     """Turns the states of failing checks into conditions, which change only if the failing locations do."""
 
     def __init__(self) -> None:
-        self._reported: dict[str, tuple[object, Condition]] = {}
+        self._reported: dict[str, _ReportedFailure] = {}
 
     async def conditions(
         self, reader: Reader, checks: Mapping[str, Check], states: Mapping[str, CheckState], now: int
     ) -> list[Condition]:
         """Return the conditions for the states of all checks that are down, partial or outdated."""
-        reported, changed = {}, {}
+        reported: dict[str, _ReportedFailure] = {}
+        changed: dict[str, _Situation] = {}
+        failed_runs: dict[str, list[Run]] = {}
         for name, state in states.items():
-            runs = [vote.run for vote in state.locations.values() if vote.run and vote.state == "down"]
-            cause = (checks[name], state.state, state.since, [run.location for run in runs], len(state.locations))
-            previous = self._reported.get(name)
-            is_undecided = state.is_outdated or _is_settling(checks[name], state, now)
-            if is_undecided or (previous and previous[0] == cause):
+            check, previous = checks[name], self._reported.get(name)
+            if state.is_outdated or _is_settling(check, state, now):
+                # Until the state is decided, an alert continues, and none begins.
                 if previous:
                     reported[name] = previous
+                continue
+            runs = [vote.run for vote in state.locations.values() if vote.run and vote.state == "down"]
+            failing_locations = [run.location for run in runs]
+            situation = _Situation(check, state.state, state.since, failing_locations, len(state.locations))
+            if previous and previous.is_complete and previous.situation == situation:
+                reported[name] = previous
             else:
-                changed[name] = cause, runs
-        details = await read_details(reader, [run for _, runs in changed.values() for run in runs])
-        for name, (cause, runs) in changed.items():
+                changed[name] = situation
+                failed_runs[name] = runs
+
+        details = await read_details(reader, [run for runs in failed_runs.values() for run in runs])
+        for name, runs in failed_runs.items():
+            condition = _failure(checks[name], states[name], runs, details, now)
             # The duration of a run may be stored after its outcome. The next evaluation then adds its error.
             is_complete = all(run in details for run in runs)
-            reported[name] = cause if is_complete else None, _failure(checks[name], states[name], runs, details, now)
+            reported[name] = _ReportedFailure(condition, changed[name], is_complete)
         self._reported = reported
-        return [condition for _, condition in reported.values()]
+        return [failure.condition for failure in reported.values()]
 
 
 class UnknownChecks:
@@ -72,21 +113,32 @@ class UnknownChecks:
     ) -> list[Condition]:
         """Return the conditions for the states of all checks that are unknown."""
         self._noticed_at = {name: self._noticed_at.get(name, now) for name in states}
-        states = {name: state for name, state in states.items() if now >= self._noticed_at[name] + MINUTE_MS}
+        lasting = {name: state for name, state in states.items() if now >= self._noticed_at[name] + _MIN_UNKNOWN_TIME}
+        await self._update_details(reader, lasting)
+        conditions = []
+        for name, state in lasting.items():
+            check, noticed_at = checks[name], self._noticed_at[name]
+            causes = self._causes_by_location(state)
+            deadline = noticed_at + _MAX_UNKNOWN_TIME
+            has_never_run = not causes and not state.since
+            if has_never_run or state.is_outdated:  # A new or edited check also gets the time for its first run.
+                deadline += check.interval + _ATTEMPTS_PER_RUN * check.timeout
+            is_permanent = any(cause.error in _PERMANENT_ERRORS for cause in causes.values())
+            if is_permanent or now >= deadline:
+                conditions.append(_unknown(check, state, causes, state.since or noticed_at))
+        return conditions
+
+    async def _update_details(self, reader: Reader, states: Mapping[str, CheckState]) -> None:
+        """Read the missing details of the runs behind these states, and forget those of other runs."""
         runs = {vote.run for state in states.values() for vote in state.locations.values() if vote.run}
         details = self._details | await read_details(reader, runs - self._details.keys())
         self._details = {run: details[run] for run in runs if run in details}
-        conditions = []
-        for name, state in states.items():
-            check, noticed_at = checks[name], self._noticed_at[name]
-            causes = {place: details.get(vote.run, Details()) for place, vote in state.locations.items() if vote.run}
-            causes |= {place: vote.details for place, vote in state.locations.items() if vote.details}
-            is_new = state.is_outdated or not (causes or state.since)
-            first_run = check.interval + 2 * check.timeout if is_new else 0
-            is_permanent = any(cause.error in _PERMANENT_ERRORS for cause in causes.values())
-            if is_permanent or now >= noticed_at + first_run + _MAX_UNKNOWN_TIME:
-                conditions.append(_unknown(check, state, causes, state.since or noticed_at))
-        return conditions
+
+    def _causes_by_location(self, state: CheckState) -> dict[str, Details]:
+        votes = state.locations.items()
+        from_store = {location: self._details.get(vote.run, Details()) for location, vote in votes if vote.run}
+        from_votes = {location: vote.details for location, vote in votes if vote.details}
+        return from_store | from_votes
 
 
 def _unknown(check: Check, state: CheckState, causes: Mapping[str, Details], since: int) -> Condition:
@@ -104,47 +156,62 @@ def _is_settling(check: Check, state: CheckState, now: int) -> bool:
 
     The results of one run arrive at different times, and some locations notice a change only with their next run.
     """
-    settling_time = min(check.interval, MINUTE_MS) + 2 * check.timeout + _RESULT_DELAY
+    settling_time = min(check.interval, MINUTE_MS) + _ATTEMPTS_PER_RUN * check.timeout + _RESULT_DELAY
     return state.state == "partial" and now < (state.since or 0) + settling_time
 
 
 def _failure(check: Check, state: CheckState, runs: list[Run], details: Mapping[Run, Details], now: int) -> Condition:
     causes = [details.get(run, Details()) for run in runs]
     errors = {run.location: _describe(cause) for run, cause in zip(runs, causes, strict=True)}
-    is_down, total = state.state == "down", len(state.locations)
+    if state.state == "down":
+        name, severity, verb = DOWN_ALERT, "critical", "is down"
+    else:
+        name, severity, verb = PARTIAL_ALERT, "warning", "fails"
+    total = len(state.locations)
     where = f"{len(runs)} of {total} locations" if total > 1 else runs[0].location
     annotations = {
-        "summary": f"Check {check.name} {'is down' if is_down else 'fails'} in {where}",
+        "summary": f"Check {check.name} {verb} in {where}",
         "description": f"{check.target} fails in {_join(errors)}",
     }
-    if trace_id := next((cause.trace_id for cause in causes if cause.trace_id), None):
-        annotations["trace_id"] = trace_id
-    name, severity = (DOWN_ALERT, "critical") if is_down else (PARTIAL_ALERT, "warning")
+    trace_ids = [cause.trace_id for cause in causes if cause.trace_id]
+    if trace_ids:
+        annotations["trace_id"] = trace_ids[0]
     return _condition(check, name, severity, annotations, state.since or now)
 
 
 def _join(errors: Mapping[str, str]) -> str:
-    """Name the errors of locations, and each different one only once."""
+    """Name each different error once, after its locations: `paris, tokyo: timeout; ohio: refused`."""
     locations_by_error: dict[str, list[str]] = {}
     for location, error in islice(errors.items(), _MAX_NAMED_LOCATIONS):
         locations_by_error.setdefault(error, []).append(location)
     groups = [f"{', '.join(locations)}: {error}" for error, locations in locations_by_error.items()]
     more = len(errors) - _MAX_NAMED_LOCATIONS
-    return "; ".join(groups) + (f"; and {more} more" if more > 0 else "")
+    if more > 0:
+        groups.append(f"and {more} more")
+    return "; ".join(groups)
 
 
 def _describe(cause: Details) -> str:
-    return (cause.message or cause.error or "failed") + (f" ({cause.phase})" if cause.phase else "")
+    text = cause.message or cause.error or "failed"
+    if cause.phase:
+        text += f" ({cause.phase})"
+    return text
 
 
 async def heartbeat_conditions(
     reader: Reader, checks: Mapping[str, Check], alerts: Mapping[str, Alert], now: int
 ) -> list[Condition]:
-    failed = [Run(name, LOCATION, 0, a.cause.at) for name, a in alerts.items() if a.cause.details.error == FAILED]
-    details = await read_details(reader, failed, EXIT_CODE)
+    """Return the conditions for jobs that are down, with the output of those that reported their failure."""
+    failed_runs = [
+        Run(check=name, location=LOCATION, agent=0, at=alert.cause.at)
+        for name, alert in alerts.items()
+        if alert.cause.details.error == FAILED
+    ]
+    details = await read_details(reader, failed_runs, EXIT_CODE)
     with_output = {(run.check, run.at): cause for run, cause in details.items() if cause.message}
     conditions = []
-    for name, (since, result, *_) in alerts.items():
+    for name, alert in alerts.items():
+        since, result = alert.since, alert.cause
         cause = with_output.get((name, result.at), result.details)
         # A report that has arrived just in time may not be stored yet.
         if result.details.error == FAILED or now >= since + _RESULT_DELAY:
@@ -157,11 +224,15 @@ async def heartbeat_conditions(
 
 
 def certificate_conditions(checks: Mapping[str, Check], expiries: Mapping[str, int], now: int) -> list[Condition]:
+    """Return the conditions for certificates with at most the time left that their check names in `certificate`."""
     conditions = []
     for name, expiry in expiries.items():
         check = checks[name]
-        if check.certificate and (since := max(0, expiry - check.certificate)) <= now:
-            date = f"{datetime.fromtimestamp(expiry / 1000, UTC):%Y-%m-%d %H:%M} UTC"
+        if not check.certificate:
+            continue
+        since = max(0, expiry - check.certificate)
+        if since <= now:
+            date = f"{datetime.fromtimestamp(expiry / SECOND_MS, UTC):%Y-%m-%d %H:%M} UTC"
             verb = "expires" if now < expiry else "expired"
             annotations = {
                 "summary": f"The certificate of check {name} {verb} on {date}",
@@ -172,6 +243,7 @@ def certificate_conditions(checks: Mapping[str, Check], expiries: Mapping[str, i
 
 
 def alert_labels(check: Check, name: str, severity: str) -> dict[str, str]:
+    """Return the labels of an alert. Those of the check can replace the severity and the service, but no others."""
     identity = {"alertname": name, "check_name": check.name, "check_type": check.type}
     service = {"service": check.service} if check.service else {}
     return {"severity": severity, **service, **check.labels, **identity}

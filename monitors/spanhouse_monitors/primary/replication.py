@@ -1,6 +1,24 @@
-"""Which member has which version of the group's configuration, and what follows from that. It does no I/O.
+"""The rules by which the members of a failover group share one configuration: checks, rules, SLOs and receivers.
 
-docs/internals/failover-and-regions.md explains why these rules lose no confirmed change.
+A member is an instance, which stores the configuration, or a witness, which only votes. One instance is elected as the
+primary for a limited time, its lease, and each election has a higher number, the epoch. Only the primary accepts
+changes. There is no log: a version, (epoch, number), names the complete set of records. Members report their versions
+with the messages of the election, and one that sees a higher version copies all its records.
+
+The election ignores versions, so a member with old records can win. These rules keep it from losing a change:
+
+1. A change is confirmed when a majority of the members have its version, and the lease still holds.
+2. A primary writes only after a majority have reported since its election, and it has the highest of their versions.
+   Two majorities overlap, and witnesses count for neither, so it then has every confirmed change.
+3. That majority must have its epoch on disk. No later primary then has the same epoch, so later versions outrank what
+   this primary leaves unconfirmed.
+4. A new primary writes a version as soon as it may. An unconfirmed change is then either everywhere or gone.
+
+For example, A confirms version 3.7 with B and crashes. C has 3.6 and wins epoch 4. It sees B's report, copies 3.7, and
+announces the same records as 4.8. If A returns with an unconfirmed 3.8, it copies 4.8.
+
+This module does no I/O. The caller passes in reports, carries out `next_step`, and records the result with `hold`.
+See also docs/internals/failover-and-regions.md.
 """
 
 from __future__ import annotations
@@ -42,8 +60,11 @@ class Report:
 
 
 class Step(NamedTuple):
-    """copy: take the records and the version of a member. merge: join its records with those of this member, and write
-    a version. announce: write a version for the present records.
+    """What a member must do next, and whose records it needs for that.
+
+    copy: replace the local records and version by those of `member`.
+    merge: join the records of `member` with the local ones, and write a new version.
+    announce: write a new version for the local records.
     """
 
     action: Literal["copy", "merge", "announce"]
@@ -51,11 +72,13 @@ class Step(NamedTuple):
 
 
 class Replication:
-    """One member's view.
+    """One member's view of the versions in the group.
 
-    local: its report. reports: of the others whose last request was answered. outdated: the instances of a release
-    that has no reports. is_verified: whether the records are known to be those of their version, which a restore or
-    a time outside the group can change.
+    local: its own report.
+    reports: those of the other members that answered the last request.
+    outdated: the instances that run a release without reports.
+    is_verified: whether the local records are known to be those of their version. A restore or a time outside the
+    group can change them, so this is false from reading the store until the next copy or write.
     """
 
     def __init__(self, election: Election, members: list[str], local: Report) -> None:
@@ -68,6 +91,7 @@ class Replication:
         self._asked_at: dict[str, float] = {}
 
     def receive(self, member: str, report: Report | None, asked_at: float, *, is_witness: bool) -> None:
+        """Record the reply to a request that was sent at `asked_at`. Replies of older releases have no report."""
         self.outdated.discard(member)
         self.forget(member)
         if report is not None:
@@ -90,26 +114,52 @@ class Replication:
         return newest if newest and self.reports[newest].version > self.local.version else None
 
     def next_version(self, now: float, base: Version = Version()) -> Version:
-        base, primary = max(base, self.local.version), self._election.primary(now)
-        return Version(max(base.epoch, primary.epoch if primary else 0), base.number + 1)
+        """Return the version to write: above the local one and `base`, and at least in the primary's epoch."""
+        latest = max(base, self.local.version)
+        primary = self._election.primary(now)
+        primary_epoch = primary.epoch if primary else 0
+        return Version(max(latest.epoch, primary_epoch), latest.number + 1)
 
     def next_step(self, now: float) -> Step | None:
-        local, newer, primary = self.local, self.newer_member(), self._election.primary(now)
-        if not self._election.seconds_left(now):
-            report = self.reports.get(primary.name) if primary else None
-            if not newer and not self.is_verified and primary and report and report.version.epoch:
-                newer = primary.name if report.version == local.version else None
-            return Step("copy", newer) if newer else None
+        """Return what this member must do now, or None if it is up to date or has to wait."""
+        if self._holds_lease(now):
+            return self._next_step_as_primary(now)
+        return self._next_step_as_standby(now)
+
+    def _next_step_as_standby(self, now: float) -> Step | None:
+        if newer := self.newer_member():
+            return Step("copy", newer)
+        primary = self._election.primary(now)
+        if self.is_verified or primary is None or primary.name not in self.reports:
+            return None
+        # Unverified records can differ from the primary's although the versions are equal, so they are copied once.
+        version = self.reports[primary.name].version
+        was_written_by_primary = version.epoch != 0
+        if was_written_by_primary and version == self.local.version:
+            return Step("copy", primary.name)
+        return None
+
+    def _next_step_as_primary(self, now: float) -> Step | None:
+        local, newer = self.local, self.newer_member()
         if newer and not local.has_local_records:
             return Step("copy", newer)
+
+        # All other steps write a new version (rules 2 and 3).
         if not self._has_quorum(now):
             return None
-        if newer:
+        if newer:  # A copy would lose the records from before this member joined.
             return Step("merge", newer)
-        is_announced = self.is_verified and local.version.epoch == self.next_version(now).epoch
-        if not is_announced and (local.version.epoch or local.has_local_records):
+
+        # Rule 4. Unverified records need a new version too, so that the others copy them.
+        is_announced = self.is_verified and local.version.epoch == self._current_epoch(now)
+        has_configuration = local.version.epoch != 0 or local.has_local_records
+        if has_configuration and not is_announced:
             return Step("announce", self._election.name)
-        return next((Step("merge", name) for name, report in self.reports.items() if report.has_local_records), None)
+
+        for member, report in self.reports.items():
+            if report.has_local_records:
+                return Step("merge", member)
+        return None
 
     def refusal(self, now: float, since: float = -inf) -> str | None:
         """Return why this member cannot accept a change. since: only replies to requests from this time on count."""
@@ -118,26 +168,28 @@ class Replication:
             return f"the group has no primary; an election needs the votes of {majority} members"
         if primary.name != name:
             return f"{name} is a standby; make changes on the primary, {primary.name}"
-        if not self._election.seconds_left(now):
+        if not self._holds_lease(now):
             return f"{name} is handing over to another member; try again there in ten seconds"
         if self.outdated:
             return f"{', '.join(sorted(self.outdated))} would lack changes until it is upgraded to this release"
-        if len(instances := self._instances()) < majority:
+        instances = self._instances()
+        if len(instances) < majority:
             absences = "; ".join(filter(None, map(self._describe_absence, self._members)))
             return f"{majority} members must store each change, but only {len(instances)} can: {absences}"
-        if self.newer_member() or not self.local.is_loaded or not self._has_quorum(now, since):
+        has_highest_version = self.local.is_loaded and not self.newer_member()
+        if not has_highest_version or not self._has_quorum(now, since):
             reason = self.local.error or "try again in a few seconds"
             return f"{name} is still comparing its configuration with the other members; {reason}"
         return None
 
     def is_confirmed(self, version: Version, now: float) -> bool:
-        """Return whether all later primaries get a version that this member has written."""
+        """Return whether all later primaries get a version that this member has written (rule 1)."""
         copies = sum(report.version == version for report in self._instances().values())
-        is_in_term = self._election.seconds_left(now) > 0 and self.next_version(now).epoch == version.epoch
+        is_in_term = self._holds_lease(now) and self._current_epoch(now) == version.epoch
         return is_in_term and copies >= self._election.majority
 
     def secrets_refusal(self, reports: dict[str, Report]) -> str | None:
-        """Return why this member must not send secrets to those with some reports."""
+        """Return why this member must not send secrets to the members with these reports, or None if it may."""
         for name, report in {self._election.name: self.local, **reports}.items():
             if not report.uses_tls:
                 return f"secrets travel only over TLS, but `members` of {name} has a URL without https"
@@ -145,21 +197,39 @@ class Replication:
                 return f"{name} would store secrets as plain text; give it a secrets_key_file too"
         return None
 
+    def _holds_lease(self, now: float) -> bool:
+        """Return whether this member is the primary, and is not handing over."""
+        return self._election.seconds_left(now) > 0
+
+    def _current_epoch(self, now: float) -> int:
+        return self.next_version(now).epoch
+
     def _instances(self) -> dict[str, Report]:
+        """Return the reports of the members that can store a change now, which may include this one."""
         reports = {self._election.name: self.local, **self.reports}
         return {name: report for name, report in reports.items() if report.is_loaded}
 
     def _has_quorum(self, now: float, since: float = -inf) -> bool:
         """Return whether a majority have reported their version since the election, and will remember its epoch."""
-        primary, epoch = self._election.primary(now), self.next_version(now).epoch
-        since = max(since, primary.since) if primary else inf
-        recent = (report for name, report in self._instances().items() if self._asked_at.get(name, now) >= since)
-        return sum(report.saved_epoch >= epoch for report in recent) >= self._election.majority
+        primary = self._election.primary(now)
+        if primary is None:
+            return False
+        since = max(since, primary.since)
+        epoch = self._current_epoch(now)
+        supporters = 0
+        for member, report in self._instances().items():
+            asked_at = self._asked_at.get(member, now)  # The local report is always current.
+            if asked_at >= since and report.saved_epoch >= epoch:
+                supporters += 1
+        return supporters >= self._election.majority
 
     def _describe_absence(self, member: str) -> str:
+        """Return why a member cannot store a change, or an empty string if it can."""
+        if member in self._election.replies:
+            _, reply = self._election.replies[member]
+            if reply.is_witness:
+                return f"{member} is a witness"
         report = self.local if member == self._election.name else self.reports.get(member)
-        if member in self._election.replies and self._election.replies[member][1].is_witness:
-            return f"{member} is a witness"
         if report is None:
             return f"{member} does not respond"
         return "" if report.is_loaded else f"{member} has not read its store"
