@@ -1,4 +1,19 @@
-"""Privacy rules, and the selection of those that apply to an attribute or to another text."""
+"""Privacy rules, and the selection of those that apply to an attribute or to another text.
+
+This module changes no data. For a name, it returns the steps: the rules to apply to the value, in order. Of all rules
+that match the name, up to three take part:
+
+1. `scrub`, which replaces emails, tokens and the like within a text. It applies wherever it is in the list, but only
+   if the user's rule is `truncate` or `url`, or if there is none.
+2. The user's first other rule.
+3. The first other rule of the preset, a built-in list. A user makes an exception from it with a rule that has the
+   attribute's full name, such as `keep: user.id`.
+
+If one of them drops the value, that is the only step.
+
+For example, with the rules `hash: user.id`, `truncate: db.*` and `scrub: '*'`, the attribute `user.id` is only hashed,
+`db.query.text` is scrubbed and then truncated, and `note` is only scrubbed.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +27,8 @@ from functools import cached_property
 from spanhouse_collector.privacy import actions
 from spanhouse_collector.privacy.names import URL_SECRET, translate_name
 
+_MATCH_NOTHING = "(?!)"
+# Senders choose the names of attributes, so the cache needs limits.
 _MAX_CACHED_KEYS = 10_000
 _MAX_CACHED_LENGTH = 512
 # Results are matched with the definitions of checks by these attributes, so `scrub` leaves them.
@@ -35,14 +52,17 @@ class Rule:
     def expression(self) -> re.Pattern[str]:
         is_exact = self.action in ("keep", "truncate")  # more names would escape the later rules
         parts = (translate_name(text, is_exact=is_exact, is_preset=self.is_preset) for text in self.patterns)
-        return re.compile("|".join(parts) or "(?!)")
+        return re.compile("|".join(parts) or _MATCH_NOTHING)
 
     @cached_property
     def condition_expressions(self) -> dict[str, re.Pattern[str]]:
-        return {
-            key: re.compile("|".join(translate(re.sub(r"[?[]", r"[\g<0>]", value)) for value in values))
-            for key, values in self.conditions.items()
-        }
+        return {key: re.compile("|".join(map(_translate_value, values))) for key, values in self.conditions.items()}
+
+
+def _translate_value(value: str) -> str:
+    """Return the regular expression for the value of a condition, in which only `*` is a wildcard."""
+    escaped = re.sub(r"[?[]", r"[\g<0>]", value)  # in brackets, fnmatch takes `?` and `[` literally
+    return translate(escaped)
 
 
 Steps = tuple[Rule, ...]
@@ -57,6 +77,7 @@ class Rules:
         self.rules = tuple(rules)
         # As in `spanhouse-run`, any such rule covers all texts that are no attributes.
         self.scrubbing: Steps = tuple(rule for rule in rules if rule.action == "scrub")[:1]
+        # Without such rules, texts need not be searched for members of JSON or for pairs such as `name=value`.
         self.has_member_rules = any(rule.patterns and rule.action not in ("scrub", "keep") for rule in rules)
         self._steps: dict[tuple[str, bool], Steps] = {}
         self._text_steps: dict[str, Steps] = {}
@@ -75,9 +96,10 @@ class Rules:
         steps = self._steps.get((key, in_body))
         if steps is None:
             names = (key, f"body.{key}") if in_body else (key,)
-            steps = _select([rule for rule in self.rules if any(map(rule.expression.match, names))], names)
+            matching = [rule for rule in self.rules if any(map(rule.expression.match, names))]
+            steps = _select_steps(matching, names)
             if key in _CHECK_KEYS and not in_body:
-                steps = tuple(rule for rule in steps if rule.action != "scrub") or (Rule("keep", "checks"),)
+                steps = _without_scrubbing(steps) or (Rule(action="keep", origin="checks"),)
             if len(self._steps) >= _MAX_CACHED_KEYS:
                 self._steps.clear()
             if len(key) <= _MAX_CACHED_LENGTH:
@@ -87,10 +109,12 @@ class Rules:
     def for_text(self, name: str) -> Steps:
         """Return the rules for a text such as `span:name`. Only patterns with a colon match it, so `*` does not."""
         if name not in self._text_steps:
-            rules = (
-                replace(rule, patterns=tuple(text for text in rule.patterns if ":" in text)) for rule in self.rules
-            )
-            steps = _select([*self.scrubbing, *(rule for rule in rules if rule.expression.match(name))], (name,))
+            matching = list(self.scrubbing)
+            for rule in self.rules:
+                text_rule = replace(rule, patterns=tuple(pattern for pattern in rule.patterns if ":" in pattern))
+                if text_rule.expression.match(name):
+                    matching.append(text_rule)
+            steps = _select_steps(matching, (name,))
             if name == "metric:name" and is_dropping(steps):  # a metric without a name is invalid
                 steps = (replace(steps[-1], action="mask", change=actions.mask),)
             self._text_steps[name] = steps
@@ -106,20 +130,57 @@ def is_dropped_by_preset(steps: Steps) -> bool:
 
 
 def inherit(steps: Steps, outer_steps: Steps) -> Steps:
-    """Return the rules for a member of a map, which are those of the map unless it has a rule of its own."""
-    deciding = tuple(rule for rule in steps if rule.action != "scrub")
-    return outer_steps + deciding if outer_steps and all(rule.is_preset for rule in deciding) else steps
+    """Return the rules for a member of a map, which are those of the map unless it has a rule of its own.
+
+    Neither `scrub` nor a rule of the preset counts as its own. The latter is applied after the rules of the map.
+    """
+    if not outer_steps:
+        return steps
+    deciding = _without_scrubbing(steps)
+    has_own_rule = any(not rule.is_preset for rule in deciding)
+    if has_own_rule:
+        return steps
+    return outer_steps + deciding
 
 
-def _select(matching: Sequence[Rule], names: Sequence[str]) -> Steps:
-    scrubbing = [rule for rule in matching if rule.action == "scrub"][:1]
-    deciding = [rule for rule in matching if rule.action != "scrub" and not rule.is_preset][:1]
-    is_readable = all(rule.action in ("truncate", "url") for rule in deciding)
-    if not any(rule.action != "truncate" and name in rule.patterns for rule in deciding for name in names):
-        deciding += [rule for rule in matching if rule.is_preset and rule.action != "scrub"][:1]
+def _without_scrubbing(rules: Sequence[Rule]) -> Steps:
+    return tuple(rule for rule in rules if rule.action != "scrub")
+
+
+def _select_steps(matching: Sequence[Rule], names: Sequence[str]) -> Steps:
+    """Choose the steps among the rules that match a value. names: its key, and then any other name for it."""
+    scrub_rule: Rule | None = None
+    preset_rule: Rule | None = None
+    user_rule: Rule | None = None
+    for rule in matching:  # The first of each kind counts.
+        if rule.action == "scrub":
+            scrub_rule = scrub_rule or rule
+        elif rule.is_preset:
+            preset_rule = preset_rule or rule
+        else:
+            user_rule = user_rule or rule
+    if user_rule and _overrides_preset(user_rule, names):
+        preset_rule = None
+    deciding = tuple(rule for rule in (user_rule, preset_rule) if rule)
+
     for rule in deciding:
-        if rule.action == "drop" or (rule.action == "url" and URL_SECRET.search(names[0])):
-            # The preset makes exceptions for some values, which must not escape a rule such as `mask: '*'`.
-            is_preset = all(other.is_preset or other.action in ("keep", "truncate") for other in deciding)
-            return (replace(rule, action="drop", change=actions.keep, is_preset=is_preset),)
-    return (*(scrubbing if is_readable else ()), *deciding)
+        if _removes_value(rule, key=names[0]):
+            # The preset spares some values, such as booleans. They must not escape a rule such as `mask: '*'`.
+            allows_exceptions = user_rule is None or user_rule.action in ("keep", "truncate")
+            return (replace(rule, action="drop", change=actions.keep, is_preset=allows_exceptions),)
+
+    needs_scrubbing = user_rule is None or user_rule.action in ("truncate", "url")
+    if scrub_rule and needs_scrubbing:
+        return (scrub_rule, *deciding)
+    return deciding
+
+
+def _overrides_preset(rule: Rule, names: Sequence[str]) -> bool:
+    """Return whether a user's rule has the full name of an attribute, and does more than limit its length."""
+    return rule.action != "truncate" and any(name in rule.patterns for name in names)
+
+
+def _removes_value(rule: Rule, key: str) -> bool:
+    if rule.action == "url":  # Attributes such as `url.query` have only what this action cuts from a URL.
+        return URL_SECRET.search(key) is not None
+    return rule.action == "drop"
