@@ -1,4 +1,13 @@
-"""Endpoints that list and describe incidents."""
+"""Endpoints that list and describe incidents.
+
+They have two sources. The state has the current version of recent records. The journal has the stored versions, also of
+records that have left the state, as pairs of a time and a record, the oldest first. Where both have a record, the state
+counts.
+
+The timeline of an incident is not stored. `get_incident` derives it from the differences between the incident's
+versions, and from its alerts, acknowledgements and notifications. Reads from the journal are limited, and `truncated`
+says that versions of the incident, its alerts or its notifications may be missing.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +16,7 @@ from itertools import pairwise
 
 from spanhouse_query.interface.endpoints import Parameters, conflict, not_found
 from spanhouse_query.interface.tenant_data import RequestContext
+from spanhouse_runtime.units import DAY_MS
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import RESOLVED_RETENTION, SEVERITIES, Alert
@@ -30,7 +40,7 @@ from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.snapshots import Snapshot
 
 _MAX_ALERTS = 1000
-_RECURRENCE_WINDOW = 86_400_000
+_RECURRENCE_WINDOW = DAY_MS
 _MAX_NOTIFICATION_VERSIONS = 2000
 """Lower than for other records, because a stored notification contains up to 100 alerts."""
 
@@ -60,30 +70,32 @@ async def get_incident(
     tenant, now, history = context.reader.tenant, alerting.clock(), alerting.journal.history
     state = alerting.state(tenant)
     versions = await history(tenant, Incident, 0, now, keys=[parameters.id], limit=MAX_VERSIONS)
-    incident = state[Incident].get(parameters.id) or (versions[-1][1] if versions else None)
+    incident = state[Incident].get(parameters.id)
+    if incident is None and versions:
+        _, incident = versions[-1]
     if incident is None:
         raise not_found(f"there is no incident {parameters.id!r}")
     # The notification of the end may follow the end.
-    period = incident.started_at, min(now, (incident.ended_at or now) + RESOLVED_RETENTION)
+    start, end = incident.started_at, min(now, (incident.ended_at or now) + RESOLVED_RETENTION)
     keys = incident.alerts[:_MAX_ALERTS]
-    alert_versions = await history(tenant, Alert, *period, keys=keys, limit=MAX_VERSIONS)
-    acks = await history(tenant, Acknowledgement, *period, keys=[incident.id, *keys], limit=MAX_VERSIONS)
-    messages = await history(tenant, Notification, *period, limit=_MAX_NOTIFICATION_VERSIONS)
+    alert_versions = await history(tenant, Alert, start, end, keys=keys, limit=MAX_VERSIONS)
+    acks = await history(tenant, Acknowledgement, start, end, keys=[incident.id, *keys], limit=MAX_VERSIONS)
+    notification_versions = await history(tenant, Notification, start, end, limit=_MAX_NOTIFICATION_VERSIONS)
     earlier = await _read_earlier(alerting, tenant, incident)
+    is_truncated = (
+        len(incident.alerts) > _MAX_ALERTS
+        or max(len(versions), len(alert_versions)) >= MAX_VERSIONS
+        or len(notification_versions) >= _MAX_NOTIFICATION_VERSIONS
+    )
 
     def describe(snapshot: Snapshot) -> IncidentDetailsAnswer:
-        state = snapshot.state
-        alerts = [*(alert for _, alert in alert_versions), *(state[Alert][key] for key in keys if key in state[Alert])]
-        episodes = {(alert.key, alert.fired_at): alert for alert in alerts if alert.incident == incident.id}.values()
-        notifications = {
-            notification.key: notification
-            for notification in (*(notification for _, notification in messages), *state[Notification].values())
-            if incident.id in notification.incidents
-        }.values()
+        episodes = _collect_episodes(snapshot, incident, keys, alert_versions)
+        notifications = _collect_notifications(snapshot, incident, notification_versions)
         events = [
             *_incident_events(incident, versions),
             *_alert_events(episodes),
-            *_other_events((ack for _, ack in acks), notifications),
+            *_acknowledgement_events(ack for _, ack in acks),
+            *_notification_events(notifications),
         ]
         latest = sorted({alert.key: alert for alert in episodes}.values(), key=alert_order)
         return IncidentDetailsAnswer(
@@ -92,12 +104,31 @@ async def get_incident(
             history=sorted(events, key=lambda event: event.at),
             earlier=[_incident_answer(snapshot, item) for item in earlier],
             notifications=[notification_answer(notification) for notification in notifications],
-            truncated=len(incident.alerts) > _MAX_ALERTS
-            or max(len(versions), len(alert_versions)) >= MAX_VERSIONS
-            or len(messages) >= _MAX_NOTIFICATION_VERSIONS,
+            truncated=is_truncated,
         )
 
     return await alerting.compute(tenant, describe)
+
+
+def _collect_episodes(
+    snapshot: Snapshot, incident: Incident, keys: Sequence[str], versions: Sequence[tuple[int, Alert]]
+) -> list[Alert]:
+    """Return the last version of an alert for each time that it fired in an incident."""
+    current = snapshot.state[Alert]
+    alerts = [alert for _, alert in versions]
+    alerts += [current[key] for key in keys if key in current]
+    latest = {(alert.key, alert.fired_at): alert for alert in alerts if alert.incident == incident.id}
+    return list(latest.values())
+
+
+def _collect_notifications(
+    snapshot: Snapshot, incident: Incident, versions: Sequence[tuple[int, Notification]]
+) -> list[Notification]:
+    """Return the last version of each notification about an incident."""
+    notifications = [notification for _, notification in versions]
+    notifications += snapshot.state[Notification].values()
+    latest = {notification.key: notification for notification in notifications if incident.id in notification.incidents}
+    return list(latest.values())
 
 
 def find_open_incident(alerting: Alerting, tenant: str, incident_id: str, verb: str) -> Incident:
@@ -116,25 +147,35 @@ async def _read_earlier(alerting: Alerting, tenant: str, incident: Incident) -> 
     """Return the incidents of the day before an incident that had one of its alerts, the latest first."""
     start, alerts = incident.started_at - _RECURRENCE_WINDOW, set(incident.alerts)
     versions = await alerting.journal.history(tenant, Incident, start, incident.started_at, limit=MAX_VERSIONS)
-    earlier = [
-        other
-        for other in {version.id: version for _, version in versions}.values()
-        if start <= (other.ended_at or start) and other.started_at < incident.started_at
-        if not other.merged_into and other.id != incident.merged_into and not alerts.isdisjoint(other.alerts)
-    ]
+    latest = {version.id: version for _, version in versions}
+    earlier = []
+    for other in latest.values():
+        if other.merged_into or other.id == incident.merged_into:
+            continue
+        reaches_into_window = not other.ended_at or other.ended_at >= start
+        if reaches_into_window and other.started_at < incident.started_at and not alerts.isdisjoint(other.alerts):
+            earlier.append(other)
     return sorted(earlier, key=lambda other: -other.started_at)
 
 
 def _incident_order(incident: Incident) -> tuple[int, int]:
-    return -SEVERITIES.index(incident.severity) if incident.ended_at is None else 1, -incident.started_at
+    """Sort open incidents by falling severity, then all that have ended. Among equals, the newest is first."""
+    urgency = SEVERITIES.index(incident.severity)
+    if incident.ended_at is not None:
+        urgency = -1
+    return -urgency, -incident.started_at
 
 
 def _incident_answer(snapshot: Snapshot, incident: Incident) -> IncidentAnswer:
     acknowledgement = find_acknowledged(snapshot, incident)
+    is_open = incident.ended_at is None
+    retry_at = None
+    if incident.failure:
+        retry_at = next_examination(incident) or None  # 0 means at once, which `pending` shows
     return IncidentAnswer(
         id=incident.id,
-        status="acknowledged" if acknowledgement and incident.ended_at is None else incident.status,
-        recovering=incident.ended_at is None and incident.recovered_at is not None,
+        status="acknowledged" if acknowledgement and is_open else incident.status,
+        recovering=is_open and incident.recovered_at is not None,
         severity=incident.severity,
         title=incident.title,
         started=incident.started_at,
@@ -148,18 +189,20 @@ def _incident_answer(snapshot: Snapshot, incident: Incident) -> IncidentAnswer:
             pending=incident.awaits_examination,
             succeeded=incident.examined_at or None,
             failure=incident.failure,
-            retry=(next_examination(incident) or None) if incident.failure else None,
+            retry=retry_at,
         ),
         merged_into=incident.merged_into or None,
     )
 
 
 def _cause_answer(cause: Cause) -> CauseAnswer:
+    """Return a cause with its present verdict: later alerts or a failed analysis put the stored one in doubt."""
     return CauseAnswer.model_validate(cause).model_copy(update={"verdict": "likely" if cause.is_likely else "unclear"})
 
 
 def _incident_events(incident: Incident, versions: Sequence[tuple[int, Incident]]) -> Iterator[EventAnswer]:
-    yield EventAnswer(at=incident.started_at, type="opened", text=versions[0][1].title if versions else incident.title)
+    states = [version for _, version in versions] + [incident]
+    yield EventAnswer(at=incident.started_at, type="opened", text=states[0].title)
     for (_, before), (at, after) in pairwise(versions):
         if after.severity != before.severity:
             yield EventAnswer(at=at, type="severity", text=f"Severity changed to {after.severity}")
@@ -167,18 +210,28 @@ def _incident_events(incident: Incident, versions: Sequence[tuple[int, Incident]
             yield EventAnswer(at=at, type="analysis", text=f"The analysis {after.failure}; it is retried")
         if before.ended_at is not None and after.ended_at is None:
             yield EventAnswer(at=at, type="opened", text="Opened again, because an error budget burns")
-    notes = (note for version in (*(version for _, version in versions), incident) for note in version.notes)
-    yield from map(EventAnswer.model_validate, dict.fromkeys(notes))
-    named = None
-    for at, version in versions:
-        # Without evidence, the only service of an incident would be named as its cause.
-        is_informative = version.cause and (version.cause.has_evidence or len(version.services) > 1)
-        if version.cause and is_informative and (version.cause.node, version.cause.verdict) != named:
-            named = version.cause.node, version.cause.verdict
-            yield EventAnswer(at=at, type="cause", text=version.cause.summary)
+    # Each version has only the latest notes.
+    distinct_notes = dict.fromkeys(note for state in states for note in state.notes)
+    yield from map(EventAnswer.model_validate, distinct_notes)
+    yield from _cause_events(versions)
     if incident.ended_at is not None:
         text = f"Became a part of {incident.merged_into}" if incident.merged_into else "The incident ended"
         yield EventAnswer(at=incident.ended_at, type="ended", text=text)
+
+
+def _cause_events(versions: Sequence[tuple[int, Incident]]) -> Iterator[EventAnswer]:
+    """Yield an event whenever the cause has another node or verdict."""
+    last_finding = None
+    for at, version in versions:
+        cause = version.cause
+        if cause is None:
+            continue
+        # Without evidence, the only service of an incident would be named as its cause.
+        is_informative = cause.has_evidence or len(version.services) > 1
+        finding = cause.node, cause.verdict
+        if is_informative and finding != last_finding:
+            last_finding = finding
+            yield EventAnswer(at=at, type="cause", text=cause.summary)
 
 
 def _alert_events(alerts: Iterable[Alert]) -> Iterator[EventAnswer]:
@@ -192,11 +245,18 @@ def _alert_events(alerts: Iterable[Alert]) -> Iterator[EventAnswer]:
             yield EventAnswer(at=alert.resolved_at, type="resolved", text=f"{name} resolved: {reason}")
 
 
-def _other_events(acks: Iterable[Acknowledgement], notifications: Iterable[Notification]) -> Iterator[EventAnswer]:
-    for ack in {(ack.at, ack.until, ack.by, ack.comment): ack for ack in acks}.values():
+def _acknowledgement_events(acks: Iterable[Acknowledgement]) -> Iterator[EventAnswer]:
+    distinct = {(ack.at, ack.until, ack.by, ack.comment): ack for ack in acks}
+    for ack in distinct.values():
         text = "Acknowledged" if ack.until > ack.at else "Acknowledgement withdrawn"
-        text += (f" by {ack.by}" if ack.by else "") + (f": {ack.comment}" if ack.comment else "")
+        if ack.by:
+            text += f" by {ack.by}"
+        if ack.comment:
+            text += f": {ack.comment}"
         yield EventAnswer(at=ack.at, type="acknowledged", text=text)
+
+
+def _notification_events(notifications: Iterable[Notification]) -> Iterator[EventAnswer]:
     for notification in notifications:
         text = f"Notification to {notification.receiver}: {notification.outcome}"
         yield EventAnswer(at=notification.finished_at or notification.created_at, type="notified", text=text)

@@ -1,28 +1,42 @@
-"""The search for the map node at which an incident began."""
+"""The search for the node of the service map at which an incident began: a service, database, queue or host.
+
+There are two methods:
+
+- `guess_cause` needs no query. Problems spread from a server to its clients, so it names the alerting node at the end
+  of the calls. If `web` calls `checkout`, which calls `payments`, and all three alert, that is `payments`.
+- `find_cause` lets `explain` compare recent requests with a baseline before the incident, which gives evidence. If that
+  finds nothing, it guesses. It then adds the callers of the cause, and the releases and calls that are new.
+
+In the call graph, the keys of `first_calls` are the edges as (client, server), and peers are the nodes that are no
+services. Alerts and the graph have times in milliseconds, and queries in nanoseconds.
+"""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 
 from anyio import to_thread
 from spanhouse_query.interface.explanations import Question, begin_at_onset, explain, explain_with_any_baseline
 from spanhouse_query.interface.services import read_releases
 from spanhouse_query.interface.tenant_data import RequestContext, TimeRange
-from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
+from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_MS, MINUTE_NS
 
 from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.incidents.call_graph import CallGraph, Period, Reachability
+from spanhouse_alerting.incidents.call_graph import Call, CallGraph, Period, Reachability
 from spanhouse_alerting.incidents.evidence import MAX_ITEMS, summarize
 from spanhouse_alerting.incidents.grouping import nodes_of_alerts
 from spanhouse_alerting.incidents.incident import Candidate, Cause, NewEdge, NewVersion
 
+# A guess is likely if this share of the other alerting nodes call it, and so many times as many as call the next best.
 _LIKELY_SHARE = 0.6
 _LIKELY_LEAD = 3
 _MAX_CALLERS = 200
 _MAX_WINDOW = 15 * MINUTE_NS
-_NEW_FOR = 30 * 60_000
+"""How far back the onset of a problem is searched."""
+_NEW_FOR = 30 * MINUTE_MS
+"""How long before the first alert a release or a call counts as new."""
 _TRAFFIC_ALERTS = ("TrafficCollapsed", "ServiceSilent")
 
 
@@ -32,15 +46,29 @@ def guess_cause(alerts: Sequence[Alert], graph: CallGraph) -> Cause | None:
     Alerts with the labels `client` and `server` add to the edges of the service map.
     """
     nodes = set(nodes_of_alerts(alerts))
-    nodes = nodes - _find_uncalled_nodes(alerts, graph) or nodes
+    if suspects := nodes - _find_uncalled_nodes(alerts, graph):
+        nodes = suspects
     if len(nodes) == 1:
-        return replace(_rank(dict.fromkeys(nodes, 1), 1), verdict="unclear")
-    named_calls = [(alert.labels.get("client", ""), alert.labels.get("server", "")) for alert in alerts]
-    calls = Reachability([*graph.first_calls, *filter(all, named_calls)])
+        (node,) = nodes
+        return Cause(node=node, verdict="unclear", candidates=(Candidate(node=node, share=1.0),))
+
+    calls = Reachability([*graph.first_calls, *_calls_in_labels(alerts)])
     callees = {node: (calls.called_by([node]) & nodes) - {node} for node in nodes}
-    callers = Counter(callee for own in callees.values() for callee in own)
-    ends = {node: count for node, count in callers.items() if not callees[node]}
-    return _rank(ends or callers, len(nodes) - 1) if callers else None
+    caller_counts = Counter(callee for node in nodes for callee in callees[node])
+    if not caller_counts:
+        return None
+    # Prefer the nodes that call no other alerting node. Calls in a cycle have no such end.
+    counts_of_ends = {node: count for node, count in caller_counts.items() if not callees[node]}
+    return _rank(counts_of_ends or caller_counts, total=len(nodes) - 1)
+
+
+def _calls_in_labels(alerts: Sequence[Alert]) -> list[Call]:
+    calls = []
+    for alert in alerts:
+        client, server = alert.labels.get("client"), alert.labels.get("server")
+        if client and server:
+            calls.append((client, server))
+    return calls
 
 
 async def find_cause(
@@ -51,33 +79,49 @@ async def find_cause(
     other_nodes: those of the other open incidents.
     """
     nodes = set(nodes_of_alerts(alerts))
-    callers = Reachability((server, client) for client, server in graph.first_calls)
-    services = _select_services(nodes, graph, other_nodes)
-    cause = await _explain_alerts(context, alerts, period, services) if services else None
-    if (cause := cause or await to_thread.run_sync(guess_cause, alerts, graph)) is None:
+    cause = None
+    if services := _select_services(nodes, graph, other_nodes):
+        cause = await _explain_alerts(context, alerts, period, services)
+    if cause is None:
+        cause = await to_thread.run_sync(guess_cause, alerts, graph)
+    if cause is None:
         return None
-    affected = sorted(callers.called_by([cause.node]) - {cause.node}, key=lambda node: (node not in nodes, node))
-    nodes.update(candidate.node for candidate in cause.candidates)
+
+    # The lists are limited, so callers with alerts and releases of the cause come first.
+    callers = _with_callers([cause.node], graph.first_calls) - {cause.node}
+    ordered_callers = sorted(callers & nodes) + sorted(callers - nodes)
+    involved = nodes | {candidate.node for candidate in cause.candidates}
     since = min(alert.active_at for alert in alerts) - _NEW_FOR
-    runs = await read_releases(context.reader, since * MILLISECOND_NS, nodes)
-    releases = [
+    releases = await _read_new_versions(context, involved, since)
+    releases.sort(key=lambda release: release.service != cause.node)
+    return replace(
+        cause,
+        callers=tuple(ordered_callers[:_MAX_CALLERS]),
+        changes=tuple(releases[:MAX_ITEMS]),
+        new_edges=_find_new_edges(graph, involved, since),
+    )
+
+
+def _with_callers(nodes: Iterable[str], calls: Iterable[Call]) -> set[str]:
+    """Return the nodes together with all that call them, directly or indirectly."""
+    reversed_calls = Reachability((server, client) for client, server in calls)
+    return reversed_calls.called_by(nodes)
+
+
+async def _read_new_versions(context: RequestContext, services: set[str], since: int) -> list[NewVersion]:
+    runs = await read_releases(context.reader, since * MILLISECOND_NS, services)
+    return [
         NewVersion(
             service=run.service, environment=run.environment, version=run.version, since=run.start // MILLISECOND_NS
         )
         for run in runs
     ]
-    releases.sort(key=lambda release: release.service != cause.node)
-    return replace(
-        cause,
-        callers=tuple(affected[:_MAX_CALLERS]),
-        changes=tuple(releases[:MAX_ITEMS]),
-        new_edges=_find_new_edges(graph, nodes, since),
-    )
 
 
 async def _explain_alerts(
     context: RequestContext, alerts: Sequence[Alert], period: Period, services: Set[str]
 ) -> Cause | None:
+    """Compare the requests of services with their baseline, if possible from the moment at which they changed."""
     types = {alert.labels.get("type") for alert in alerts}
     question = Question(
         period.recent,
@@ -94,7 +138,9 @@ async def _explain_alerts(
     if from_onset.window.start <= min(alert.active_at for alert in alerts) * MILLISECOND_NS:
         question = from_onset
     explanation = await explain_with_any_baseline(context, question)
-    if types & {"errors", "slo"} and not explanation.causes and explanation.errors and explanation.errors.after:
+    alerts_report_failures = "errors" in types or "slo" in types
+    has_failures = explanation.errors and explanation.errors.after
+    if alerts_report_failures and has_failures and not explanation.causes:
         # Failures that are older than their alerts are in the baseline too.
         baseline = TimeRange(period.usual.start - HOUR_NS, period.usual.start)
         explanation = await explain(context, replace(question, baseline=baseline, only_failures=True))
@@ -108,8 +154,8 @@ def _select_services(nodes: Set[str], graph: CallGraph, other_nodes: Set[str]) -
     """
     clients = {client for client, server in graph.first_calls if server in nodes and server in graph.peers}
     services = (clients | (graph.nodes & nodes)) - graph.peers
-    callers = Reachability((server, client) for client, server in graph.calls_with("failing", "slower"))
-    return services - callers.called_by(other_nodes - nodes) or services
+    affected_by_others = _with_callers(other_nodes - nodes, graph.calls_with("failing", "slower"))
+    return (services - affected_by_others) or services
 
 
 def _find_uncalled_nodes(alerts: Sequence[Alert], graph: CallGraph) -> set[str]:
@@ -121,12 +167,15 @@ def _find_uncalled_nodes(alerts: Sequence[Alert], graph: CallGraph) -> set[str]:
     clients_of_failing_peers = {client for client, server in failing_calls if server in graph.peers}
     uncalled = {server for client, server in graph.calls_with("quieter") if client not in clients_of_failing_peers}
     other_alerts = [alert for alert in alerts if alert.name not in _TRAFFIC_ALERTS]
-    return uncalled - {server for _, server in failing_calls} - set(nodes_of_alerts(other_alerts))
+    failing_servers = {server for _, server in failing_calls}
+    return uncalled - failing_servers - set(nodes_of_alerts(other_alerts))
 
 
 def _rank(scores: Mapping[str, float], total: float) -> Cause:
+    """Return the node with the highest score as the cause, and the best nodes as its candidates."""
     nodes = sorted(scores, key=lambda node: (-scores[node], node))[:MAX_ITEMS]
-    best, second, *_ = (*(scores[node] for node in nodes), 0)
+    best = scores[nodes[0]]
+    second = scores[nodes[1]] if len(nodes) > 1 else 0
     is_likely = best >= _LIKELY_SHARE * total and best >= _LIKELY_LEAD * second
     candidates = tuple(Candidate(node=node, share=round(scores[node] / total, 3)) for node in nodes)
     return Cause(node=nodes[0], verdict="likely" if is_likely else "unclear", candidates=candidates)
@@ -135,6 +184,11 @@ def _rank(scores: Mapping[str, float], total: float) -> Cause:
 def _find_new_edges(graph: CallGraph, nodes: set[str], since: int) -> tuple[NewEdge, ...]:
     """Return the new edges of nodes. One end must be older, or everything would be new after an installation."""
     old_nodes = {node for call, first in graph.first_calls.items() if first < since for node in call}
-    new_calls = [call for call, first in graph.first_calls.items() if first >= since and not nodes.isdisjoint(call)]
-    edges = [NewEdge(client=call[0], server=call[1]) for call in new_calls if not old_nodes.isdisjoint(call)]
+    edges = []
+    for (client, server), first_seen in graph.first_calls.items():
+        if first_seen < since:
+            continue
+        ends = {client, server}
+        if ends & nodes and ends & old_nodes:
+            edges.append(NewEdge(client=client, server=server))
     return tuple(edges[:MAX_ITEMS])

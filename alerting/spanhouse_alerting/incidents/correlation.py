@@ -1,4 +1,16 @@
-"""The stage that assigns alerts to incidents, stores their causes, and ends them."""
+"""The stage that assigns alerts to incidents, stores their causes, and ends them.
+
+A round works on cases, which are incidents together with their current alerts:
+
+1. It applies finished examinations, the searches for causes, and users' requests, such as to split an incident.
+2. It opens a case for each alert that has no open incident.
+3. It merges the cases that are connected by their labels or by the call graph. If `checkout` alerts because its calls
+   to `payments` fail, its new case thus joins the incident of `payments`, and is never stored.
+4. It writes the title, severity and cause of each changed case, and ends those in which nothing fired for END_DELAY.
+
+The caller commits the resulting records. Records are immutable, so an incident has changed only if it is another
+object than the one in the state. Times are in milliseconds.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +19,7 @@ from dataclasses import replace
 
 from anyio import to_thread
 from spanhouse_query.interface.tenant_data import TenantQueries
+from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.incidents.call_graph import CallGraph, read_call_graph
@@ -22,13 +35,13 @@ from spanhouse_alerting.incidents.examination import (
     recent_period,
 )
 from spanhouse_alerting.incidents.grouping import connect, nodes_of_alerts
-from spanhouse_alerting.incidents.incident import Incident
+from spanhouse_alerting.incidents.incident import Cause, Incident
 from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.incidents.user_changes import apply_request
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.state import TenantState
 
-END_DELAY = 5 * 60_000
+END_DELAY = 5 * MINUTE_MS
 GRAPH_SECONDS = 3.0
 _MAX_PAST_ALERTS = 1000
 
@@ -83,21 +96,29 @@ def _update_cases(
 
 
 def _collect_changes(cases: dict[str, Case], graph: CallGraph | None, state: TenantState, now: int) -> list[Record]:
+    """Bring the description and the end of each case up to date, and return the alerts and incidents to store."""
     records: list[Record] = []
     for key, case in cases.items():
         if case.has_changed and case.alerts:
             _describe(case, graph, now)
             records += [_assign(alert, key, now) for alert in case.alerts if alert.incident != key]
-        incident = case.incident if case.incident.ended_at is not None else _track_recovery(case, now)
-        if incident is not state[Incident].get(incident.id) and not (case.is_new and incident.merged_into):
+        incident = case.incident
+        if case.is_new and incident.merged_into:
+            continue
+        if incident.ended_at is None:
+            incident = _track_recovery(case, now)
+        if incident is not state[Incident].get(incident.id):
             records.append(incident)
     return records
 
 
 def next_correlation(state: TenantState, now: int) -> int | None:
     """Return when an incident ends, if no alert changes until then."""
-    times = [incident.recovered_at for incident in state[Incident].values() if incident.ended_at is None]
-    return min((max(time + END_DELAY, now) for time in times if time is not None), default=None)
+    open_incidents = (incident for incident in state[Incident].values() if incident.ended_at is None)
+    recoveries = [incident.recovered_at for incident in open_incidents if incident.recovered_at is not None]
+    if not recoveries:
+        return None
+    return max(min(recoveries) + END_DELAY, now)
 
 
 def _open_cases(cases: dict[str, Case], state: TenantState, now: int) -> list[Case]:
@@ -105,52 +126,85 @@ def _open_cases(cases: dict[str, Case], state: TenantState, now: int) -> list[Ca
     open_cases = [case for case in cases.values() if case.incident.ended_at is None]
     assigned = {id(alert) for case in open_cases for alert in case.alerts}
     unassigned = {
-        key: alert
-        for key, alert in state[Alert].items()
-        if alert.fired_at is not None and alert.state != "pending" and id(alert) not in assigned
-        if alert.state == "firing" or not alert.incident
+        key: alert for key, alert in state[Alert].items() if id(alert) not in assigned and _needs_incident(alert)
     }
-    for case in open_cases if unassigned else ():
-        case.add([unassigned.pop(key) for key in case.incident.alerts if key in unassigned], now)
+    if not unassigned:
+        return []
+    for case in open_cases:
+        returning = [unassigned.pop(key) for key in case.incident.alerts if key in unassigned]
+        case.add(returning, now)
     return [Case.open(choose_id(alert, state), [alert], now) for alert in unassigned.values()]
+
+
+def _needs_incident(alert: Alert) -> bool:
+    """Return whether an alert fires, or has fired and resolved before it got an incident."""
+    if alert.fired_at is None or alert.state == "pending":
+        return False
+    return alert.state == "firing" or not alert.incident
 
 
 def _merge(cases: Sequence[Case], graph: CallGraph, state: TenantState, now: int) -> None:
     """Move the alerts of connected incidents to the one that was opened first."""
     joinable = [case for case in cases if _is_joinable(case, now)]
+    # Stored incidents come first, so they have the same indexes in both lists.
     joinable.sort(key=lambda case: (case.is_new, case.incident.started_at, case.incident.id))
-    incidents = [case.incident for case in joinable if not case.is_new]
-    pinned = {index for index, own in enumerate(incidents) if own.is_arranged or is_handled(own, state, now)}
-    for first, *others in connect([case.alerts for case in joinable], graph, len(incidents), pinned):
+    stored = [case.incident for case in joinable if not case.is_new]
+    # A pinned incident accepts new alerts, but no other incident. That would undo what a user has arranged, or extend
+    # an acknowledgement or a silence to the other incident.
+    pinned = {
+        index for index, incident in enumerate(stored) if incident.is_arranged or is_handled(incident, state, now)
+    }
+    for first, *others in connect([case.alerts for case in joinable], graph, len(stored), pinned):
         joinable[first].absorb(*(joinable[index] for index in others), now=now)
+    _join_outages(cases, graph, now)
+
+
+def _join_outages(cases: Sequence[Case], graph: CallGraph, now: int) -> None:
+    """Add new alerts about error budgets to the outage that caused them. They can fire long after its other alerts."""
     for case in cases:
-        is_late = case.is_new and case.alerts and all(map(is_budget_alert, case.alerts))
-        if is_late and (outage := find_outage(case, cases, graph, now)):
+        is_new_budget_case = case.is_new and case.alerts and all(map(is_budget_alert, case.alerts))
+        if is_new_budget_case and (outage := find_outage(case, cases, graph, now)):
             outage.absorb(case, now=now)
 
 
 def _is_joinable(case: Case, now: int) -> bool:
+    """Return whether a case is open, and its latest alert is recent enough for others to join."""
+    if case.incident.ended_at is not None:
+        return False
     window = BUDGET_JOIN_WINDOW if all(map(is_budget_alert, case.alerts)) else JOIN_WINDOW
-    return case.incident.ended_at is None and (case.is_new or now - case.incident.last_alert_at <= window)
+    return case.is_new or now - case.incident.last_alert_at <= window
 
 
 def _describe(case: Case, graph: CallGraph | None, now: int) -> None:
-    incident, alerts = case.incident, sorted(case.alerts, key=lambda alert: (fired_at(alert), alert.key))
-    cause = incident.cause
-    if not (cause and cause.has_evidence) and (graph or incident.revised_at == now):
-        guess = guess_cause(alerts, graph or CallGraph())
-        if guess and cause:
-            guess = replace(guess, changes=cause.changes, new_edges=cause.new_edges)
-        cause = guess and replace(guess, determined_at=now)
-    cause = cause and replace(cause, failure=incident.failure)
+    incident = case.incident
+    alerts = sorted(case.alerts, key=lambda alert: (fired_at(alert), alert.key))
+    past_and_present_keys = [*incident.alerts[-_MAX_PAST_ALERTS:], *(alert.key for alert in alerts)]
+    cause = _current_cause(incident, alerts, graph, now)
+    if cause:
+        cause = replace(cause, failure=incident.failure)
     case.incident = replace(
         incident,
         title=write_title(alerts, cause),
         severity=rate_severity(alerts, at_least=incident.severity),
-        alerts=tuple(dict.fromkeys([*incident.alerts[-_MAX_PAST_ALERTS:], *(alert.key for alert in alerts)])),
+        alerts=tuple(dict.fromkeys(past_and_present_keys)),
         services=tuple(nodes_of_alerts(alerts)),
         cause=cause,
     )
+
+
+def _current_cause(incident: Incident, alerts: Sequence[Alert], graph: CallGraph | None, now: int) -> Cause | None:
+    """Keep a cause that has evidence. Otherwise guess again, if this round has a graph or has changed the alerts."""
+    previous = incident.cause
+    if previous and previous.has_evidence:
+        return previous
+    if graph is None and incident.revised_at != now:
+        return previous
+    guess = guess_cause(alerts, graph or CallGraph())
+    if guess is None:
+        return None
+    if previous:  # Only an examination finds new releases and calls.
+        guess = replace(guess, changes=previous.changes, new_edges=previous.new_edges)
+    return replace(guess, determined_at=now)
 
 
 def _assign(alert: Alert, incident_id: str, now: int) -> Alert:
@@ -164,8 +218,10 @@ def _track_recovery(case: Case, now: int) -> Incident:
     incident = case.incident
     if any(alert.state == "firing" for alert in case.alerts):
         return incident if incident.recovered_at is None else replace(incident, recovered_at=None)
-    recovered_at = max((alert.resolved_at or now for alert in case.alerts), default=incident.recovered_at or now)
-    recovered_at = max(recovered_at, incident.recovered_at or 0)
+    ends = [alert.resolved_at or now for alert in case.alerts]
+    if incident.recovered_at:  # The time must not move back when a resolved alert leaves the case.
+        ends.append(incident.recovered_at)
+    recovered_at = max(ends, default=now)
     if now >= recovered_at + END_DELAY:
         return replace(incident, recovered_at=recovered_at, ended_at=recovered_at + END_DELAY)
     return incident if recovered_at == incident.recovered_at else replace(incident, recovered_at=recovered_at)

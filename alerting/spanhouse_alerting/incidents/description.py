@@ -1,4 +1,12 @@
-"""The title and the severity of an incident, and the words for its alerts."""
+"""The title and the severity of an incident, and the words for its alerts.
+
+A node is what an alert is about: a service, database, queue or host. The title is the first of these that applies:
+
+1. A likely cause with evidence: "payments 1.4 fails, and with it checkout; alerts also on search".
+2. An exception that an alert names: "payments 1.4 raises KeyError". A single alert keeps its own summary.
+3. The summary of the most severe alert, if it is the only one, or if the alerts are about a few nodes.
+4. The names of the alerts and their nodes: "HighLatency on cart, checkout and 3 others".
+"""
 
 from __future__ import annotations
 
@@ -12,6 +20,8 @@ from spanhouse_alerting.incidents.incident import Cause, nodes_of
 _MANY_ALERTS = 3
 _MAX_SUMMARIZED_NODES = 4
 _MAX_TITLE_LENGTH = 200
+_MAX_ENUMERATED_NAMES = 3
+# What a node does, by the basis of the cause. A mechanism, by the type of the strongest evidence, is more specific.
 _CONDITIONS = {"failures": "fails", "latency": "is slow", "usage": "nears its limits"}
 _MECHANISMS = {
     "status": "rejects requests",
@@ -25,7 +35,8 @@ _ONSETS = {"errors": "began to fail", "high-latency": "became slow"}
 def rate_severity(alerts: Sequence[Alert], at_least: Severity) -> Severity:
     """Return the highest severity of the alerts, and at least `error` if one node has three of them."""
     severities = {at_least, *(alert.severity for alert in alerts)}
-    if max(Counter(node for alert in alerts for node in nodes_of(alert.labels)).values(), default=0) >= _MANY_ALERTS:
+    alerts_per_node = Counter(node for alert in alerts for node in nodes_of(alert.labels))
+    if max(alerts_per_node.values(), default=0) >= _MANY_ALERTS:
         severities.add("error")
     return max(severities, key=SEVERITIES.index)
 
@@ -38,33 +49,48 @@ def write_title(alerts: Sequence[Alert], cause: Cause | None) -> str:
     """
     nodes = nodes_of_alerts(alerts)
     if cause and cause.is_likely and cause.basis in _CONDITIONS:
-        callers = [node for node in nodes if node in cause.callers]
-        others = [node for node in nodes if node != cause.node and node not in cause.callers]
-        title = _describe_cause(cause, alerts)
-        link = "which affects" if _name_mechanism(cause) else "and with it"
-        title += f", {link} {enumerate_names(callers)}" if callers else ""
-        title += _name_others(others)
+        title = _describe_cause(cause, alerts) + _describe_effects(cause, nodes)
     else:
         title = _describe_alerts(alerts, nodes)
     suffix = " (cause outdated)" if cause and cause.is_outdated else ""
-    return shorten(" ".join(title.split()), _MAX_TITLE_LENGTH - len(suffix)) + suffix
+    return shorten(one_line(title), _MAX_TITLE_LENGTH - len(suffix)) + suffix
+
+
+def _describe_effects(cause: Cause, nodes: Sequence[str]) -> str:
+    """Return the rest of a title after the cause: the alerting nodes that call it, and then the others."""
+    callers = [node for node in nodes if node in cause.callers]
+    others = [node for node in nodes if node != cause.node and node not in cause.callers]
+    if not callers:
+        return _name_others(others)
+    link = "which affects" if _name_mechanism(cause) else "and with it"
+    return f", {link} {enumerate_names(callers)}{_name_others(others)}"
 
 
 def _describe_alerts(alerts: Sequence[Alert], nodes: Sequence[str]) -> str:
-    """Return the summary of the most severe alert. Use names if there is none, or if many nodes have alerts."""
+    """Return the title of an incident without a likely cause."""
     by_severity = sorted(alerts, key=lambda alert: -SEVERITIES.index(alert.severity))
-    names = list(dict.fromkeys(alert.name or "Alert" for alert in by_severity))
-    raising = next(filter(_names_exception, alerts), None)
-    first = raising or by_severity[0]
-    others = [node for node in nodes if node not in nodes_of(first.labels)]
-    summary = first.annotations.get("summary", "").strip()
-    if raising and not (summary and len(alerts) == 1):
-        return _describe_exception(raising) + _name_others(others)
-    if summary and (len(alerts) == 1 or 0 < len(nodes) <= _MAX_SUMMARIZED_NODES):
+    exception_alert = next(filter(_names_exception, alerts), None)
+    main_alert = exception_alert or by_severity[0]
+    summary = main_alert.annotations.get("summary", "").strip()
+    if summary and len(alerts) == 1:
+        return summary
+    others = [node for node in nodes if node not in nodes_of(main_alert.labels)]
+    if exception_alert:
+        return _describe_exception(exception_alert) + _name_others(others)
+    if summary and 0 < len(nodes) <= _MAX_SUMMARIZED_NODES:
         return summary + _name_others(others)
-    checks = dict.fromkeys(alert.labels["check_name"] for alert in by_severity if "check_name" in alert.labels)
+    return _list_alerts(by_severity, nodes)
+
+
+def _list_alerts(alerts: Sequence[Alert], nodes: Sequence[str]) -> str:
+    """Return the different names of the alerts, with their nodes, or else with their checks."""
+    names = dict.fromkeys(alert.name or "Alert" for alert in alerts)
+    checks = dict.fromkeys(alert.labels["check_name"] for alert in alerts if "check_name" in alert.labels)
+    text = enumerate_names(list(names))
     subjects = nodes or list(checks)
-    return enumerate_names(names) + (f" on {enumerate_names(subjects)}" if subjects else "")
+    if subjects:
+        text += f" on {enumerate_names(subjects)}"
+    return text
 
 
 def _name_others(nodes: Sequence[str]) -> str:
@@ -72,19 +98,23 @@ def _name_others(nodes: Sequence[str]) -> str:
 
 
 def _describe_cause(cause: Cause, alerts: Sequence[Alert]) -> str:
+    """Return a clause with the node, its version if that is new, and its problem."""
     for alert in filter(_names_exception, alerts):
         if cause.basis == "failures" and alert.labels["service"] == cause.node:
             return _describe_exception(alert)
     versions = [new.version for new in cause.changes if new.service == cause.node]
-    return " ".join([cause.node, *versions[:1], _name_mechanism(cause) or _CONDITIONS[cause.basis]])
+    subject = f"{cause.node} {versions[0]}" if versions else cause.node
+    problem = _name_mechanism(cause) or _CONDITIONS[cause.basis]
+    return f"{subject} {problem}"
 
 
 def _name_mechanism(cause: Cause) -> str:
     if not cause.evidence:
         return ""
-    first = cause.evidence[0]
-    is_rejected = first.type == "status" and first.caller == cause.node
-    return "sends requests that are rejected" if is_rejected else _MECHANISMS.get(first.type, "")
+    strongest = cause.evidence[0]
+    if strongest.type == "status" and strongest.caller == cause.node:
+        return "sends requests that are rejected"
+    return _MECHANISMS.get(strongest.type, "")
 
 
 def _names_exception(alert: Alert) -> bool:
@@ -97,22 +127,33 @@ def _describe_exception(alert: Alert) -> str:
 
 
 def name_alert(alert: Alert) -> str:
+    """Return a name such as "HighLatency of cart", without repeating a node that the alert's own name has."""
     nodes = [node for node in nodes_of(alert.labels) if f" of {node} " not in f"{alert.name} "]
     return f"{alert.name} of {', '.join(nodes)}" if nodes else alert.name
 
 
 def describe_onset(alert: Alert, known_nodes: Collection[str]) -> str:
     """Return a clause such as "payments began to fail". known_nodes: those that had alerts before."""
-    nodes, onset = nodes_of(alert.labels), _ONSETS.get(alert.labels.get("type", ""))
-    clause = (
-        f"{nodes[-1]} {onset}" if onset and nodes and nodes[-1] not in known_nodes else f"{name_alert(alert)} fired"
-    )
-    return shorten(" ".join(clause.split()), _MAX_TITLE_LENGTH)
+    nodes = nodes_of(alert.labels)  # An alert about a call has two, and the last one is the server.
+    onset = _ONSETS.get(alert.labels.get("type", ""))
+    if onset and nodes and nodes[-1] not in known_nodes:
+        clause = f"{nodes[-1]} {onset}"
+    else:
+        clause = f"{name_alert(alert)} fired"
+    return shorten(one_line(clause), _MAX_TITLE_LENGTH)
 
 
 def enumerate_names(names: Sequence[str]) -> str:
-    *first, last = names if len(names) <= 3 else [*names[:2], f"{len(names) - 2} others"]
+    """Return "a, b and c", or "a, b and 2 others" for more names."""
+    if len(names) > _MAX_ENUMERATED_NAMES:
+        shown = names[: _MAX_ENUMERATED_NAMES - 1]
+        names = [*shown, f"{len(names) - len(shown)} others"]
+    *first, last = names
     return f"{', '.join(first)} and {last}" if first else last
+
+
+def one_line(text: str) -> str:
+    return " ".join(text.split())
 
 
 def shorten(text: str, length: int) -> str:
