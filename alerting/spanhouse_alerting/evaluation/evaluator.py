@@ -1,4 +1,16 @@
-"""The schedule of rule groups, and the decision which results have to be committed."""
+"""The schedule of rule groups, and the decision which results have to be committed.
+
+A group is evaluated at its instants, the multiples of its interval. If a group with an interval of one minute was last
+evaluated for 12:00, a call at 12:03:20 evaluates 12:01, 12:02 and 12:03. Each call has these steps:
+
+1. Plan a job for each rule of each due group. Rules that keep timing out are paused, and their groups go last.
+2. Run all jobs in one `Round`, which passes alerts to an `AlertTracker` and recorded series to the store.
+3. Give each group a new status, with its last instant and the health of its rules.
+4. Return the changed alerts, and those statuses that a new leader would need. The others stay in memory, so that an
+   evaluation that changes nothing seldom needs a commit.
+
+Times are in milliseconds.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +22,7 @@ from anyio import to_thread
 from spanhouse_query.interface.series import Selector, Steps
 from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
+from spanhouse_runtime.units import HOUR_MS, MINUTE_MS, SECOND_MS
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.evaluation.alert_tracker import AlertTracker
@@ -26,17 +39,21 @@ from spanhouse_alerting.state import TenantState
 
 __all__ = ["MAX_CATCH_UP", "EvaluationOptions", "RuleEvaluator"]
 
-MAX_CATCH_UP = 3_600_000
-REFRESH_INTERVAL = 300_000
+MAX_CATCH_UP = HOUR_MS
+"""How far back missed instants are evaluated."""
+REFRESH_INTERVAL = 5 * MINUTE_MS
 """How often an alert that keeps its state gets a new value and new annotations."""
-CHECKPOINT_INTERVAL = 900_000
+CHECKPOINT_INTERVAL = 15 * MINUTE_MS
 """How often the status of a group is committed if nothing changes. A new leader repeats the instants since then."""
-MAX_BACKOFF = 300_000
+MAX_BACKOFF = 5 * MINUTE_MS
 """Longest pause of a rule that keeps exceeding the time limit, and so delays the alerts of all other rules."""
+_MAX_BACKOFF_DOUBLINGS = 20
 
 
 @dataclass(frozen=True, slots=True)
 class _DueGroup:
+    """The plan for a group. refreshes: whether alerts that keep their state get a new value and new annotations."""
+
     group: PreparedGroup
     previous: GroupStatus | None
     instants: Steps
@@ -70,11 +87,17 @@ class RuleEvaluator:
 
     def signals(self, groups: Mapping[str, RuleGroup]) -> list[str]:
         """Return the signals that the rules may read."""
+        signals = ["traces", "metrics"]
+        if self._may_read_logs(groups):
+            signals.append("logs")
+        return signals
+
+    def _may_read_logs(self, groups: Mapping[str, RuleGroup]) -> bool:
+        if not self._rules.has_definitions(groups):  # They are not parsed yet.
+            return True
         expressions = (rule.expression for group in self._rules.groups.values() for rule in group.rules)
-        may_read_logs = not self._rules.has_definitions(groups) or any(
-            not isinstance(expression, str) and expression.may_read_logs for expression in expressions
-        )
-        return ["traces", "metrics", "logs"] if may_read_logs else ["traces", "metrics"]
+        # An invalid rule has its error message in place of an expression.
+        return any(not isinstance(expression, str) and expression.may_read_logs for expression in expressions)
 
     async def evaluate(
         self, groups: Mapping[str, RuleGroup], state: TenantState, now: int, options: EvaluationOptions
@@ -89,12 +112,7 @@ class RuleEvaluator:
         if due_at is None or due_at > now:
             return []
         start = self._monotonic()
-        previous = {key: status for key in groups if (status := self._status(key, state))}
-        if ahead := [status for status in previous.values() if _is_ahead(status, now)]:
-            setback = max(status.evaluated_at for status in ahead) - now
-            warn_of_setback("the evaluation of rules", setback, tenant=self._queries.tenant)
-            previous = {key: status for key, status in previous.items() if not _is_ahead(status, now)}
-            self._paused_until.clear()
+        previous = self._resume(groups, state, now)
         committed, alerts = dict(state[GroupStatus]), dict(state[Alert])
         deleted = [replace(status, deleted_at=now) for status in _deleted_statuses(groups, state)]
 
@@ -107,25 +125,37 @@ class RuleEvaluator:
         tracker, due_groups = await to_thread.run_sync(prepare)
         jobs = [job for due in due_groups for job in due.jobs]
         await self._recorder.end_series(self._ends_of_removed_rules(due_groups, now))
-        await Round(self._queries, now, options, self._rules, tracker, self._recorder, self._failing_selectors).run(
-            jobs
-        )
-        duration = round((self._monotonic() - start) * 1000)
+        evaluation = Round(self._queries, now, options, self._rules, tracker, self._recorder, self._failing_selectors)
+        await evaluation.run(jobs)
+        duration = round((self._monotonic() - start) * SECOND_MS)
         statuses = await to_thread.run_sync(self._conclude, due_groups, tracker, duration, now)
 
         changed_groups = {alert.group for alert in tracker.versions}
         changes = [new for new in statuses if new.key in changed_groups or _is_update(new, committed.get(new.key))]
+        # This is what the state will show if the commit succeeds. `_status` checks it.
         self._committed_at = {key: status.evaluated_at for key, status in committed.items()}
         self._committed_at |= {status.key: status.evaluated_at for status in changes}
         self.statuses = previous | {status.key: status for status in statuses}
         return [*tracker.past_versions, *tracker.versions, *changes, *deleted]
+
+    def _resume(self, groups: Mapping[str, RuleGroup], state: TenantState, now: int) -> dict[str, GroupStatus]:
+        """Return the statuses to continue from. If the clock was set back, drop those in the future, and all pauses."""
+        statuses = {key: status for key in groups if (status := self._status(key, state))}
+        future_instants = [status.evaluated_at for status in statuses.values() if _is_ahead(status, now)]
+        if not future_instants:
+            return statuses
+        warn_of_setback("the evaluation of rules", max(future_instants) - now, tenant=self._queries.tenant)
+        self._paused_until.clear()
+        return {key: status for key, status in statuses.items() if not _is_ahead(status, now)}
 
     def _status(self, key: str, state: TenantState) -> GroupStatus | None:
         """Return the status in memory, unless a commit has failed or another leader has continued."""
         committed = state[GroupStatus].get(key)
         if committed is None or committed.deleted_at is not None:
             return None
-        return self.statuses.get(key, committed) if committed.evaluated_at == self._committed_at.get(key) else committed
+        if committed.evaluated_at != self._committed_at.get(key):
+            return committed
+        return self.statuses.get(key, committed)
 
     def _load(self, groups: Mapping[str, RuleGroup]) -> None:
         self._rules = rules = RuleSet(groups, self._rules)
@@ -141,44 +171,60 @@ class RuleEvaluator:
         """
         starts = {due.group.id: due.jobs[0].steps.start for due in groups if due.jobs}
         waiting = {group.id for group in self._rules.groups.values() if group.rules} - starts.keys()
-        removed = {
-            rule_id: rule_id.partition("-")[0] for rule_id in self._recorder.last_series.keys() - self._rules.ids
-        }
-        earliest = min(starts.values(), default=now)
-        return {rule_id: starts.get(group, earliest) - 1 for rule_id, group in removed.items() if group not in waiting}
+        earliest_start = min(starts.values(), default=now)
+        ends = {}
+        for rule_id in self._recorder.last_series.keys() - self._rules.ids:
+            group_id, _, _ = rule_id.partition("-")  # The id of a rule is GROUP-DEFINITION.
+            if group_id not in waiting:
+                ends[rule_id] = starts.get(group_id, earliest_start) - 1
+        return ends
 
     def _plan(
         self, group: PreparedGroup, previous: GroupStatus | None, now: int, options: EvaluationOptions
     ) -> _DueGroup | None:
-        interval, own_offset = group.definition.interval, group.definition.query_offset
-        first, last = _next_instant(group.definition, previous, now), now - now % interval
+        """Return the instants and jobs of a group, or None if it is not due."""
+        interval = group.definition.interval
+        first = _next_instant(group.definition, previous, now)
+        last = _round_down(now, interval)
         if first > last:
             return None
-        instants = Steps(max(first, last - MAX_CATCH_UP // interval * interval), last, interval)
-        offset = options.query_offset if own_offset is None else own_offset
-        is_changed = previous is None or previous.digest != group.digest
-        refreshes = is_changed or (first - interval) // REFRESH_INTERVAL != last // REFRESH_INTERVAL
-        rules = (rule for rule in group.rules if not previous or self._paused_until.get(rule.id, last) <= last)
-        return _DueGroup(
-            group, previous, instants, refreshes, [Job(rule, instants, offset, refreshes) for rule in rules]
-        )
+        oldest_allowed = last - _round_down(MAX_CATCH_UP, interval)
+        instants = Steps(max(first, oldest_allowed), last, interval)
+
+        offset = group.definition.query_offset
+        if offset is None:
+            offset = options.query_offset
+        is_new_or_edited = previous is None or previous.digest != group.digest
+        refreshes = is_new_or_edited or _crosses_multiple(first - interval, last, REFRESH_INTERVAL)
+
+        jobs = []
+        for rule in group.rules:
+            is_paused = previous is not None and self._paused_until.get(rule.id, last) > last
+            if not is_paused:
+                jobs.append(Job(rule, instants, offset, refreshes))
+        return _DueGroup(group, previous, instants, refreshes, jobs)
 
     def _defer_slow(self, groups: list[_DueGroup]) -> list[_DueGroup]:
         """Leave the groups with a rule that timed out to the next call, so that the others are committed first.
 
         That call defers nothing, or they could wait forever. Groups with recording rules stay: others may need them.
         """
-        fast = [
-            due
-            for due in groups
-            if due.group.key not in self._slow_groups or any(job.rule.definition.record for job in due.jobs)
-        ]
-        self._has_deferred = not self._has_deferred and 0 < len(fast) < len(groups)
-        return fast if self._has_deferred else groups
+        if self._has_deferred:
+            self._has_deferred = False
+            return groups
+        immediate = [due for due in groups if not self._can_defer(due)]
+        if not immediate:
+            return groups
+        self._has_deferred = len(immediate) < len(groups)
+        return immediate
+
+    def _can_defer(self, due: _DueGroup) -> bool:
+        return due.group.key in self._slow_groups and not any(job.rule.definition.record for job in due.jobs)
 
     def _conclude(
         self, groups: Sequence[_DueGroup], tracker: AlertTracker, duration: int, now: int
     ) -> list[GroupStatus]:
+        """Return the new statuses. Also update the alerts whose rule is gone, and those about failing rules."""
         tracker.settle_orphans(now)
         statuses = []
         for due in groups:
@@ -194,17 +240,19 @@ class RuleEvaluator:
     def _count_failures(self, due: _DueGroup) -> tuple[RuleStatus, ...]:
         """Return the status of each rule, and pause those that have timed out repeatedly."""
         previous = {status.id: status for status in due.previous.rules} if due.previous else {}
-        statuses = dict(previous)
+        statuses = dict(previous)  # A paused rule has no job, and keeps its status.
+        have_all_rules_run = len(due.jobs) == len(due.group.rules)
         if any(job.has_timed_out for job in due.jobs):
             self._slow_groups.add(due.group.key)
-        elif len(due.jobs) == len(due.group.rules):
+        elif have_all_rules_run:
             self._slow_groups.discard(due.group.key)
         for job in due.jobs:
             status, before = job.status, previous.get(job.rule.id)
             if status.failures and before:
                 status = replace(status, failures=before.failures + 1)
             if job.has_timed_out and status.failures > 1:
-                pause = min(due.instants.step << min(status.failures - 1, 20), MAX_BACKOFF)
+                doublings = min(status.failures - 1, _MAX_BACKOFF_DOUBLINGS)
+                pause = min(due.instants.step * 2**doublings, MAX_BACKOFF)
                 self._paused_until[status.id] = due.instants.last + pause
             statuses[status.id] = status
         return tuple(statuses[rule.id] for rule in due.group.rules if rule.id in statuses)
@@ -213,8 +261,17 @@ class RuleEvaluator:
 def _next_instant(group: RuleGroup, status: GroupStatus | None, now: int) -> int:
     """Return the first instant that was not evaluated. A new group begins with the last one before now."""
     if status is None or _is_ahead(status, now):
-        return now // group.interval * group.interval
-    return (status.evaluated_at // group.interval + 1) * group.interval
+        return _round_down(now, group.interval)
+    return _round_down(status.evaluated_at, group.interval) + group.interval
+
+
+def _round_down(value: int, step: int) -> int:
+    return value - value % step
+
+
+def _crosses_multiple(start: int, end: int, interval: int) -> bool:
+    """Return whether a multiple of an interval is reached on the way from one time to another."""
+    return start // interval != end // interval
 
 
 def _is_ahead(status: GroupStatus, now: int) -> bool:
@@ -231,11 +288,10 @@ def _is_update(status: GroupStatus, committed: GroupStatus | None) -> bool:
 
     A new leader repeats the instants since the committed status. They changed nothing, so they change nothing again.
     """
-    return (
-        committed is None
-        or committed.deleted_at is not None
-        or status.digest != committed.digest
-        or status.evaluated_at < committed.evaluated_at
-        or status.evaluated_at // CHECKPOINT_INTERVAL != committed.evaluated_at // CHECKPOINT_INTERVAL
-        or [rule.health for rule in status.rules] != [rule.health for rule in committed.rules]
-    )
+    if committed is None or committed.deleted_at is not None:
+        return True
+    is_edited = status.digest != committed.digest
+    is_clock_set_back = status.evaluated_at < committed.evaluated_at
+    is_checkpoint_due = _crosses_multiple(committed.evaluated_at, status.evaluated_at, CHECKPOINT_INTERVAL)
+    has_new_health = [rule.health for rule in status.rules] != [rule.health for rule in committed.rules]
+    return is_edited or is_clock_set_back or is_checkpoint_due or has_new_health

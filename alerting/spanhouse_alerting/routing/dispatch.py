@@ -6,12 +6,20 @@
 - Without updates, the notification is repeated after `repeat_interval`, unless all alerts are acknowledged.
 - A receiver that was told of an alert is always told of its end; if the alert is suppressed then, afterwards.
 - A flapping alert counts as firing. That it begins and ceases to flap is an update.
+
+A group is the alerts that a route reports together, and a member is one alert in one group. The `Announcement` of an
+alert stores the phase (firing or flapping) that each group has last reported. A member is an *update* if its phase now
+is another one, *urgent* if its silence has just ended, and *visible* unless something such as a silence suppresses it.
+
+Each call derives the members from the state, and computes when each group is due. For a due group, it returns a
+notification, and the records that remember it. Nothing is sent or stored here. Times are in milliseconds.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
 from spanhouse_storage.tenant import DEFAULT_TENANT
@@ -37,6 +45,7 @@ from spanhouse_alerting.routing.records import Announcement, NotificationGroup
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.routing.silence_index import SilenceIndex
+from spanhouse_alerting.routing.tree import GroupIdentity
 from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.tenant_scope import tenant_field
 
@@ -44,6 +53,14 @@ RECORD_TYPES: tuple[type[Record], ...] = (Announcement, NotificationGroup, Notif
 """The records that dispatch writes, and silences."""
 
 _INPUTS: tuple[type[Record], ...] = (Alert, Announcement, NotificationGroup, Acknowledgement)
+_AT_ONCE = 0
+
+
+class _Plan(NamedTuple):
+    """The records to commit now, and the next time at which the same state may give others."""
+
+    records: list[Record]
+    deadline: int | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,13 +71,16 @@ class _IdlePeriod:
     start: int
     end: int | None
 
+    def contains(self, now: int) -> bool:
+        return self.start <= now and (self.end is None or now < self.end)
+
 
 _idle_periods: WeakKeyDictionary[Router, _IdlePeriod] = WeakKeyDictionary()
 
 
 def dispatch(router: Router, state: TenantState, now: int, tenant: str = DEFAULT_TENANT) -> list[Record]:
     """Return the notifications that are due and the records that change with them. Commit them together."""
-    return _plan(router, state, now, tenant)[0]
+    return _plan(router, state, now, tenant).records
 
 
 def next_dispatch(router: Router, state: TenantState, now: int) -> int | None:
@@ -69,29 +89,28 @@ def next_dispatch(router: Router, state: TenantState, now: int) -> int | None:
     return now if records else deadline
 
 
-def _plan(router: Router, state: TenantState, now: int, tenant: str) -> tuple[list[Record], int | None]:
+def _plan(router: Router, state: TenantState, now: int, tenant: str) -> _Plan:
+    """Go through all groups, unless an earlier call has found that nothing is due now for the same inputs."""
     silences = state.index(Silence, SilenceIndex)
     # Lists compare identical elements without looking at them.
     inputs = [silences, silences.revision, *(list(state[record_type].values()) for record_type in _INPUTS)]
     idle = _idle_periods.get(router)
-    if idle and idle.start <= now and (idle.end is None or now < idle.end) and idle.inputs == inputs:
-        return [], idle.end
+    if idle and idle.contains(now) and idle.inputs == inputs:
+        return _Plan([], idle.end)
 
     membership = Membership(router, state, now)
     backlog = Backlog(state[Notification].values(), now)
-    groups = [
-        replace(group, closed_at=now)
-        for group_id, group in state[NotificationGroup].items()
-        if group.closed_at is None and group_id not in membership.members
-    ]
+    groups = _close_empty_groups(membership, state, now)
     for group_id, members in membership.members.items():
         group = state[NotificationGroup].get(group_id)
         due_at = _due_at(members, group)
-        if due_at is not None and due_at <= now:
+        if due_at is None:
+            continue
+        if due_at <= now:
             notification = _notification(members, group, state, now, tenant)
             backlog.add(notification)
             groups.append(_record_announcement(notification, members, membership.announcements, state))
-        elif due_at is not None:
+        else:
             membership.deadlines.add(due_at)
     backlog.summarize()
 
@@ -99,27 +118,39 @@ def _plan(router: Router, state: TenantState, now: int, tenant: str) -> tuple[li
     deadline = min((at for at in membership.deadlines if at > now), default=None)
     if not records:
         _idle_periods[router] = _IdlePeriod(inputs, now, deadline)
-    return records, deadline
+    return _Plan(records, deadline)
+
+
+def _close_empty_groups(membership: Membership, state: TenantState, now: int) -> list[NotificationGroup]:
+    return [
+        replace(group, closed_at=now)
+        for group_id, group in state[NotificationGroup].items()
+        if group.closed_at is None and group_id not in membership.members
+    ]
 
 
 def _due_at(members: Sequence[Member], group: NotificationGroup | None) -> int | None:
-    """Return when the next notification of a group is due if nothing changes."""
-    node = members[0].node
+    """Return when the next notification of a group is due if nothing changes. group: None if it never had one."""
+    route = members[0].node
     visible = [member for member in members if not member.is_suppressed]
     if any(member.is_urgent for member in visible):
-        return 0
-    changes = [member.changed_at for member in visible if member.is_update]
-    if group is None or not any(member.announced for member in members):
-        return min(changes) + node.group_wait if changes else None
-    instants = []
-    if changes:
-        wait = min(node.group_wait, node.group_interval)
-        instants.append(max(min(changes) + wait, group.notified_at + node.group_interval))
+        return _AT_ONCE
+    update_times = [member.changed_at for member in visible if member.is_update]
+    is_known_to_receiver = any(member.announced for member in members)
+    if group is None or not is_known_to_receiver:
+        return min(update_times) + route.group_wait if update_times else None
+
+    due_times = []
+    if update_times:
+        end_of_wait = min(update_times) + min(route.group_wait, route.group_interval)
+        end_of_interval = group.notified_at + route.group_interval
+        due_times.append(max(end_of_wait, end_of_interval))
         if all(member.phase == "resolved" for member in members):
-            instants.append(max(changes) + node.group_wait)
-    if any(not member.is_update and not member.is_acknowledged for member in visible):
-        instants.append(group.notified_at + max(node.repeat_interval, node.group_interval))
-    return min(instants, default=None)
+            due_times.append(max(update_times) + route.group_wait)
+    needs_repetition = any(not member.is_update and not member.is_acknowledged for member in visible)
+    if needs_repetition:
+        due_times.append(group.notified_at + max(route.repeat_interval, route.group_interval))
+    return min(due_times, default=None)
 
 
 def _notification(
@@ -127,18 +158,13 @@ def _notification(
 ) -> Notification:
     identity = members[0].group
     visible = [member for member in members if not member.is_suppressed]
-    fresh = [member for member in visible if member.is_update]
+    updates = [member for member in visible if member.is_update]
+    subjects = updates or visible  # A repetition is about all alerts.
+    repeated_id = group.notification_id if group and not updates else ""
     alerts = by_importance(member.alert for member in sorted(visible, key=lambda member: member.key))
     incident = _common_incident([member.alert for member in visible], state)
-    # Neither the clock nor the incident has a part, so every leader and every member derives the same id.
-    facts = {member.key: f"{member.phase} {member.alert.fired_at} {member.withdrawals}" for member in fresh or visible}
-    repeated_id = group.notification_id if group and not fresh else ""
-    place = {"receiver": identity.receiver, "route": identity.route, **tenant_field(tenant)}
-    notification_id = fingerprint({**facts, **place, "repeats": repeated_id})
-    while notification_id in state[Notification]:  # Another program can send an alert again with the same start.
-        notification_id = fingerprint({notification_id: ""})
     return Notification(
-        id=notification_id,
+        id=_choose_id(identity, subjects, repeated_id, state, tenant),
         receiver=identity.receiver,
         group_key=identity.key,
         group_labels=identity.labels,
@@ -148,20 +174,51 @@ def _notification(
         title=incident.title if incident else "",
         cause=incident.cause.summary_at(now) if incident and incident.cause else "",
         retry_interval=members[0].node.group_interval,
-        changes=tuple(_change(member, group, now) for member in fresh or visible),
+        changes=tuple(_change(member, group, now) for member in subjects),
         route_labels=members[0].node.labels,
         alertmanager_reason=_alertmanager_reason(members, visible),
     )
 
 
+def _choose_id(
+    group: GroupIdentity, subjects: Sequence[Member], repeated_id: str, state: TenantState, tenant: str
+) -> str:
+    """Return a hash of what a notification reports, and to whom. repeated_id: of the notification that it repeats.
+
+    Neither the clock nor the incident has a part, so every leader and every server of a failover group derives the
+    same id.
+    """
+    facts = {member.key: f"{member.phase} {member.alert.fired_at} {member.withdrawals}" for member in subjects}
+    destination = {"receiver": group.receiver, "route": group.route, **tenant_field(tenant)}
+    notification_id = fingerprint({**facts, **destination, "repeats": repeated_id})
+    while notification_id in state[Notification]:  # Another program can send an alert again with the same start.
+        notification_id = fingerprint({notification_id: ""})
+    return notification_id
+
+
 def _change(member: Member, group: NotificationGroup | None, now: int) -> Change:
-    start = member.alert.fired_at or 0
+    """Return what is reported about an alert. With failover, this shows whether another server has delivered it."""
+    return Change(
+        subject=fingerprint({"alert": member.key, "route": member.group.route, "receiver": member.group.receiver}),
+        alert=member.key,
+        phase=member.phase,
+        start=member.alert.fired_at or 0,
+        end=member.alert.resolved_at,
+        since=_reportable_since(member, group, now),
+    )
+
+
+def _reportable_since(member: Member, group: NotificationGroup | None, now: int) -> int:
+    """Return the time from which a notification of another server counts as the same report."""
     if member.is_update:
-        since = member.changed_at if member.announced or member.withdrawals else start
-    else:  # Members repeat at different times.
-        since = now if member.is_urgent or group is None else (group.notified_at + now) // 2
-    subject = fingerprint({"alert": member.key, "route": member.group.route, "receiver": member.group.receiver})
-    return Change(subject, member.key, member.phase, start, member.alert.resolved_at, since)
+        was_reported_before = member.announced or member.withdrawals
+        if was_reported_before:
+            return member.changed_at
+        return member.alert.fired_at or 0
+    if member.is_urgent or group is None:
+        return now
+    # Servers repeat at different times, so any repetition in the second half of the interval counts.
+    return (group.notified_at + now) // 2
 
 
 def _common_incident(alerts: Sequence[Alert], state: TenantState) -> Incident | None:
@@ -171,28 +228,34 @@ def _common_incident(alerts: Sequence[Alert], state: TenantState) -> Incident | 
         return None
     if any(alert.state == "firing" for alert in alerts):
         return incident
-    others = (state[Alert].get(key) for key in incident.alerts)
-    return (
-        None
-        if any(other and other.state == "firing" and other.incident == incident.id for other in others)
-        else incident
-    )
+    for key in incident.alerts:
+        other = state[Alert].get(key)
+        if other and other.state == "firing" and other.incident == incident.id:
+            return None
+    return incident
 
 
 def _reason(visible: Sequence[Member]) -> Reason:
-    changes = {(member.announced, member.phase) for member in visible if member.is_update}
-    if visible[0].node.escalation and any(announced is None for announced, _ in changes):
+    """Return the most important reason for a notification."""
+    updates = [member for member in visible if member.is_update]
+    new_phases = {member.phase for member in updates}
+    has_unannounced = any(member.announced is None for member in updates)
+    if visible[0].node.escalation and has_unannounced:
         return "escalated"
-    if any(phase == "flapping" for _, phase in changes):
+    if "flapping" in new_phases:
         return "flapping"
-    if any(phase == "firing" for _, phase in changes):
+    if "firing" in new_phases:
         return "changed"
-    if (None, "resolved") in changes:
+    # Any updates are now alerts that have resolved.
+    if has_unannounced:
         return "past"
-    return "resolved" if changes and not any(member.is_urgent for member in visible) else "repeated"
+    if updates and not any(member.is_urgent for member in visible):
+        return "resolved"
+    return "repeated"
 
 
 def _alertmanager_reason(members: Sequence[Member], visible: Sequence[Member]) -> str:
+    """Return the reason for a notification in the words of Prometheus's Alertmanager."""
     firing = [member for member in visible if member.phase != "resolved"]
     if not firing:
         return ALL_RESOLVED
@@ -208,19 +271,26 @@ def _record_announcement(
 ) -> NotificationGroup:
     """Put what a notification says into the announcements of its alerts, and return the new version of its group."""
     identity = members[0].group
-    # For the recipient, the whole group ends. Alerts that are suppressed and still fire are therefore announced again.
-    is_resolved = notification.status == "resolved"
+    ends_group = notification.status == "resolved"
     for member in members:
-        if (is_resolved and member.announced) if member.is_suppressed else member.is_update:
-            announcement = changed.get(member.key) or state[Announcement][member.key]
-            announced = {**announcement.announced, identity.id: member.phase}
-            if is_resolved or member.phase == "resolved":
-                del announced[identity.id]
-            missed_by = tuple(name for name in announcement.missed_by if name != identity.receiver)
-            withdrawals = announcement.withdrawals + member.is_suppressed
-            changed[member.key] = replace(
-                announcement, announced=announced, missed_by=missed_by, withdrawals=withdrawals
-            )
+        is_reported = not member.is_suppressed and member.is_update
+        # For the recipient, the whole group ends. Suppressed alerts that still fire must later be announced again.
+        is_withdrawn = member.is_suppressed and ends_group and member.announced
+        if not is_reported and not is_withdrawn:
+            continue
+        announcement = changed.get(member.key) or state[Announcement][member.key]
+        announced = dict(announcement.announced)
+        if ends_group or member.phase == "resolved":
+            announced.pop(identity.id, None)
+        else:
+            announced[identity.id] = member.phase
+        missed_by = tuple(name for name in announcement.missed_by if name != identity.receiver)
+        withdrawals = announcement.withdrawals
+        if is_withdrawn:
+            withdrawals += 1
+        changed[member.key] = replace(announcement, announced=announced, missed_by=missed_by, withdrawals=withdrawals)
+
     now = notification.created_at
-    closed_at = now if all(member.phase == "resolved" and not member.is_suppressed for member in members) else None
+    are_all_ends_reported = all(member.phase == "resolved" and not member.is_suppressed for member in members)
+    closed_at = now if are_all_ends_reported else None
     return NotificationGroup(identity=identity, notification_id=notification.id, notified_at=now, closed_at=closed_at)

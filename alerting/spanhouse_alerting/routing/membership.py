@@ -1,4 +1,17 @@
-"""The first step of dispatch: which alerts belong to which groups, and what is new about them."""
+"""The first step of dispatch: which alerts belong to which groups, and what is new about them.
+
+A group is the alerts that a route, a node of the routing tree, reports together. What receivers know about an alert is
+stored in its `Announcement`, which outlasts the alert until its end is reported. Each alert passes these steps:
+
+1. `_as_reported` reduces it to what receivers see: it fires, or it has resolved.
+2. `_advance` updates its announcement with its episode, the period in which it fires, and with its hold: the silence,
+   inhibition or maintenance that suppresses it.
+3. `_place` finds its groups.
+4. If it has ended before a receiver heard of it, `_was_missed` decides whether that receiver is told afterwards.
+5. `_join` makes it a member of each group that has reported it, or has to.
+
+A suppressed alert stays a member. The next step, in dispatch.py, decides when a group is notified.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +33,13 @@ from spanhouse_alerting.state import TenantState
 
 @dataclass(slots=True)
 class Member:
-    """An alert in a group. announced: what the group has reported. is_urgent: whether its silence has just ended."""
+    """An alert in a group.
+
+    announced: the phase that the group has last reported, if the receiver believes that the alert fires.
+    changed_at: when its phase changed or its suppression ended.
+    is_urgent: whether it must be reported at once, because its silence has just ended.
+    withdrawals: how often a group was reported as resolved while this alert was suppressed.
+    """
 
     key: str
     alert: Alert
@@ -63,7 +82,9 @@ class Membership:
 
     def _add(self, key: str, alert: Alert, previous: Announcement | None) -> None:
         is_new_episode = previous is None or _episode(previous.alert) != _episode(alert)
-        if previous and previous.expires_at is not None and not is_new_episode:
+        # An announcement gets an expiry once its alert has ended and no receiver has to hear of it any more.
+        is_finished = previous is not None and previous.expires_at is not None
+        if is_finished and not is_new_episode:
             return
         routing = self._router.routing(key, alert)
         announcement = self._advance(key, alert, self._hold(routing), previous)
@@ -72,8 +93,10 @@ class Membership:
         announced = {group.id: phase for _, group in placements if (phase := announcement.announced.get(group.id))}
         missed_by = {group.receiver for _, group in routing.routes if group.receiver in announcement.missed_by}
         if is_new_episode and alert.state == "resolved":
-            unaware = [node for node, group in placements if group.id not in announced and not node.escalation]
-            missed_by.update(node.receiver for node in unaware if self._was_missed(alert, routing, node, previous))
+            for node, group in placements:
+                is_unaware = group.id not in announced and not node.escalation
+                if is_unaware and self._was_missed(alert, routing, node, previous):
+                    missed_by.add(node.receiver)
         if announced != announcement.announced or missed_by != set(announcement.missed_by):
             announcement = replace(announcement, announced=announced, missed_by=tuple(sorted(missed_by)))
         if announcement is not previous:
@@ -81,33 +104,38 @@ class Membership:
         self._join(alert, announcement, placements, was_silenced=previous is not None and previous.hold == "silence")
 
     def _join(self, alert: Alert, announcement: Announcement, placements: list[Placement], was_silenced: bool) -> None:
-        phase, is_acknowledged = phase_of(alert), self._is_acknowledged(alert)
+        phase = phase_of(alert)
+        is_firing = phase != "resolved"
+        is_acknowledged = self._is_acknowledged(alert)
         joined: set[str] = set()
         for node, group in placements:
             announced = announcement.announced.get(group.id)
-            if announced:
+            if announced:  # The receiver must also hear of its end.
                 belongs = True
             elif node.escalation:
-                due_at = node.escalation.due_at(alert, max(alert.fired_at or 0, announcement.released_at))
-                belongs = phase != "resolved" and not is_acknowledged and self._has_come(due_at)
+                unsuppressed_since = max(alert.fired_at or 0, announcement.released_at)
+                due_at = node.escalation.due_at(alert, unsuppressed_since)
+                belongs = is_firing and not is_acknowledged and self._has_come(due_at)
             else:
-                belongs = phase != "resolved" or group.receiver in announcement.missed_by
-            if belongs and group.id not in joined:
-                joined.add(group.id)
-                member = Member(
-                    key=announcement.fingerprint,
-                    alert=alert,
-                    node=node,
-                    group=group,
-                    phase=phase,
-                    announced=announced,
-                    changed_at=announcement.changed_at,
-                    is_suppressed=bool(announcement.hold) or self._is_route_muted(node),
-                    is_acknowledged=is_acknowledged,
-                    is_urgent=was_silenced and phase != "resolved" and not (announced and is_acknowledged),
-                    withdrawals=announcement.withdrawals if phase != "resolved" else 0,
-                )
-                self.members[group.id].append(member)
+                belongs = is_firing or group.receiver in announcement.missed_by
+            if not belongs or group.id in joined:
+                continue
+            joined.add(group.id)
+            is_being_handled = announced and is_acknowledged
+            member = Member(
+                key=announcement.fingerprint,
+                alert=alert,
+                node=node,
+                group=group,
+                phase=phase,
+                announced=announced,
+                changed_at=announcement.changed_at,
+                is_suppressed=bool(announcement.hold) or self._is_route_muted(node),
+                is_acknowledged=is_acknowledged,
+                is_urgent=was_silenced and is_firing and not is_being_handled,
+                withdrawals=announcement.withdrawals if is_firing else 0,
+            )
+            self.members[group.id].append(member)
 
     def _is_acknowledged(self, alert: Alert) -> bool:
         acknowledgements = self._state[Acknowledgement]
@@ -123,15 +151,17 @@ class Membership:
             return Announcement(fingerprint=key, alert=alert, changed_at=self._now, hold=hold)
         if previous.hold == hold and _episode(previous.alert) == _episode(alert):
             return previous
-        is_released = bool(previous.hold) and not hold
-        is_change = is_released or (phase_of(previous.alert) != phase_of(alert) and not previous.missed_by)
+        changed_at, released_at = previous.changed_at, previous.released_at
+        is_released = previous.hold and not hold
+        has_new_phase = phase_of(previous.alert) != phase_of(alert)
+        if is_released:
+            changed_at = released_at = self._now
+        elif has_new_phase and not previous.missed_by:  # A later time would postpone the report that is still owed.
+            changed_at = self._now
+        has_fired_again = previous.alert.fired_at != alert.fired_at
+        withdrawals = 0 if has_fired_again else previous.withdrawals
         return replace(
-            previous,
-            alert=alert,
-            hold=hold,
-            changed_at=self._now if is_change else previous.changed_at,
-            released_at=self._now if is_released else previous.released_at,
-            withdrawals=previous.withdrawals if previous.alert.fired_at == alert.fired_at else 0,
+            previous, alert=alert, hold=hold, changed_at=changed_at, released_at=released_at, withdrawals=withdrawals
         )
 
     def _place(self, routing: Routing, announcement: Announcement) -> list[Placement]:
@@ -141,32 +171,31 @@ class Membership:
         goes to the same receiver. The receiver thus hears of it once, and of its end under the same group key.
         """
         placements = [*routing.routes, *routing.escalations]
-        for group_id in sorted(announcement.announced.keys() - {group.id for _, group in placements}):
-            if stored := self._state[NotificationGroup].get(group_id):
-                former = stored.identity
-                successors = [
-                    group
-                    for _, group in placements
-                    if (group.receiver, group.is_escalation) == (former.receiver, former.is_escalation)
-                    and group.id not in announcement.announced
-                ]
-                if successors:
-                    successor = next((group for group in successors if group.route == former.route), successors[0])
-                    placements = [
-                        Placement(node, former if group == successor else group) for node, group in placements
-                    ]
+        former_ids = announcement.announced.keys() - {group.id for _, group in placements}
+        for group_id in sorted(former_ids):
+            former = self._state[NotificationGroup].get(group_id)
+            if former is None:
+                continue
+            successor = _find_successor(former.identity, placements, announcement)
+            for index, (node, group) in enumerate(placements):
+                if group == successor:
+                    placements[index] = Placement(node, former.identity)
         return placements
 
     def _hold(self, routing: Routing) -> Hold:
         if routing.silences.exist(self._silences):
             return "silence"
-        if routing.target_of and not self._sources.keys().isdisjoint(routing.target_of):
+        if routing.target_of and self._is_inhibited(routing):
             return "inhibition"
         if routing.maintenance:
             self._check_next_minute()
             if any(interval.contains(self._now) for interval in routing.maintenance):
                 return "maintenance"
         return ""
+
+    def _is_inhibited(self, routing: Routing) -> bool:
+        """Return whether another alert is the source of an inhibition that has this one as its target."""
+        return not self._sources.keys().isdisjoint(routing.target_of)
 
     def _is_route_muted(self, node: Node) -> bool:
         if id(node) not in self._is_muted:
@@ -182,26 +211,46 @@ class Membership:
         """
         ended_at = alert.resolved_at or 0
         if previous and previous.alert.fired_at == alert.fired_at:
-            duration = max(0, ended_at - max(alert.fired_at or 0, previous.released_at))
-            if previous.hold or previous.alert.state == "resolved" or duration < node.group_wait:
+            was_decided_before = previous.alert.state == "resolved"
+            unsuppressed_since = max(alert.fired_at or 0, previous.released_at)
+            duration = max(0, ended_at - unsuppressed_since)
+            if previous.hold or was_decided_before or duration < node.group_wait:
                 return False
-        return not (
-            node.muted_by(ended_at)
-            or any(interval.contains(ended_at) for interval in routing.maintenance)
-            or not self._sources.keys().isdisjoint(routing.target_of)
-            or any(
-                silence.status(ended_at) == "active" and matches(silence.matchers, routing.labels)
-                for silence in self._state[Silence].values()
-            )
-        )
+        return not self._was_suppressed(routing, node, ended_at)
+
+    def _was_suppressed(self, routing: Routing, node: Node, at: int) -> bool:
+        """Return whether an alert was suppressed at a past time. For inhibitions, the present stands in for it."""
+        if node.muted_by(at) or self._is_inhibited(routing):
+            return True
+        if any(interval.contains(at) for interval in routing.maintenance):
+            return True
+        silences = self._state[Silence].values()
+        return any(silence.status(at) == "active" and matches(silence.matchers, routing.labels) for silence in silences)
 
     def _has_come(self, instant: int | None) -> bool:
-        if instant is not None:
-            self.deadlines.add(instant)
-        return instant is not None and instant <= self._now
+        """Return whether an instant is reached, and note it as a deadline."""
+        if instant is None:
+            return False
+        self.deadlines.add(instant)
+        return instant <= self._now
 
     def _check_next_minute(self) -> None:
+        """Add a deadline at the next full minute, at which a time interval can begin or end."""
         self.deadlines.add(self._now - self._now % MINUTE_MS + MINUTE_MS)
+
+
+def _find_successor(
+    former: GroupIdentity, placements: list[Placement], announcement: Announcement
+) -> GroupIdentity | None:
+    """Return the group that would announce an alert again to a former group's receiver, preferably on its route."""
+    candidates = []
+    for _, group in placements:
+        has_same_role = group.receiver == former.receiver and group.is_escalation == former.is_escalation
+        if has_same_role and group.id not in announcement.announced:
+            if group.route == former.route:
+                return group
+            candidates.append(group)
+    return candidates[0] if candidates else None
 
 
 def _episode(alert: Alert) -> tuple[int | None, int | None, bool]:
@@ -219,11 +268,18 @@ def _as_reported(alert: Alert | None, previous: Announcement | None, now: int) -
         if alert.state == "resolved" and alert.fired_at is not None:
             return alert
         # It can fire, resolve and become pending again between two dispatches, while missed instants are evaluated.
-        if fired_at > max(now - RESOLVED_RETENTION, (previous and previous.alert.fired_at) or 0):
+        last_seen_firing = previous.alert.fired_at if previous else None
+        is_unseen = fired_at > (last_seen_firing or 0)
+        if is_unseen and fired_at > now - RESOLVED_RETENTION:
             return _ended(replace(alert, active_at=fired_at, fired_at=fired_at), alert.active_at)
-    if previous and previous.alert.state == "firing":
-        return _ended(previous.alert, alert.active_at if alert else now)
-    return previous.alert if previous else None
+
+    # The alert is gone or has not fired again, so only its announcement knows the last episode.
+    if previous is None:
+        return None
+    if previous.alert.state == "firing":
+        ended_at = alert.active_at if alert else now
+        return _ended(previous.alert, ended_at)
+    return previous.alert
 
 
 def _ended(alert: Alert, at: int) -> Alert:
