@@ -10,7 +10,7 @@ TOOLS := $(VENV)/.tools
 PYTHON_STAMP := $(VENV)/.packages
 NATIVE_STAMP := $(VENV)/.native
 PROJECTS := pyproject.toml instrumentation/pyproject.toml agent/pyproject.toml
-PYTHON_SOURCES := constraints/demo.txt $(PROJECTS) $(shell git ls-files ui 2>/dev/null)
+PYTHON_SOURCES := constraints/demo.txt $(PROJECTS) $(wildcard $(shell git ls-files ui docs '*.md' 2>/dev/null))
 NATIVE_SOURCES := $(wildcard native/Cargo.* native/pyproject.toml native/*.pyi native/src/*.rs native/src/*/*.rs)
 HAS_CARGO := cargo --version >/dev/null 2>&1
 PACKAGES := agent alerting collector core demo instrumentation monitors query server
@@ -206,7 +206,7 @@ soak-alerts: $(TOOLS) ## Kill one of three evaluators ROUNDS times (default 200,
 	@$(BIN)/python -m tests.system.soak_alerts --rounds $(or $(ROUNDS),200) $(ARGS)
 
 .PHONY: check
-check: test-deploy types lint page pins ## Run the static checks of CI: test-deploy, types, lint, page and pins
+check: test-deploy types lint page docs pins ## Run the static checks of CI: test-deploy, types, lint, page, docs and pins
 
 FIND_WHEELS = $(INSTALL) --dry-run --target $(VENV)/empty --only-binary :all: --require-hashes
 PLATFORMS := x86_64-manylinux_2_28 aarch64-manylinux_2_28 x86_64-apple-darwin aarch64-apple-darwin
@@ -249,17 +249,24 @@ endef
 api-types: $(TOOLS) ## Generate the API types of the web UI from the OpenAPI document
 	$(GENERATE_API_TYPES)
 
-.PHONY: page
-page: $(TOOLS) ## Check that the API types of the web UI are current, then run its type checker, linter and unit tests
-	$(GENERATE_API_TYPES) -- --check
+.PHONY: node-modules
+node-modules: $(TOOLS)
 	$(NPM) ci --prefer-offline
+
+.PHONY: docs
+docs: node-modules ## Build the manual as a site with search, and check its links
+	MANUAL_LINKS=check $(NPM) run manual
+	@echo "Open file://$(CURDIR)/query/spanhouse_query/static/manual/docs/README.html"
+
+.PHONY: page
+page: node-modules ## Check that the API types of the web UI are current, then run its type checker, linter and unit tests
+	$(GENERATE_API_TYPES) -- --check
 	$(NPM) run check
 	$(NPM) run lint
 	$(NPM) test
 
 .PHONY: page-format
-page-format: $(TOOLS) ## Format the files of the web UI that its linter checks
-	$(NPM) ci --prefer-offline
+page-format: node-modules ## Format the files of the web UI that its linter checks
 	$(NPM) run format
 
 .PHONY: page-dev

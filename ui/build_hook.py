@@ -1,4 +1,4 @@
-"""Build the web page when the distribution is built or installed, if its sources have changed.
+"""Build the web page and the manual when the distribution is built or installed, if their sources have changed.
 
 Node.js comes from the machine, or else from PyPI into the build environment. If the build fails, the installation
 continues with a warning, because the query service then serves a plain page. UI_BUILD=required makes it fail instead.
@@ -26,6 +26,7 @@ _BUILD_TIMEOUT = 1200.0
 _OUTPUT = "query/spanhouse_query/static"
 _DIGEST_FILE = "sources.sha256"
 _IGNORED_DIRECTORIES = {"node_modules", "__pycache__"}
+_SOURCE_PATTERNS = ("ui/**/*", "docs/**/*", "*.md", "[a-z]*/README.md", "deploy/*/README.md")
 
 
 class PageBuildHook(BuildHookInterface[Any]):
@@ -52,27 +53,39 @@ class PageBuildHook(BuildHookInterface[Any]):
         if not (self._sources / "package.json").exists():
             return True  # a source distribution contains the built page instead of its sources
         digest = self._output / _DIGEST_FILE
-        return digest.exists() and digest.read_text("utf-8") == _digest(self._sources)
+        return digest.exists() and digest.read_text("utf-8") == _digest(Path(self.root))
 
     def _build(self) -> None:
         try:
-            for arguments in (["ci", "--omit=dev", "--prefer-offline", "--no-audit"], ["run", "build"]):
-                process = _run_npm(arguments, self._sources, capture_output=True)
-                if process.returncode:
-                    lines = (process.stderr.strip() or process.stdout.strip()).splitlines()[-5:]
-                    raise RuntimeError(f"npm {' '.join(arguments)} failed: {' '.join(lines)}")
+            self._install_packages()
+            self._npm("run", "build")
         except (OSError, RuntimeError) as error:
             if os.environ.get("UI_BUILD") == "required":
                 raise
             self.app.display_warning(f"cannot build the web page, the service will serve a plain one: {error}")
             return
-        (self._output / _DIGEST_FILE).write_text(_digest(self._sources), "utf-8")
+        (self._output / _DIGEST_FILE).write_text(_digest(Path(self.root)), "utf-8")
+
+    def _install_packages(self) -> None:
+        try:
+            self._npm("ci", "--omit=dev", "--prefer-offline")
+        except RuntimeError as error:
+            if "notarget" not in str(error):
+                raise
+            # npm has cached the versions of a package before the pinned one was released.
+            self._npm("ci", "--omit=dev", "--prefer-online")
+
+    def _npm(self, *arguments: str) -> None:
+        process = _run_npm(list(arguments), self._sources, capture_output=True)
+        if process.returncode:
+            lines = (process.stderr.strip() or process.stdout.strip()).splitlines()[-5:]
+            raise RuntimeError(f"npm {' '.join(arguments)} failed: {' '.join(lines)}")
 
 
-def _digest(sources: Path) -> str:
+def _digest(root: Path) -> str:
     digest = hashlib.sha256()
-    for path in sorted(sources.rglob("*")):
-        relative = path.relative_to(sources)
+    for path in sorted(path for pattern in _SOURCE_PATTERNS for path in root.glob(pattern)):
+        relative = path.relative_to(root)
         if path.is_file() and not _IGNORED_DIRECTORIES & set(relative.parts):
             digest.update(f"{relative.as_posix()}\0{path.stat().st_size}\0".encode())
             digest.update(path.read_bytes())

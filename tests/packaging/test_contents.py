@@ -55,9 +55,10 @@ def test_wheel_contains_schema_and_type_markers(wheel_names):
     assert {f"{package}/py.typed" for package in PACKAGES} <= wheel_names
 
 
-def test_distributions_contain_the_web_ui(wheel_names, sdist_names):
-    assert "spanhouse_query/static/index.html" in wheel_names
-    assert "query/spanhouse_query/static/index.html" in sdist_names
+@pytest.mark.parametrize("name", ["index.html", "manual/docs/README.html"])
+def test_distributions_contain_the_web_ui_and_the_manual(wheel_names, sdist_names, name):
+    assert f"spanhouse_query/static/{name}" in wheel_names
+    assert f"query/spanhouse_query/static/{name}" in sdist_names
 
 
 def test_source_distribution_has_no_symbolic_links(sdist):

@@ -1,4 +1,4 @@
-"""Links in the manual, and references to it in messages, comments, deploy files and the web UI."""
+"""References to the manual in messages, comments, deploy files and the web UI. `make docs` checks its own links."""
 
 import functools
 import os
@@ -54,17 +54,12 @@ def linked_files(page):
     return {(page.parent / link.partition("#")[0]).resolve() for link in links(page)}
 
 
-def exists(link, page=ROOT / "README.md"):
+def exists(link):
     path, _, anchor = link.partition("#")
     if re.fullmatch(r"docs/adr/\d+", path):
         return any(ROOT.glob(f"{path}-*.md"))
-    target = page.parent / path if path else page
+    target = ROOT / path
     return target.exists() and (not anchor or anchor in anchors(target))
-
-
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_links_lead_to_existing_files_and_headings(page):
-    assert [link for link in links(page) if not exists(link, page)] == []
 
 
 @pytest.mark.slow

@@ -228,4 +228,4 @@ def test_targets_in_readme_and_ci_exist():
     ci_targets = re.findall(r"^ *run((?: [a-z][a-z-]*)+)", (ROOT / ".ci/run").read_text(), re.MULTILINE)
     assert {"check", "test", "test-scheduled"} <= set(" ".join(ci_targets).split()) <= listed_targets()
     checks = re.search(r"^check:(.*)##", (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
-    assert {"lint", "pins", "types"} <= set(checks.split())
+    assert {"docs", "lint", "pins", "types"} <= set(checks.split())

@@ -121,6 +121,7 @@ def test_installed_server_serves_the_web_ui(running):
     page = eventually(lambda: fetch(url)).decode()
     (script,) = re.findall(r'src="[^"]*(assets/[^"]+)"', page)
     assert fetch(f"{url}/{script}") == (ROOT / "query/spanhouse_query/static" / script).read_bytes()
+    assert b"The Spanhouse manual" in fetch(f"{url}/manual")
 
 
 @pytest.mark.slow

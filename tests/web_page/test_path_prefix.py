@@ -142,3 +142,23 @@ def test_links_of_the_server_have_the_prefix_and_direct_requests_need_none(site,
     assert site.server.get("/readyz")[0] == 200
     visitor.page.goto(f"{site.server.url}/map")
     expect(visitor.page).to_have_url(f"{site.server.url}{site.prefix}/sign-in?next=%2Fmap")
+
+
+def test_help_opens_the_manual_below_the_prefix(site, visitor):
+    assert visitor.page.request.post(f"{site.url}/api/v1/sign-in", data={"token": site.token}).ok
+    page = visitor.open("/logs")
+    page.get_by_role("button", name="Help", exact=True).click()
+
+    with page.expect_popup() as popup:
+        page.get_by_role("link", name="Read about this page").click()
+
+    expect(popup.value).to_have_url(f"{site.url}/manual/docs/guides/logs.html")
+    expect(popup.value.get_by_role("heading", level=1)).to_contain_text("logs")
+    assert links_outside(popup.value, site) == []
+
+
+def test_manual_can_be_searched_before_signing_in(site, visitor):
+    page = visitor.open("/manual/")
+    page.get_by_role("searchbox").fill("I forgot my password")
+    expect(page.get_by_role("region", name="Search results")).to_contain_text("Control access")
+    assert links_outside(page, site) == []

@@ -65,7 +65,7 @@ export function App() {
         {isRefused ? <NoAccess /> : service ? <ServicePage /> : page ? <page.component /> : <NotFound />}
       </main>
       {paletteIsOpen.value && <Palette />}
-      {helpIsOpen.value && <ShortcutHelp />}
+      {helpIsOpen.value && <ShortcutHelp page={page} />}
       {passwordDialogIsOpen.value && <PasswordDialog />}
       <Toast />
       {/* Without a role, the stream is refused. That is no problem of the connection. */}

@@ -13,6 +13,7 @@ from starlette.responses import FileResponse, Response
 from starlette.routing import BaseRoute, Route
 
 from spanhouse_query.web.assets import Assets
+from spanhouse_query.web.manual import manual_routes
 from spanhouse_query.web.path_prefix import PAGE_ROUTE, add_prefix
 
 ErrorHandler = Callable[[Request, Exception], Awaitable[Response]]
@@ -84,6 +85,7 @@ def web_page_routes(directory: Path = BUILD_DIRECTORY, prefix: str = "") -> list
         *map(page_route, PAGE_PATHS),
         Route("/icon.svg", icon),
         Route("/assets/{name}", assets.respond),
+        *manual_routes(directory / "manual", headers),
     ]
 
 

@@ -47,3 +47,16 @@ def test_assets_are_compressed_for_clients_that_accept_it(build_directory):
 
 def test_page_that_is_not_built_has_no_routes(tmp_path):
     assert web_page_routes(tmp_path) == []
+
+
+def test_manual_serves_only_the_files_of_its_directory(build_directory):
+    (build_directory / "manual/docs").mkdir(parents=True)
+    (build_directory / "manual/docs/README.html").write_text("index of the manual")
+    client = TestClient(Starlette(routes=web_page_routes(build_directory)))
+
+    response = client.get("/manual")
+
+    assert response.text == "index of the manual"
+    assert "default-src 'none'" in response.headers["Content-Security-Policy"]
+    for path in ("missing.html", "docs", "%2e%2e/index.html", build_directory / "index.html", "%00"):
+        assert client.get(f"/manual/{path}").status_code == 404

@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
 import { Dialog } from "../shell/dialog";
+import { withManualLinks } from "./manual-link";
 import "./form-dialog.css";
 
 interface Props {
@@ -39,7 +40,7 @@ export function FormDialog({ title, class: name = "", action, submit, close, isD
         <footer class="tools">
           {state.error && (
             <p class="bad" role="alert">
-              {state.error}
+              {withManualLinks(state.error)}
             </p>
           )}
           {secondary && <div class="tools secondary">{secondary}</div>}

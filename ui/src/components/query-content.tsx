@@ -5,6 +5,7 @@ import type { QueryResult } from "../api/query";
 import type { ApiError } from "../api/client";
 import { hasTimeRange } from "../state/range";
 import { Icon } from "./icon";
+import { withManualLinks } from "./manual-link";
 import { PlaceholderRows } from "./placeholder";
 
 const SLOW_AFTER_MS = 4000;
@@ -16,7 +17,7 @@ export function ErrorNotice({ error }: { error: ApiError }) {
   return (
     <div class="notice problem with-action">
       <div role="alert">
-        <p>{describeError(error)}</p>
+        <p>{withManualLinks(describeError(error))}</p>
         {allowed.length > 0 && <p>Allowed: {allowed.join(", ")}</p>}
       </div>
       {isTemporary && retry && (

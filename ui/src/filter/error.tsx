@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 
 import type { ApiError } from "../api/client";
+import { withManualLinks } from "../components/manual-link";
 
 interface Props {
   id: string;
@@ -24,7 +25,7 @@ export function FilterError({ id, filter, error, children }: Props) {
           </code>
         </p>
       )}
-      <p>{error.detail.replace(/^at position \d+: /, "")}</p>
+      <p>{withManualLinks(error.detail.replace(/^at position \d+: /, ""))}</p>
       {children}
     </div>
   );

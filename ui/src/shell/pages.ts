@@ -20,6 +20,8 @@ export interface Page {
   icon: IconName;
   /** Opens the page after `g`. */
   shortcut: string;
+  /** The page of the manual to which the help leads. */
+  manual: string;
   component: ComponentType;
   /** The query parameter that replaces the list by one item, whose name becomes the heading. */
   itemParameter?: string;
@@ -31,6 +33,7 @@ export const PAGES: readonly Page[] = [
     title: "Overview",
     icon: "overview",
     shortcut: "o",
+    manual: "docs/guides/web-ui.md#see-what-is-wrong-and-why",
     component: lazy(async () => (await import("../pages/overview/page")).OverviewPage),
   },
   {
@@ -38,6 +41,7 @@ export const PAGES: readonly Page[] = [
     title: "Services",
     icon: "services",
     shortcut: "s",
+    manual: "docs/guides/web-ui.md#find-the-service-that-has-a-problem",
     component: lazy(async () => (await import("../pages/services/page")).ServicesPage),
   },
   {
@@ -45,6 +49,7 @@ export const PAGES: readonly Page[] = [
     title: "Map",
     icon: "map",
     shortcut: "m",
+    manual: "docs/guides/service-map.md",
     component: lazy(async () => (await import("../pages/map/page")).MapPage),
   },
   {
@@ -53,6 +58,7 @@ export const PAGES: readonly Page[] = [
     itemTitle: "Trace",
     icon: "traces",
     shortcut: "t",
+    manual: "docs/guides/search.md",
     component: TracesPage,
   },
   {
@@ -60,6 +66,7 @@ export const PAGES: readonly Page[] = [
     title: "Logs",
     icon: "logs",
     shortcut: "l",
+    manual: "docs/guides/logs.md",
     component: lazy(async () => (await import("../pages/logs/page")).LogsPage),
   },
   {
@@ -68,6 +75,7 @@ export const PAGES: readonly Page[] = [
     itemTitle: "Error",
     icon: "errors",
     shortcut: "x",
+    manual: "docs/guides/web-ui.md#see-why-requests-fail",
     component: lazy(async () => (await import("../pages/errors/page")).ErrorsPage),
   },
   {
@@ -75,6 +83,7 @@ export const PAGES: readonly Page[] = [
     title: "Explain",
     icon: "explain",
     shortcut: "w",
+    manual: "docs/guides/explain.md",
     component: lazy(async () => (await import("../pages/explain/page")).ExplainPage),
   },
   {
@@ -82,6 +91,7 @@ export const PAGES: readonly Page[] = [
     title: "Databases",
     icon: "databases",
     shortcut: "b",
+    manual: "docs/guides/databases-and-queues.md",
     component: lazy(async () => (await import("../pages/databases/page")).DatabasesPage),
     itemParameter: "name",
   },
@@ -90,6 +100,7 @@ export const PAGES: readonly Page[] = [
     title: "Queues",
     icon: "queues",
     shortcut: "q",
+    manual: "docs/guides/databases-and-queues.md#see-whether-consumers-keep-up",
     component: lazy(async () => (await import("../pages/queues/page")).QueuesPage),
     itemParameter: "name",
   },
@@ -99,6 +110,7 @@ export const PAGES: readonly Page[] = [
     itemTitle: "Dashboard",
     icon: "dashboards",
     shortcut: "d",
+    manual: "docs/guides/dashboards.md",
     component: lazy(async () => (await import("../pages/dashboards/page")).DashboardsPage),
   },
   {
@@ -108,6 +120,7 @@ export const PAGES: readonly Page[] = [
     showsOwnTitle: true,
     icon: "incidents",
     shortcut: "a",
+    manual: "docs/guides/alerting.md#read-and-acknowledge-an-incident",
     component: lazy(async () => (await import("../pages/incidents/page")).IncidentsPage),
   },
   {
@@ -115,6 +128,7 @@ export const PAGES: readonly Page[] = [
     title: "Insights",
     icon: "insights",
     shortcut: "h",
+    manual: "docs/guides/insights.md",
     component: lazy(async () => (await import("../pages/insights/page")).InsightsPage),
   },
   {
@@ -122,6 +136,7 @@ export const PAGES: readonly Page[] = [
     title: "Alert rules",
     icon: "alerts",
     shortcut: "r",
+    manual: "docs/guides/alerting.md",
     component: lazy(async () => (await import("../pages/rules/page")).RulesPage),
   },
   {
@@ -130,6 +145,7 @@ export const PAGES: readonly Page[] = [
     itemTitle: "SLO",
     icon: "slos",
     shortcut: "z",
+    manual: "docs/guides/alerting-analyses.md",
     component: lazy(async () => (await import("../pages/slos/page")).SlosPage),
   },
   {
@@ -137,6 +153,7 @@ export const PAGES: readonly Page[] = [
     title: "Checks",
     icon: "checks",
     shortcut: "c",
+    manual: "docs/guides/checks.md",
     component: lazy(async () => (await import("../pages/checks/page")).ChecksPage),
   },
   {
@@ -144,6 +161,7 @@ export const PAGES: readonly Page[] = [
     title: "Weekly report",
     icon: "table",
     shortcut: "k",
+    manual: "docs/guides/weekly-report.md",
     component: lazy(async () => (await import("../pages/report/page")).ReportPage),
   },
   {
@@ -151,6 +169,7 @@ export const PAGES: readonly Page[] = [
     title: "Hosts",
     icon: "network",
     shortcut: "n",
+    manual: "docs/guides/hosts.md",
     component: lazy(async () => (await import("../pages/network/page")).NetworkPage),
   },
   {
@@ -158,6 +177,7 @@ export const PAGES: readonly Page[] = [
     title: "Metrics",
     icon: "metrics",
     shortcut: "e",
+    manual: "docs/guides/metrics.md",
     component: lazy(async () => (await import("../pages/metrics/page")).MetricsPage),
   },
   {
@@ -165,6 +185,7 @@ export const PAGES: readonly Page[] = [
     title: "Add data",
     icon: "plus",
     shortcut: "f",
+    manual: "docs/guides/sending-data.md",
     component: lazy(async () => (await import("../pages/start/first-start")).FirstStart),
   },
   {
@@ -172,6 +193,7 @@ export const PAGES: readonly Page[] = [
     title: "Receivers",
     icon: "receivers",
     shortcut: "v",
+    manual: "docs/guides/notifications.md",
     component: lazy(async () => (await import("../pages/receivers/page")).ReceiversPage),
   },
   {
@@ -179,6 +201,7 @@ export const PAGES: readonly Page[] = [
     title: "Privacy",
     icon: "key",
     shortcut: "y",
+    manual: "docs/guides/privacy.md",
     component: lazy(async () => (await import("../pages/privacy/page")).PrivacyPage),
   },
   {
@@ -186,6 +209,7 @@ export const PAGES: readonly Page[] = [
     title: "Links",
     icon: "external",
     shortcut: "i",
+    manual: "docs/guides/links.md",
     component: lazy(async () => (await import("../pages/links/page")).LinksPage),
   },
   {
@@ -193,6 +217,7 @@ export const PAGES: readonly Page[] = [
     title: "System status",
     icon: "status",
     shortcut: "u",
+    manual: "docs/reference/web-ui.md#system-status",
     component: lazy(async () => (await import("../pages/status/page")).StatusPage),
   },
   {
@@ -200,6 +225,7 @@ export const PAGES: readonly Page[] = [
     title: "Users",
     icon: "access",
     shortcut: "p",
+    manual: "docs/operate/access.md",
     component: lazy(async () => (await import("../pages/access/page")).AccessPage),
   },
 ];

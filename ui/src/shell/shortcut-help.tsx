@@ -1,9 +1,10 @@
 import { Icon } from "../components/icon";
+import { ManualLink } from "../components/manual-link";
 import { link } from "../state/location";
 import { Dialog } from "./dialog";
 import { areShortcutsEnabled, setShortcutsEnabled } from "./shortcuts";
 import { helpIsOpen } from "./open-dialogs";
-import { availablePages } from "./pages";
+import { type Page, availablePages } from "./pages";
 
 const GLOBAL_KEYS = [
   [["/"], "Focus the filter"],
@@ -30,7 +31,7 @@ const MAP_KEYS = [
 ] as const;
 
 /** A dialog with the sources of help and all keyboard shortcuts. */
-export function ShortcutHelp() {
+export function ShortcutHelp({ page }: { page: Page | undefined }) {
   const close = () => (helpIsOpen.value = false);
   const pageKeys = availablePages.value.map(({ shortcut, title }) => [["g", shortcut], title] as const);
   return (
@@ -42,11 +43,18 @@ export function ShortcutHelp() {
         </button>
       </header>
       <p>
+        {page && (
+          <>
+            <ManualLink to={page.manual}>Read about this page: {page.title}</ManualLink> ·{" "}
+          </>
+        )}
+        <ManualLink to="docs/README.md">Search the manual</ManualLink>
+      </p>
+      <p>
         <a href={link("/start")} onClick={close}>
           Add data
         </a>{" "}
-        shows how to connect a service. The manual is in the directory <code>docs</code> of the source code, and{" "}
-        <a href="/openapi.json">openapi.json</a> describes the API.
+        shows how to connect a service, and <a href="/openapi.json">openapi.json</a> describes the API.
       </p>
       <div class="columns">
         <KeyList title="Go to" keys={pageKeys} />

@@ -6,6 +6,7 @@ import type { AlertAnswer, ReplayAnswer, RulePreviewAnswer } from "../../api/sch
 import { Chart, ChartPlaceholder } from "../../components/chart";
 import type { ChartProps, Series } from "../../components/chart-series";
 import { copyText } from "../../components/clipboard";
+import { withManualLinks } from "../../components/manual-link";
 import { groupColour } from "../../components/time-series";
 import { describeLength, formatTime, plural } from "../../format";
 import { parseDuration } from "../../state/instant";
@@ -59,7 +60,7 @@ export function Preview({ preview, unit, threshold, operator, onValues }: Props)
   if (error)
     return (
       <p class="notice problem whole-row" role="alert">
-        {error}
+        {withManualLinks(error)}
       </p>
     );
   const periods = (

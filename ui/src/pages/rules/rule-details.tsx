@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 
 import { describeRequirement } from "../../api/me";
 import { FormDialog } from "../../components/form-dialog";
+import { withManualLinks } from "../../components/manual-link";
 import { formatDuration } from "../../format";
 import { AmountInput, Clause, useReceiverField } from "./fields";
 import { CopyYamlButton, Preview, useRulePreview } from "./preview";
@@ -75,7 +76,7 @@ export function RuleDetails({ rule, group, close }: Props) {
   return (
     <FormDialog isDrawer title={rule.title} close={close} secondary={<CopyYamlButton preview={preview} />}>
       <p class="notice whole-row">{explainReadOnly(rule, group)}</p>
-      {rule.error && <p class="notice problem whole-row">{rule.error}</p>}
+      {rule.error && <p class="notice problem whole-row">{withManualLinks(rule.error)}</p>}
       {isAlert && (
         <Preview
           operator={rule.operator}

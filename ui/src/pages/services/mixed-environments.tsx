@@ -1,3 +1,4 @@
+import { ManualLink } from "../../components/manual-link";
 import { displayName } from "../../format";
 
 interface Props {
@@ -17,8 +18,8 @@ export function MixedEnvironments({ services }: Props) {
       </summary>
       <p>
         The map, charts and alerts mix their data. To give each environment a tenant of its own, start Spanhouse with{" "}
-        <code>--tenant-attribute deployment.environment.name</code>. See <em>Keep environments apart</em> in the manual:{" "}
-        <code>docs/guides/sending-data.md</code>.
+        <code>--tenant-attribute deployment.environment.name</code>. See{" "}
+        <ManualLink to="docs/guides/sending-data.md#keep-environments-apart">Keep environments apart</ManualLink> in the manual.
       </p>
     </details>
   );

@@ -5,6 +5,7 @@ import { Tile } from "../../components/card";
 import { ChartPlaceholder } from "../../components/chart";
 import { FormDialog } from "../../components/form-dialog";
 import { TextInput } from "../../components/inputs";
+import { withManualLinks } from "../../components/manual-link";
 import { formatCount } from "../../format";
 import { parseDuration } from "../../state/instant";
 import { navigate } from "../../state/location";
@@ -183,7 +184,7 @@ function Result({ preview: { result: slo, error, isLoading } }: { preview: Trial
   if (error)
     return (
       <p class="notice problem whole-row" role="alert">
-        {error}
+        {withManualLinks(error)}
       </p>
     );
   return (

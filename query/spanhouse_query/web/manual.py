@@ -1,0 +1,27 @@
+"""Routes of the manual, which ui/manual builds into static files. Like the scripts of the page, they need no login."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import Route
+from starlette.staticfiles import StaticFiles
+
+
+def manual_routes(directory: Path, headers: dict[str, str]) -> list[Route]:
+    """Return the routes that serve the files of a directory below /manual, with the given headers."""
+    files = StaticFiles(directory=directory, check_dir=False)
+
+    async def index(request: Request) -> Response:
+        return RedirectResponse("/manual/docs/README.html")
+
+    async def file(request: Request) -> Response:
+        response = await files.get_response(request.path_params["path"], request.scope)
+        # Drawings have inline styles, which the content security policy of the pages forbids.
+        if response.media_type != "image/svg+xml":
+            response.headers.update(headers)
+        return response
+
+    return [Route("/manual", index), Route("/manual/{path:path}", file)]

@@ -1,0 +1,95 @@
+"""The manual as a site: its search, its pictures, and the links that lead to it from the web UI."""
+
+import re
+from pathlib import Path
+
+import pytest
+from axe_playwright_python.sync_playwright import Axe
+from playwright.sync_api import expect
+from spanhouse_query.web.web_page import BUILD_DIRECTORY
+
+pytestmark = pytest.mark.slow
+
+UI_SOURCES = Path(__file__).parents[2] / "ui/src"
+ANSWERS = {
+    "how long is data kept?": "operate/retention",
+    "How do I send traces from my Java app?": "guides/sending-data",
+    "can I get alerts in Slack?": "guides/notifications",
+    "why don't my traces show up?": "operate/troubleshooting",
+    "how do I change the port?": "reference/configuration",
+    "does it run on Windows?": "reference/platforms",
+    "how much RAM do I need?": "operate/sizing",
+    "how can I make a backup?": "operate/backup",
+    "how do I put a password on the UI?": "operate/access",
+    "how do I instrument a Django application?": "guides/instrumentation",
+}
+
+
+def search(page, question):
+    """Ask a question, and return the links of the results."""
+    page.get_by_role("searchbox").fill(question)
+    expect(page.get_by_role("status")).to_contain_text(question)
+    return page.get_by_role("region", name="Search results").get_by_role("link")
+
+
+def test_answering_page_is_among_the_first_three_results(session):
+    page = session.open("/manual")
+    wrong_results = {}
+    for question, answer in ANSWERS.items():
+        paths = search(page, question).evaluate_all("links => links.slice(0, 3).map(link => link.pathname)")
+        if f"/manual/docs/{answer}.html" not in paths:
+            wrong_results[question] = paths
+    assert wrong_results == {}
+
+
+def test_result_on_the_same_page_shows_its_section(session):
+    page = session.open("/manual/docs/operate/access.html")
+    search(page, "serve under a path prefix").first.click()
+    expect(page.get_by_role("heading", name="Serve under a path prefix")).to_be_in_viewport()
+
+
+def test_search_works_without_a_server_and_with_a_misspelled_word(built_page, browser):
+    with browser.new_context(offline=True) as context:
+        page = context.new_page()
+        page.goto((BUILD_DIRECTORY / "manual/docs/README.html").as_uri())
+        search(page, "graffana").first.click()
+        expect(page.get_by_role("heading", level=1)).to_contain_text("Grafana")
+
+
+@pytest.mark.parametrize(
+    ("system", "selected", "shown"), [("dark", "system", "dark"), ("dark", "light", "light"), ("light", "dark", "dark")]
+)
+def test_page_is_accessible_and_has_the_screenshots_of_the_theme(session, system, selected, shown):
+    session.page.emulate_media(color_scheme=system)
+    session.page.add_init_script(f"localStorage.setItem('theme', '{selected}')")
+
+    page = session.open("/manual/docs/guides/logs.html")
+
+    image = f"{session.url}/manual/docs/images/page-logs-{shown}.png"
+    expect(page.locator("picture img")).to_have_js_property("currentSrc", image)
+    assert Axe().run(page).response["violations"] == []
+
+
+def test_indented_commands_are_code(built_page):
+    assert "<code>make demo" in (BUILD_DIRECTORY / "manual/CONTRIBUTING.html").read_text()
+
+
+def test_diagrams_are_drawn(session):
+    diagram = session.open("/manual/docs/internals/architecture.html").get_by_alt_text("flowchart").first
+    assert diagram.evaluate("image => image.naturalWidth") > 0
+
+
+def test_links_of_the_web_ui_lead_to_existing_pages_and_headings(server):
+    sources = "".join(path.read_text() for path in UI_SOURCES.rglob("*.ts*"))
+    targets = re.findall(r'(?:manual: |<ManualLink to=)"([^"#]+)#?([^"]*)"', sources)
+    assert len(targets) > 20
+    for path, anchor in targets:
+        status, html = server.get(f"/manual/{path.replace('.md', '.html')}")
+        assert status == 200, path
+        assert not anchor or f'id="{anchor}"'.encode() in html, f"{path}#{anchor}"
+
+
+def test_page_in_an_error_of_the_server_is_a_link(session):
+    page = session.open("/metric?promql=limitk(1, up)")
+    link = page.get_by_role("alert").get_by_role("link", name="docs/reference/promql.md")
+    expect(link).to_have_attribute("href", "/manual/docs/reference/promql.html")

@@ -1,0 +1,115 @@
+/** Ranks the pages of the manual for keywords or a whole question. */
+import MiniSearch, { type SearchOptions } from "minisearch";
+
+import { splitWords, synonymsOf, toTerm, toTerms } from "./terms";
+
+interface Section {
+  anchor: string;
+  heading: string;
+  text: string;
+}
+
+export interface Page {
+  url: string;
+  title: string;
+  tasks: string[];
+  sections: Section[];
+}
+
+interface Match {
+  score: number;
+  terms: string[];
+}
+
+export interface Result extends Match {
+  page: Page;
+  /** The section that matches best. */
+  section: Section;
+}
+
+const PAGE_FIELD_WEIGHTS = { title: 1, tasks: 1.5, headings: 0.5, text: 2 };
+const SECTION_FIELD_WEIGHTS = { heading: 1, text: 1.5 };
+const SYNONYM_WEIGHT = 0.7;
+const INCIDENTAL_TERM_WEIGHT = 0.5;
+const NAME_WEIGHT = 3;
+const NO_MATCH: Match = { score: 0, terms: [] };
+
+/** Return the weight of a page. Most readers want steps to follow, and few want the design or the history. */
+function pageWeight({ url }: Page): number {
+  if (/^(docs\/(start|guides|operate)|deploy)\//.test(url)) return 1;
+  if (url.startsWith("docs/reference/")) return 0.85;
+  return 0.65;
+}
+
+/** A page scores for its topic as a whole, and for its best section, in which the words stand close together. */
+export class ManualSearch {
+  private readonly pageIndex = createIndex(PAGE_FIELD_WEIGHTS);
+  private readonly sectionIndex = createIndex(SECTION_FIELD_WEIGHTS);
+
+  constructor(private readonly pages: Page[]) {
+    for (const { url, title, tasks, sections } of pages) {
+      const headings = sections.map((section) => section.heading);
+      const text = sections.map((section) => section.text);
+      this.pageIndex.add({ id: url, title, tasks, headings, text });
+      this.sectionIndex.addAll(sections.map((section) => ({ id: `${url}#${section.anchor}`, ...section })));
+    }
+  }
+
+  /** Return the matching pages, the best one first. */
+  search(question: string): Result[] {
+    const terms = new Map(toTerms(question).map((term) => [term, this.termWeight(term)]));
+    const pageMatches = findMatches(this.pageIndex, terms);
+    const sectionMatches = findMatches(this.sectionIndex, terms);
+
+    const results = this.pages.flatMap((page) => {
+      const match = pageMatches.get(page.url);
+      if (!match) return [];
+      const scores = page.sections.map(({ anchor }) => sectionMatches.get(`${page.url}#${anchor}`)?.score ?? 0);
+      const bestScore = Math.max(...scores);
+      const titleTerms = toTerms(page.title);
+      const isAboutWholePage = match.terms.every((term) => titleTerms.includes(term));
+      const section = page.sections[isAboutWholePage ? 0 : scores.indexOf(bestScore)]!;
+      return { page, section, terms: match.terms, score: (match.score + bestScore) * pageWeight(page) };
+    });
+    return results.sort((first, second) => second.score - first.score);
+  }
+
+  /** Return the weight of a term. A question has words that are rare in the manual, but are not its topic. */
+  private termWeight(term: string): number {
+    if (term.includes("_")) return NAME_WEIGHT;
+    const topics = this.pageIndex.search({ queries: [term, ...synonymsOf(term)] }, { fields: ["title", "tasks"] });
+    return topics.length > 0 ? 1 : INCIDENTAL_TERM_WEIGHT;
+  }
+}
+
+function createIndex(weights: Record<string, number>): MiniSearch {
+  return new MiniSearch({
+    fields: Object.keys(weights),
+    tokenize: splitWords,
+    processTerm: toTerm,
+    searchOptions: { boost: weights, tokenize: (term) => [term], processTerm: (term) => term }, // a query is one term
+  });
+}
+
+/** Return the matches by the id of their document. A document that has more of the terms scores higher. */
+function findMatches(index: MiniSearch, termWeights: Map<string, number>): Map<string, Match> {
+  const matches = new Map<string, Match>();
+  for (const [term, weight] of termWeights) {
+    for (const [id, match] of findTerm(index, term)) {
+      const total = matches.get(id) ?? NO_MATCH;
+      matches.set(id, { score: total.score + weight * match.score, terms: [...total.terms, match.terms[0]!] });
+    }
+  }
+  for (const match of matches.values()) match.score *= Math.sqrt(match.terms.length);
+  return matches;
+}
+
+/** Return the best match of each document for a term or one of its synonyms. */
+function findTerm(index: MiniSearch, term: string): Map<string, Match> {
+  const asSynonym: SearchOptions = { boostTerm: () => SYNONYM_WEIGHT };
+  let matches = [...index.search(term), ...synonymsOf(term).flatMap((synonym) => index.search(synonym, asSynonym))];
+  // An unknown word may be incomplete or misspelled.
+  if (matches.length === 0) matches = index.search(term, { prefix: true, fuzzy: term.length > 4 && 0.2 });
+  const worstFirst = matches.toSorted((first, second) => first.score - second.score);
+  return new Map(worstFirst.map((match) => [match.id, match]));
+}
