@@ -19,6 +19,7 @@ from spanhouse_agent.delivery.access import CollectorAccess, visible_url
 from spanhouse_agent.files import replace_file
 
 _FILE = "token"
+_REMOVED = "this host was removed"
 _REFUSALS = (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.CONFLICT)
 
 logger = logging.getLogger(__name__)
@@ -62,20 +63,23 @@ class Enrolment:
 
     def _ask_collectors(self) -> list[str]:
         problems = []
-        # In a failover group, the copies are the other members.
+        # In a failover group, the copies are the other members, and can confirm an enrolment. But a copy can also be
+        # the backend of a third party, which must neither get the enrolment token nor make the agent replace its own.
         for collector in chain(self._options.collectors, *self._options.copies):
+            is_copy = collector not in self._options.collectors
             failure = f"cannot confirm the enrolment at {visible_url(collector)}"
             try:
-                response = self._post(collector)
-                if response.status == HTTPStatus.GONE:  # the host was removed, and has a newer enrolment token
-                    _create_token(self._options.data_dir / _FILE)
-                    response = self._post(collector)
+                response = self._post(collector, {}) if is_copy else self._register(collector)
             except (OSError, HTTPException, ValueError) as error:
                 problems.append(f"{failure}: {explain_wrong_port(str(error)) or type(error).__name__}")
                 continue
             reason = response.body.decode(errors="replace")
             if (response.status, reason) == (HTTPStatus.OK, "enrolled"):
                 return []
+            if is_copy:
+                if reason.startswith(_REMOVED):
+                    problems.append(f"{failure}: {reason}")
+                continue
             if response.status in _REFUSALS:
                 return [*problems, f"{failure}: {reason}"]
             if response.status < HTTPStatus.TOO_MANY_REQUESTS:
@@ -83,7 +87,16 @@ class Enrolment:
             problems.append(f"{failure}: HTTP {response.status}: {reason}")
         return problems
 
-    def _post(self, collector: str) -> Response:
+    def _register(self, collector: str) -> Response:
+        headers = {"x-enrolment-token": self._options.enrolment_token}
+        response = self._post(collector, headers)
+        if response.status != HTTPStatus.GONE:
+            return response
+        # The host was removed, and has a newer enrolment token.
+        _create_token(self._options.data_dir / _FILE)
+        return self._post(collector, headers)
+
+    def _post(self, collector: str, headers: dict[str, str]) -> Response:
         connection = connect(self._access.destination(collector + self._path))
         with closing(connection.http):
-            return connection.request("POST", b"", {"x-enrolment-token": self._options.enrolment_token}, max_bytes=1000)
+            return connection.request("POST", b"", headers, max_bytes=1000)
