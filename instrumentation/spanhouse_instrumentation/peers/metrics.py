@@ -9,9 +9,8 @@ from opentelemetry.metrics import MeterProvider, get_meter
 
 from spanhouse_instrumentation.duration_buckets import DURATION_BOUNDS
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
+from spanhouse_instrumentation.peers.link_traffic import observe_link_traffic
 from spanhouse_instrumentation.peers.newcomers import observe_newcomers
-
-_MAX_SENDERS = 256  # each is a series, and other peers choose their names
 
 
 class ChannelMetrics:
@@ -29,8 +28,7 @@ class ChannelMetrics:
         self._io_attributes = dict(self._attributes)
         if peer:
             self._io_attributes["spanhouse.peer"] = peer
-        self._link_io = meter.create_counter("spanhouse.peers.link.io", "By", "Size of the messages from each peer.")
-        self._senders: set[str] = set()
+        self._link_traffic = observe_link_traffic(provider)
         self._largest = meter.create_gauge(
             "spanhouse.peers.message.max_size", "By", "Largest message received in this and the previous minute."
         )
@@ -73,11 +71,7 @@ class ChannelMetrics:
 
     @suppress_errors(default=None)
     def count_link_bytes(self, size: int, sender: str) -> None:
-        if sender not in self._senders and len(self._senders) >= _MAX_SENDERS:
-            warn_once(f"a channel has {_MAX_SENDERS} senders; the bandwidth of further links is not measured")
-            return
-        self._senders.add(sender)
-        self._link_io.add(size, {**self._attributes, "spanhouse.hop.from": sender})
+        self._link_traffic.add(self._attributes["spanhouse.channel"], sender, size)
 
 
 class ConnectionMetrics:
@@ -94,8 +88,10 @@ class ConnectionMetrics:
             "spanhouse.peers.connections.bad", "{connection}", "New connections with peers that are known to be bad."
         )
         self._newcomers = observe_newcomers(meter_provider)
-        if limit is not None:
+        if isinstance(limit, int | float) and 0 <= limit < 2**63:
             meter.create_up_down_counter("spanhouse.peers.connections.limit", "{connection}", "Capacity.").add(limit)
+        elif limit is not None:
+            warn_once("the limit of ConnectionMetrics must be a number of connections; no capacity is reported")
         # A peer that never gets a connection must have a series too.
         self._open.add(0)
 

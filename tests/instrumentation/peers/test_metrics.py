@@ -2,7 +2,7 @@ import pytest
 from opentelemetry.context import Context
 from opentelemetry.sdk.metrics import MeterProvider
 from opentelemetry.sdk.metrics.export import InMemoryMetricReader
-from spanhouse_instrumentation.peers import Channel, ConnectionMetrics, DhtMetrics, split, wrap
+from spanhouse_instrumentation.peers import Channel, ConnectionMetrics, DhtMetrics, link_traffic, split, wrap
 from spanhouse_instrumentation.peers.metrics import ChannelMetrics
 
 from tests.instrumentation.peers.recording import Recording
@@ -91,7 +91,24 @@ def test_puts_and_lookups_are_counted(reader, provider):
 
 def test_senders_cannot_create_any_number_of_series(reader, provider):
     metrics = ChannelMetrics("gossip", provider)
-    for number in [*range(300), 0]:
+    for number in [*range(300), 299]:
         metrics.count_link_bytes(10, f"peer-{number}")
     sizes = values(reader, "link.io", "spanhouse.hop.from")
-    assert (len(sizes), sizes["peer-0"]) == (256, 20)
+    assert (len(sizes), sizes["peer-299"]) == (256, 20)
+
+
+def test_peers_that_have_left_make_room_for_new_ones(reader, provider, monkeypatch):
+    monkeypatch.setattr(link_traffic, "monotonic", lambda: hour * 3600)
+    monkeypatch.setattr(link_traffic, "_MAX_LINKS", 500)
+    metrics = ChannelMetrics("gossip", provider)
+    for hour, measured in enumerate([200, 200, 100]):
+        senders = [f"peer-{hour}-{number}" for number in range(200)]
+        for sender in senders:
+            metrics.count_link_bytes(10, sender)
+        assert values(reader, "link.io", "spanhouse.hop.from") == dict.fromkeys(senders[:measured], 10)
+
+
+@pytest.mark.parametrize("limit", ["50", [], -1, float("inf"), 2**64])
+def test_invalid_limit_is_left_out(reader, provider, limit):
+    ConnectionMetrics(limit=limit, meter_provider=provider).opened()
+    assert (values(reader, "connections"), values(reader, "connections.limit")) == ({None: 1}, {})
