@@ -15,11 +15,14 @@ from spanhouse_alerting.evaluation.recording import Sample, store_series
 _MAX_CLIENTS = 5
 _MIN_SHARE = 0.05
 _MIN_STORED_SPANS = 10  # the share of fewer sampled spans is chance
+_IDLE_SECONDS = 300  # a surge needs that much history
 
 # A surge has ten requests a second, and three times the median of the last hour. The two minutes before it are no
-# part of the comparison, because it may have begun in them.
+# part of the comparison, because it may have begun in them. Without requests in that hour, there are no rows.
 _SURGES_SQL = """
-SELECT service, arraySlice(arraySort(arrayFilter((start, total) -> total <= usual, starts, totals)), -3) AS calm_minutes
+SELECT service,
+    arraySlice(arraySort(arrayFilter((start, total) -> total <= usual, starts, totals)), -3) AS calm_minutes,
+    length(starts) >= 3 AND latest >= greatest(600, 3 * usual) AS is_surge
 FROM
 (
     SELECT service, sumIf(total, start = {minute:UInt32}) AS latest, medianExactIf(total, is_earlier) AS usual,
@@ -34,8 +37,7 @@ FROM
     )
     GROUP BY service
 )
-WHERE length(starts) >= 3 AND latest >= greatest(600, 3 * usual)
-ORDER BY latest / usual DESC, service
+ORDER BY is_surge DESC, latest / usual DESC, service
 LIMIT 10
 """
 _ADDRESS_KEYS = ["client.address", "http.client_ip", "network.peer.address", "net.sock.peer.addr", "net.peer.ip"]
@@ -61,7 +63,7 @@ class FloodCounter:
 
     def __init__(self, queries: TenantQueries) -> None:
         self._queries = queries
-        self._minute: int | None = None
+        self._skipped_minutes = range(0)
         self._watch = TableWatch(queries.store, "spans", "spans_v2")
         self._flooded_services: set[str] = set()
 
@@ -69,17 +71,20 @@ class FloodCounter:
         """Store the shares of the last complete minute, unless this was tried already. Raises StoreError."""
         end = (now - query_offset) // MINUTE_MS * MINUTE_MS
         minute = (end - MINUTE_MS) // 1000
-        if minute == self._minute or not self._watch.has_changed():
+        if minute in self._skipped_minutes or not (self._flooded_services or self._watch.has_changed()):
             return
-        self._minute = minute
+        self._skipped_minutes = range(minute, minute + 1)
         self._watch.begin()
         # The zero tells the rule that a flood has ended, and not just lost its data.
         shares = {(service, ""): 0.0 for service in self._flooded_services}
         with self._queries.context(now) as context:
-            for surge in await context.reader.rows(_SURGES_SQL, minute=minute):
+            services = await context.reader.rows(_SURGES_SQL, minute=minute)
+            for surge in [service for service in services if service["is_surge"]]:
                 clients = await _read_clients(context.reader, surge["service"], minute, surge["calm_minutes"])
                 shares |= {(surge["service"], row["client"]): row["share"] for row in _select_flooding(clients)}
         self._watch.confirm()
+        if not services and not self._queries.store.is_embedded:  # a server does not tell whether spans arrive
+            self._skipped_minutes = range(minute, minute + _IDLE_SECONDS)
         self._flooded_services = {service for service, client in shares if client}
         # Samples are dated ahead, so that they are stored before a rule reads their time.
         samples: list[Sample] = [

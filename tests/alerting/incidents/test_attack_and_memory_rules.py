@@ -101,8 +101,7 @@ def test_only_a_surge_from_few_unusual_clients_is_a_flood(system):
         spans += requests(service, range(6), usual, key) + requests(service, [6, 7], surge, key)
     system.send(spans, at(8))
     counter = FloodCounter(system.queries)
-    for minute in (7, 8, 9):
-        system.send(requests("other", [minute], proxy), at(minute))
+    for minute in (7, 8, 9):  # no more spans arrive, and the floods still end
         anyio.run(counter.update, at(minute) + OFFSET, OFFSET)
 
     alerts = evaluate(system, "security", "RequestFlood", [8, 9, 10])
@@ -124,6 +123,16 @@ def test_steady_traffic_costs_one_read_of_the_rollups_a_minute(system, monkeypat
     # Only the embedded engine knows that no spans have arrived since.
     assert len(statements) == (1 if store.is_embedded else 2)
     assert not any("all_spans" in sql for sql in statements)
+
+
+def test_tenant_without_requests_is_seldom_read(system, monkeypatch):
+    counter, store = FloodCounter(system.queries), system.queries.store
+    statements = record_statements(store.queries, monkeypatch)
+
+    for minute in range(10):
+        anyio.run(counter.update, at(minute), 0)
+
+    assert len(statements) == (1 if store.is_embedded else 2)
 
 
 def test_memory_is_compared_with_the_limit_of_the_process(system, monkeypatch):
