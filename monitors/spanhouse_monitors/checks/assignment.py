@@ -76,6 +76,11 @@ class Assignments:
         self._empty_plan = _create_plan(None, {}, None, (), 0)
 
     async def respond(self, request: Request, tenant: str, group: Group | None = None) -> Response:
+        """Answer `GET /checks` with the checks of one agent.
+
+        X-Spanhouse-Time lets the agent correct its timestamps, and X-Spanhouse-Poll has the seconds until it should
+        ask again. X-Spanhouse-Stale says that this member may have missed a change, so that the agent asks another.
+        """
         try:
             agent = _parse_agent(request)
             plan = await self._current_plan(tenant)

@@ -1,0 +1,1 @@
+"""The query APIs of Jaeger, Tempo, Prometheus and Loki."""

@@ -1,0 +1,1 @@
+"""Metric queries, PromQL, and the metrics that are computed from spans and logs."""

@@ -313,7 +313,7 @@ class Settings:
         1.0,
         "Age at which a WAL segment with spans or logs is inserted into the store, unless another segment waits. "
         "Determines how soon queries find them. With the embedded engine, older data is inserted when a query or a "
-        "rule reads it, and otherwise after 20 seconds, or after five while a page is open.",
+        "rule reads it, and otherwise after 20 seconds, or sooner while a page is open.",
     )
     metrics_segment_age: float = INGEST.option(
         types.duration(0.01, 60.0),
