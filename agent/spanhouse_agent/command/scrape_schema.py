@@ -45,6 +45,7 @@ _INHERITED: dict[object, object] = {
     "scrape_timeout": _milliseconds,
     "sample_limit": _sample_limit,
     "body_size_limit": _size_limit,
+    "scrape_native_histograms": values.switch,  # only causes a warning, because the default file of Prometheus has it
 }
 _JOB = {
     **_INHERITED,

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import chain
 from pathlib import Path
 from string import Template
 from typing import Any, TypeAlias
@@ -25,6 +27,8 @@ _TIMEOUT_MS = 10_000
 _SAMPLE_LIMIT = 50_000
 _BODY_SIZE_LIMIT = 16 << 20
 _ADDRESS = re.compile(r"(?:[\w.-]+|\[[0-9a-fA-F:.]+\])(?::\d+)?")
+
+logger = logging.getLogger(__name__)
 
 
 def read_targets(path: Path) -> list[Target]:
@@ -47,7 +51,21 @@ def read_targets(path: Path) -> list[Target]:
         raise CannotStart("; ".join(problems))
     if not any(jobs.values()):
         raise CannotStart(f"{path}: no job in scrape_configs has static_configs with targets")
-    return [target for targets in jobs.values() for target in targets]
+    return _without_duplicates(chain.from_iterable(jobs.values()))
+
+
+def _without_duplicates(targets: Iterable[Target]) -> list[Target]:
+    """Keep one of equal targets, and warn about different ones that write to the same series."""
+    groups: dict[frozenset[tuple[str, str]], list[Target]] = {}
+    for target in targets:
+        group = groups.setdefault(frozenset(target.labels.items()), [])
+        if target in group:
+            continue
+        if group:
+            urls = group[0].request.public_target, target.request.public_target
+            logger.warning("%s and %s have the same labels, so their series mix; give each its own instance", *urls)
+        group.append(target)
+    return list(chain.from_iterable(groups.values()))
 
 
 def _inherit(job: Settings, defaults: Settings) -> Settings:
@@ -64,13 +82,15 @@ def _inherit(job: Settings, defaults: Settings) -> Settings:
 def _create_targets(job: Settings) -> Iterator[Target]:
     if len(methods := job.keys() & {"basic_auth", "authorization", "bearer_token", "bearer_token_file"}) > 1:
         raise ValueError(f"set only one of {', '.join(sorted(methods))}")
+    if job.get("scrape_native_histograms"):
+        logger.warning("job %r: ignoring scrape_native_histograms; the agent reads classic histograms", job["job_name"])
     basic_auth = ""
     if account := job.get("basic_auth"):
         basic_auth = f"{account.get('username', '')}:{_secret(account, 'password')}"
     templates = job.get("external_labels", {})
     external_labels = {name: Template(text).safe_substitute(os.environ) for name, text in templates.items()}
     for group in job.get("static_configs", ()):
-        for address in dict.fromkeys(group.get("targets", ())):
+        for address in group.get("targets", ()):
             labels = {"job": job["job_name"], "instance": address, **group.get("labels", {})}
             yield Target(
                 request=_create_request(job, _url(job, address, labels)),

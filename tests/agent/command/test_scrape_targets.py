@@ -64,3 +64,23 @@ def test_one_message_names_all_that_is_wrong(tmp_path, text, message):
     with pytest.raises(CannotStart) as error:
         read(tmp_path, text)
     assert message in str(error.value)
+
+
+def test_native_histograms_of_the_default_file_cause_only_a_warning(tmp_path, caplog):
+    text = "scrape_configs: [{job_name: a, scrape_native_histograms: true, static_configs: [{targets: [b]}]}]"
+    assert len(read(tmp_path, text)) == 1
+    assert "ignoring scrape_native_histograms" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("group", "count", "warns"),
+    [
+        ("{targets: [b]}", 1, False),
+        ("{targets: [b], labels: {team: x}}", 2, False),
+        ("{targets: [c], labels: {instance: b}}", 2, True),
+    ],
+)
+def test_repeated_target_is_scraped_once_and_equal_labels_are_reported(tmp_path, caplog, group, count, warns):
+    text = "scrape_configs: [{job_name: a, static_configs: [{targets: [b]}, GROUP]}]".replace("GROUP", group)
+    assert len(read(tmp_path, text)) == count
+    assert ("have the same labels" in caplog.text) == warns
