@@ -9,6 +9,8 @@ import numpy as np
 from spanhouse_query.interface.series import Floats
 from spanhouse_runtime.units import DAY_MS
 
+from spanhouse_alerting.analysis.growth import rolling
+
 
 @dataclass(frozen=True, slots=True)
 class History:
@@ -16,7 +18,7 @@ class History:
 
     start: the beginning of the first step. step: milliseconds, a divisor of an hour.
     kind: `count` for events in a step, `ratio` for a share of events, `level` for a latency or gauge.
-    counts: the events behind each ratio or level. min_change: the least difference that matters, in the values' unit.
+    counts: the stored events behind each value. min_change: the least difference that matters, in the values' unit.
     """
 
     values: Floats
@@ -38,13 +40,21 @@ class History:
     def sampling_variance(self, expected: Floats) -> Floats:
         """Return the variance that chance alone gives the square root of each value."""
         if self.kind == "count":
-            return np.full(expected.size, 1 / 4)  # of a Poisson distribution, whatever its mean
+            return self._sampling_weights() / 4  # of a Poisson distribution, whatever its mean
         if self.counts is None:
             return np.zeros(expected.size)
         events = np.fmax(self.counts, 1)
         if self.kind == "ratio":
             return 1 / (4 * events)
         return expected / events  # single durations are assumed to deviate by twice their mean
+
+    def _sampling_weights(self) -> Floats:
+        """Return for each step of a count how many events a stored one stands for."""
+        if self.counts is None:
+            return np.ones(self.values.size)
+        weights = np.fmax(self.values / np.fmax(self.counts, 1), 1)
+        # A step is compared with the week before it, so the lowest sampling rate of that time counts.
+        return rolling(np.maximum, weights, 7 * self.steps_per_day)
 
     def by_day(self, values: Floats) -> Floats:
         """Return a row for each 24 hours, counted from the end. The first row is filled up with NaN."""

@@ -81,7 +81,7 @@ class Services:
             known_hours = [hour for hour in self.active_hours.get(region, ()) if hour > first_hour]
             requests[known_hours] = np.nan_to_num(requests[known_hours])
             histories = {
-                "traffic": History(requests, window.start, HOUR_MS, "count"),
+                "traffic": History(requests, window.start, HOUR_MS, "count", spans),
                 "errors": History(errors / divisor, window.start, HOUR_MS, "ratio", spans, _MIN_ERROR_CHANGE),
                 "latency": History(duration / divisor, window.start, HOUR_MS, "level", spans, _MIN_LATENCY_CHANGE),
             }

@@ -21,6 +21,7 @@ from spanhouse_monitors.insights.window import SINCE, UNTIL, Window, spread_over
 
 # What has not reported for so long is gone, and needs no forecast.
 _RECENT_HOURS = 6
+_MIN_RESIZE = 0.05  # of the limit
 
 # A subject outlasts its series, which end with each restart or upgrade.
 _SERIES = f"""
@@ -52,7 +53,6 @@ FROM
         groupArray(toFloat32(min)) AS lows
     FROM metric_numbers_1h FINAL
     WHERE tenant = {{tenant:String}} AND metric IN {{metrics:Array(String)}} AND until > {SINCE} AND until <= {UNTIL}
-        AND (metric NOT IN {{limits:Array(String)}} OR until > {UNTIL} - INTERVAL {_RECENT_HOURS} HOUR)
         AND series IN (SELECT series FROM ({_SERIES})) AND count > 0 AND min >= 0
     GROUP BY series
 ) AS p
@@ -72,7 +72,7 @@ class Resources:
         sql = REGION_USAGE if resource.is_regional else _LOCAL_USAGE % {"condition": resource.condition}
         # Any CPU is fully used for moments. A limit can be a sum of states, which have their maxima at different times.
         averaged = resource.metrics if resource.measure == "CPU" else list(resource.limit)
-        parameters = window.parameters | {"metrics": resource.metrics, "limits": list(resource.limit)}
+        parameters = window.parameters | {"metrics": resource.metrics}
         return await reader.json_lines(
             sql, averaged=averaged, part=list(resource.part), batches=self.batches, batch=batch, **parameters
         )
@@ -97,7 +97,7 @@ class Resources:
         if share is None:
             return None
         if limit:
-            return Usage(subject, resource, shares * limit, limit, resource.unit)
+            return Usage(subject, resource, _amounts(shares, limits, limit), limit, resource.unit)
         return Usage(subject, resource, shares, 1, "ratio")
 
 
@@ -113,6 +113,14 @@ def _combine(rows: list[list[Any]], metrics: Sequence[str]) -> Floats:
         total = np.where(np.isnan(values).all(axis=0), np.nan, np.nansum(values, axis=0))
         largest = np.fmax(largest, total)
     return largest
+
+
+def _amounts(shares: Floats, limits: Floats, latest_limit: float) -> Floats:
+    """Multiply the shares of each hour by the limit of that hour, so that a resize does not change the history."""
+    hourly_limits = np.nan_to_num(limits[0], nan=latest_limit)
+    # The shares in the hour of a resize refer to different limits.
+    is_resized = np.abs(np.diff(hourly_limits, prepend=np.nan)) > _MIN_RESIZE * hourly_limits
+    return np.where(is_resized, np.nan, shares * hourly_limits)
 
 
 def _latest(extremes: Floats) -> float | None:

@@ -155,3 +155,14 @@ def test_rare_errors_do_not_hide_an_outage(seed):
     errors = np.random.default_rng(seed).binomial(40, np.where(DAYS > 13.8, 0.4, 0.005))
 
     assert is_listed(History(errors / 40, MONDAY, HOUR_MS, "ratio", np.full(DAYS.size, 40), 0.005))
+
+
+@pytest.mark.parametrize(("before", "after"), [(1, 0.01), (0.01, 1), (0.01, 0.01)])
+@pytest.mark.parametrize(("factor", "listed"), [(1, False), (20, True)])
+def test_noise_of_sampling_is_not_unusual_but_a_surge_is(before, after, factor, listed):
+    history = traffic(np.where(DAYS > 13.8, factor, 1))
+    rates = np.where(DAYS < 12, before, after)
+    for seed in range(3):
+        spans = np.random.default_rng(seed).binomial(history.values.astype(int), rates)
+
+        assert is_listed(replace(history, values=spans / rates, counts=spans)) == listed

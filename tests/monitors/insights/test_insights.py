@@ -135,6 +135,18 @@ def test_each_resource_is_compared_with_its_limit(history, examine):
     )
 
 
+def test_resize_changes_the_limit_but_not_the_usage(history, examine):
+    size = np.where(DAYS < 13.7, 500e9, 1000e9)
+    history.add_disk("db", (450e9 + 20e9 * (DAYS - DAYS[-1])) / size, size)
+    cpus = np.where(DAYS < 13, 2, 16)
+    history.add_host_metric("web", "system.cpu.utilization", 2 / cpus)
+    history.add_host_metric("web", "system.cpu.logical.count", cpus)
+
+    summaries = [entry["summary"] for entry in examine()["entries"]]
+
+    assert summaries == ["It uses 450 GB of 1 TB, and 20 GB more each day."]
+
+
 def test_silent_service_is_unusual_but_a_gap_in_all_data_is_not(history, examine):
     is_stored = DAYS // 1 != 9
     history.add_requests("steady", per_hour=50 * is_stored)
