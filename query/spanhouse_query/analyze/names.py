@@ -1,4 +1,11 @@
-"""The names and measures of an analysis, as people write them."""
+"""Parser of the groups and measures of an analysis.
+
+`group_by=service,root.tenant.id` becomes two `Name`s, and `measure=p99(duration)` becomes a `Measure` with the function
+`quantile`, the quantile 0.99 and the argument `duration`. Names are those of the filter language: a field, which every
+row has, or an attribute. The subject says whether the rows are spans or log records.
+
+`Name.condition` goes the other way. It writes the filter that finds the rows of one group, such as `service = "cart"`.
+"""
 
 from __future__ import annotations
 
@@ -18,11 +25,14 @@ from spanhouse_query.traces.attributes import parse_name
 MAX_GROUP_NAMES = 3
 OWN_TIME = "own_time"
 COUNTS = ("count", "rate", "distinct")
+"""The functions whose value is 0, and not unknown, if there are no rows."""
 
 _DURATION = Field("duration")
 _EMPTY_TEXT = '""'
+# The text up to the next comma outside of quotes.
 # An open quote takes the rest of the text. Otherwise each later quote would search for its end again.
 _LIST_ITEM = re.compile(r'(?:"(?:[^"\\]|\\.)*"?|[^,])+')
+# A function with an optional argument: count, avg(bytes), p99.9(duration).
 _CALL = re.compile(r"(?P<function>[A-Za-z_]+|[pP][0-9]{1,3}(?:\.[0-9]{1,12})?)\s*(?:\((?P<argument>.*)\))?", re.DOTALL)
 _SYNONYMS = {
     "mean": "avg",
@@ -31,15 +41,17 @@ _SYNONYMS = {
     "count_distinct": "distinct",
     "error_rate": "error_ratio",
 }
-_PLAIN_FUNCTIONS = ("count", "rate", "error_ratio")
+_WITHOUT_ARGUMENT = ("count", "rate", "error_ratio")
 _NUMERIC_FUNCTIONS = ("sum", "avg", "min", "max")
 _EXPECTED = "count, rate, error_ratio, distinct(NAME), or sum, avg, min, max or a percentile, such as p99(duration)"
 
 
 @dataclass(frozen=True, slots=True)
 class Name:
-    """A field or attribute. text: as it was written. owner: None for the span or log record itself.
+    """A field or attribute by which rows are grouped, or which is measured.
 
+    text: the name as it was written.
+    owner: the prefix `root` or `trace`, which takes the value from the root or from any span of the row's trace.
     fallbacks: what the name stands for in rows without the target, as `level` does for the severity.
     """
 
@@ -50,29 +62,46 @@ class Name:
 
     def condition(self, literal: str | None, subject: Subject) -> str:
         """Return the filter for a value, which is in the syntax of filters. None stands for a missing value."""
-        prefix = f"{self.owner}." if self.owner else ""
-        if isinstance(self.target, Field) and self.owner and not literal:
-            return f'not {prefix}service =~ ".*"'  # each span has all fields, so the span itself is missing
         if isinstance(self.target, Field):
-            return f"{prefix}{self.target.name} = {literal or _EMPTY_TEXT}"
-        scope, key = self.target.scope, self.target.key
+            return self._field_condition(self.target, literal)
+        names = self._spell_attribute(self.target, subject)
+        test = f"= {literal}" if literal else "exists"
+        condition = " or ".join(f"{name} {test}" for name in names)
+        if len(names) > 1:
+            condition = f"({condition})"
+        return condition if literal else f"not {condition}"
+
+    def _field_condition(self, field: Field, literal: str | None) -> str:
+        if not self.owner:
+            return f"{field.name} = {literal or _EMPTY_TEXT}"
+        if literal:
+            return f"{self.owner}.{field.name} = {literal}"
+        return f'not {self.owner}.service =~ ".*"'  # each span has all fields, so the span itself is missing
+
+    def _spell_attribute(self, attribute: Attribute, subject: Subject) -> list[str]:
+        """Return the names that together stand for the attribute in a filter."""
+        key = attribute.key
         if self.owner:
-            names = [format_name(self.owner, key)]
-        elif self.fallbacks:
-            names = [self.text]
-        elif scope == "any" and format_name("span", key) == key and not split_owner(key):
-            names = [key]
-        else:
-            names = [
-                format_name(each, key, is_quoted=True) for each in (subject.scopes[:2] if scope == "any" else [scope])
-            ]
-        condition = " or ".join(f"{name} = {literal}" if literal else f"{name} exists" for name in names)
-        return ("" if literal else "not ") + (f"({condition})" if names[1:] else condition)
+            return [format_name(self.owner, key)]
+        if self.fallbacks:  # a filter applies them to this spelling too
+            return [self.text]
+        if attribute.scope != "any":
+            return [format_name(attribute.scope, key, is_quoted=True)]
+        needs_quotes = format_name("span", key) != key or split_owner(key) is not None
+        if not needs_quotes:
+            return [key]
+        # A key in quotes needs a scope, so both that of the row and that of its resource are named.
+        return [format_name(scope, key, is_quoted=True) for scope in subject.scopes[:2]]
 
 
 @dataclass(frozen=True, slots=True)
 class Measure:
-    """A number for each group. function: `quantile` for all percentiles. argument: None for `own_time` too."""
+    """A number that is computed for each group.
+
+    function: its name without synonyms; `quantile` for all percentiles.
+    argument: None if the function takes none. Also None for `own_time`, which is no stored field, but the duration of
+    a span without its children.
+    """
 
     text: str
     function: str
@@ -83,13 +112,20 @@ class Measure:
 
     @property
     def is_own_time(self) -> bool:
-        return self.argument is None and self.function not in _PLAIN_FUNCTIONS
+        return self.argument is None and self.function not in _WITHOUT_ARGUMENT
 
     @property
     def unit(self) -> Literal["ns", "/s", "ratio", ""]:
-        if self.function in _PLAIN_FUNCTIONS or self.function == "distinct":
-            return "/s" if self.function == "rate" else "ratio" if self.function == "error_ratio" else ""
-        return "ns" if self.reads_durations or self.argument is None or self.argument.target == _DURATION else ""
+        if self.function == "rate":
+            return "/s"
+        if self.function == "error_ratio":
+            return "ratio"
+        if self.function in ("count", "distinct"):
+            return ""
+        is_duration = self.argument is not None and self.argument.target == _DURATION
+        if is_duration or self.is_own_time or self.reads_durations:
+            return "ns"
+        return ""
 
 
 def parse_groups(text: str, subject: Subject) -> list[Name]:
@@ -105,23 +141,47 @@ def parse_measure(text: str, subject: Subject, parameter: str = "measure") -> Me
     """Parse a measure such as `count` or `p99(duration)`. Raises Problem."""
     _check_length(text, parameter)
     text = text.strip()
-    call = _CALL.fullmatch(text)
-    written, argument = (call["function"].lower(), (call["argument"] or "").strip()) if call else ("", "")
-    function = _SYNONYMS.get(written, written)
-    if function in _PLAIN_FUNCTIONS and argument in ("", "*"):
+    function, argument = _split_call(text)
+    if function in _WITHOUT_ARGUMENT and argument in ("", "*"):
         return Measure(text, function)
     if function == "distinct" and argument:
         return Measure(text, function, _parse_name(argument, subject, parameter))
-    is_percentile = function[:1] == "p" and function[1:2].isdigit() and float(function[1:]) <= 100
-    if not is_percentile and function not in _NUMERIC_FUNCTIONS:
+    quantile = _parse_percentile(function)
+    if quantile is None and function not in _NUMERIC_FUNCTIONS:
         raise invalid_parameter(parameter, f"{text} is no measure; expected {_EXPECTED}")
     if subject is LOG and argument in ("", OWN_TIME):
         raise invalid_parameter(parameter, f"{text} needs a numeric attribute of log records, as in {function}(bytes)")
-    name = None if argument == OWN_TIME else _parse_name(argument or "duration", subject, parameter)
-    if name and isinstance(name.target, Field) and name.target != _DURATION:
+    name = _parse_numeric_argument(argument or "duration", subject, parameter)
+    if quantile is None:
+        return Measure(text, function, name)
+    return Measure(text, "quantile", name, quantile)
+
+
+def _split_call(text: str) -> tuple[str, str]:
+    """Return the function and the argument, such as `avg` and `bytes` for `Mean(bytes)`. A missing part is empty."""
+    call = _CALL.fullmatch(text)
+    if not call:
+        return "", ""
+    function = call["function"].lower()
+    argument = call["argument"] or ""
+    return _SYNONYMS.get(function, function), argument.strip()
+
+
+def _parse_percentile(function: str) -> float | None:
+    """Return 0.99 for `p99`, or None if the function is no percentile."""
+    if not re.match("p[0-9]", function):
+        return None
+    percent = float(function.removeprefix("p"))
+    return percent / 100 if percent <= 100 else None
+
+
+def _parse_numeric_argument(argument: str, subject: Subject, parameter: str) -> Name | None:
+    if argument == OWN_TIME:
+        return None
+    name = _parse_name(argument, subject, parameter)
+    if isinstance(name.target, Field) and name.target != _DURATION:
         raise invalid_parameter(parameter, f"{name.text} is not a number; expected an attribute, duration or own_time")
-    quantile = float(function[1:]) / 100 if is_percentile else 0
-    return Measure(text, "quantile" if is_percentile else function, name, quantile)
+    return name
 
 
 def _check_length(text: str, parameter: str) -> None:
@@ -130,13 +190,22 @@ def _check_length(text: str, parameter: str) -> None:
 
 
 def _parse_name(text: str, subject: Subject, parameter: str) -> Name:
-    if not (parts := split_owner(text)):
-        if text.startswith("trace.") and text != "trace.id":
-            raise invalid_parameter(parameter, f"{text} can only be used in a filter; try root.duration")
-        target = parse_name(text, subject, parameter)
-        return Name(text, target, fallbacks=fallbacks_of(text, target, subject))
-    owner, rest = parts
-    target = parse_name(f"span.{rest}" if rest[0] == '"' else rest, SPAN, parameter)
-    if isinstance(target, Attribute) and rest[0] == '"':
-        target = Attribute("any", target.key)
-    return Name(text, target, owner)
+    if parts := split_owner(text):
+        owner, rest = parts
+        return Name(text, _parse_after_owner(rest, parameter), owner)
+    # Names such as `trace.duration` describe a whole trace. `trace.id` is an ordinary attribute.
+    if text.startswith("trace.") and text != "trace.id":
+        raise invalid_parameter(parameter, f"{text} can only be used in a filter; try root.duration")
+    target = parse_name(text, subject, parameter)
+    return Name(text, target, fallbacks=fallbacks_of(text, target, subject))
+
+
+def _parse_after_owner(text: str, parameter: str) -> Field | Attribute:
+    """Parse what follows `root.` or `trace.`. It belongs to a span, also in an analysis of log records."""
+    if not text.startswith('"'):
+        return parse_name(text, SPAN, parameter)
+    # The parser accepts a key in quotes only after a scope, so one is added and then removed.
+    target = parse_name(f"span.{text}", SPAN, parameter)
+    if isinstance(target, Attribute):
+        return Attribute("any", target.key)
+    return target

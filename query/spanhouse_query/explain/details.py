@@ -1,10 +1,20 @@
-"""The reason of failures, the statement of slow calls and the function of slow code, for the first causes."""
+"""Details for the first causes of an explanation, which are appended to the sentences of their evidence.
+
+    failures     get their reason:     `…, mostly with the status 503.`
+    slow calls   get their statement:  `…; the statement is "SELECT … FROM orders".`
+    slow code    gets the function whose time has grown, if the service records stacks
+
+Causes are ranked on the forest, which has the examined spans as arrays, but lacks these texts. Attributes are expensive
+to read, so this module reads them afterwards, for a sample of the spans of at most three findings. The sampled spans
+vote on the reason or statement. No score changes. A span is given by its index in the forest.
+"""
 
 from __future__ import annotations
 
 import textwrap
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Any, TypeAlias
 
 import numpy as np
@@ -24,110 +34,180 @@ from spanhouse_query.traces.sample_plan import Plan
 from spanhouse_query.traces.stacks import MAX_STACKS_LENGTH, STACKS_ATTRIBUTE, find_grown_function
 
 Rows: TypeAlias = dict[int, dict[str, Any]]
+"""The columns that were read, by span."""
 
-_EITHER = "if(attributes['{0}'] != '', attributes['{0}'], attributes['{1}'])".format
-CALL_COLUMNS = f"""toValidUTF8(substringUTF8({_EITHER("db.query.text", "db.statement")}, 1, {MAX_LENGTH})) AS text,
-    {_EITHER("db.system.name", "db.system")} AS system, {_EITHER("server.address", "net.peer.name")} AS address,
-    {_EITHER("server.port", "net.peer.port")} AS port, {_EITHER("db.namespace", "db.name")} AS namespace"""
 
-_CAUSES = 2
-_MOST = 0.5
+def _either(key: str, old_key: str) -> str:
+    """Return SQL for an attribute that has another key in older semantic conventions."""
+    return f"if(attributes['{key}'] != '', attributes['{key}'], attributes['{old_key}'])"
+
+
+def _exception(field: str) -> str:
+    """Return SQL for a field of the last exception of a span."""
+    return f"arrayLast(event -> event.name = 'exception', events).attributes['exception.{field}']"
+
+
+CALL_COLUMNS = f"""toValidUTF8(substringUTF8({_either("db.query.text", "db.statement")}, 1, {MAX_LENGTH})) AS text,
+    {_either("db.system.name", "db.system")} AS system, {_either("server.address", "net.peer.name")} AS address,
+    {_either("server.port", "net.peer.port")} AS port, {_either("db.namespace", "db.name")} AS namespace"""
+
+_MAX_CAUSES = 2
+_MIN_SHARE_OF_VOTES = 0.5
 _NEARLY_ALL = 0.9
 _STATEMENT_LENGTH = 80
-_EXCEPTION = "arrayLast(event -> event.name = 'exception', events).attributes['exception.{}']".format
+_REQUEST_TIMEOUT = "408"
+_GENERIC_SERVER_ERROR = "500"
 _REASON = reason_columns(
-    f"if({_EXCEPTION('type')} != '', {_EXCEPTION('type')}, attributes['error.type'])",
-    f"if({_EXCEPTION('message')} != '', {_EXCEPTION('message')}, status_message)",
-    _EXCEPTION("stacktrace"),
+    f"if({_exception('type')} != '', {_exception('type')}, attributes['error.type'])",
+    f"if({_exception('message')} != '', {_exception('message')}, status_message)",
+    _exception("stacktrace"),
 )
 _STACKS = f"toValidUTF8(substringUTF8(attributes['{STACKS_ATTRIBUTE}'], 1, {MAX_STACKS_LENGTH})) AS stacks"
+
+
+@dataclass(frozen=True, slots=True)
+class _SpanReader:
+    """Reads further columns of the spans in a forest."""
+
+    reader: Reader
+    forest: Forest
+    plans: Sequence[Plan]
+
+    async def sample(self, columns: str, *groups: Integers, bind: Bindings | None = None) -> Rows:
+        """Read some spans of each group, at most the first of each trace. The columns can use `CALL_COLUMNS`."""
+        spans = np.concatenate([choose_spans(self.forest, group, self.plans) for group in groups])
+        where = select_spans(self.forest, spans, self.plans)
+        sql = f"WITH {CALL_COLUMNS} SELECT {KEY} AS key, {columns} FROM all_spans WHERE {where.sql}"
+        column_parameters = bind.parameters if bind else {}
+        rows = await self.reader.rows(sql, where.parameters, **column_parameters)
+        span_of_key = dict(zip(stored_keys(self.forest, spans), spans.tolist(), strict=True))
+        return {span_of_key[row["key"]]: row for row in rows}
 
 
 async def add_details(
     reader: Reader, forest: Forest, senders: Senders, suspects: Sequence[Suspect], plans: Sequence[Plan]
 ) -> None:
-    """Extend the sentences of the strongest findings of the first suspects, and that of the first one's failures."""
-
-    async def read(columns: str, *groups: Integers, bind: Bindings | None = None) -> Rows:
-        spans = np.concatenate([choose_spans(forest, spans, plans) for spans in groups])
-        where = select_spans(forest, spans, plans)
-        sql = f"WITH {CALL_COLUMNS} SELECT {KEY} AS key, {columns} FROM all_spans WHERE {where.sql}"
-        rows = await reader.rows(sql, where.parameters, **(bind.parameters if bind else {}))
-        span_of_key = dict(zip(stored_keys(forest, spans), spans.tolist(), strict=True))
-        return {span_of_key[row["key"]]: row for row in rows}
-
+    """Extend the evidence of the first suspects in place."""
+    spans = _SpanReader(reader, forest, plans)
     profiled = {sender.service for sender in senders.all if "spanhouse.profile.after_ms" in sender.attributes}
-    findings = [suspect.findings[0] for suspect in suspects[:_CAUSES]]
-    findings += [own for own in suspects[0].findings if own.evidence.type == "errors" and not own.evidence.caller][:1]
-    for finding in {id(finding): finding for finding in findings}.values():
+    for finding in _choose_findings(suspects):
+        is_slow_code = finding.evidence.type in ("self", "calls")  # more own time, or more repetitions of a call
+        if is_slow_code and forest.service_of(finding.affected[0]) in profiled:
+            _add_function(forest, finding, await spans.sample(_STACKS, finding.affected, finding.unaffected))
+        # With this order, the sample has the slowest call of each trace.
         calls = finding.calls[np.argsort(-forest.spans.duration[finding.calls])]
-        if finding.evidence.type in ("self", "calls") and forest.service_of(finding.affected[0]) in profiled:
-            _add_function(forest, finding, await read(_STACKS, finding.affected, finding.unaffected))
         if finding.evidence.type == "errors":
-            rows = await read(f"address, {_REASON}", calls)
-            _add_most_common(finding, ", {}with", Counter(_find_reason(forest, *item) for item in rows.items()))
-            if not finding.evidence.detail:  # different messages can have one status
-                _add_most_common(finding, ", {}with", Counter(_name_status(forest, span) for span in rows))
+            rows = await spans.sample(f"address, {_REASON}", calls)
+            _add_reason(forest, finding, rows)
             _add_missing_server_spans(forest, finding, rows)
         elif len(calls):
-            bind, times = Bindings(), Counter[str]()
-            rows = await read(f"{normalize_sql('text', 'system', bind)} AS statement", calls, bind=bind)
-            for span, row in rows.items():
-                times[quote_statement(row["statement"])] += int(forest.spans.duration[span])
-            _add_most_common(finding, "; the statement is {}", times)
+            bind = Bindings()
+            rows = await spans.sample(f"{normalize_sql('text', 'system', bind)} AS statement", calls, bind=bind)
+            _add_statement(forest, finding, rows)
+
+
+def _choose_findings(suspects: Sequence[Suspect]) -> list[Finding]:
+    """Return the strongest finding of each of the first suspects, and the failures that begin in the very first."""
+    findings = [suspect.findings[0] for suspect in suspects[:_MAX_CAUSES]]
+    for finding in suspects[0].findings:
+        if finding.evidence.type == "errors" and not finding.evidence.caller:
+            findings.append(finding)
+            break
+    distinct = {id(finding): finding for finding in findings}
+    return list(distinct.values())
+
+
+def _add_statement(forest: Forest, finding: Finding, rows: Rows) -> None:
+    time_by_statement = Counter[str]()
+    for span, row in rows.items():
+        time_by_statement[quote_statement(row["statement"])] += int(forest.spans.duration[span])
+    _add_most_common(finding, time_by_statement, if_all="; the statement is", if_most="; the statement is mostly")
 
 
 def quote_statement(statement: str) -> str:
+    """Return a shortened statement in quotes, or an empty string if it is only one word, as in `GET ?`."""
     text = textwrap.shorten(omit_columns(statement).replace('"', ""), _STATEMENT_LENGTH, placeholder=" …")
-    return quoted(text) if " " in text.replace("?", "").strip() else ""
+    has_several_words = " " in text.replace("?", "").strip()
+    return quoted(text) if has_several_words else ""
 
 
-def _add_most_common(finding: Finding, opening: str, votes: Counter[str]) -> None:
-    for detail, count in votes.most_common(1):
-        if detail and count >= _MOST * votes.total():
-            add_detail(finding.evidence, opening.format("mostly " if len(votes) > 1 else "").rstrip(), detail)
+def _add_reason(forest: Forest, finding: Finding, rows: Rows) -> None:
+    reasons = Counter(_find_reason(forest, span, row) for span, row in rows.items())
+    _add_most_common(finding, reasons, if_all=", with", if_most=", mostly with")
+    if not finding.evidence.detail:  # different messages can have one status
+        statuses = Counter(_name_status(forest, span) for span in rows)
+        _add_most_common(finding, statuses, if_all=", with", if_most=", mostly with")
+
+
+def _add_most_common(finding: Finding, votes: Counter[str], *, if_all: str, if_most: str) -> None:
+    """Append the detail with the most votes, if it has enough. if_all, if_most: the words that introduce it."""
+    if not votes:
+        return
+    detail, count = votes.most_common(1)[0]
+    if detail and count >= _MIN_SHARE_OF_VOTES * votes.total():
+        opening = if_all if len(votes) == 1 else if_most
+        add_detail(finding.evidence, opening, detail)
 
 
 def _find_reason(forest: Forest, span: int, row: dict[str, Any]) -> str:
     """Return the HTTP status with which a call failed, or else the exception, or the gRPC status with its message."""
-    code, type_ = forest.names[forest.spans.code[span]], row["type"]
-    is_call = forest.called[span] != forest.spans.service[span]
-    if code and (is_call or type_ in ("", code)):
-        if code.isdigit() or not row["message"]:
+    code = forest.names[forest.spans.code[span]]
+    error_type = row["type"]
+    has_exception = error_type not in ("", code)
+    if code and (_is_call(forest, span) or not has_exception):
+        is_http = code.isdigit()
+        if is_http or not row["message"]:
             return _name_status(forest, span)
-        type_ = code
-    reason = write_reason(type_, row["message"], row["root_cause"])
-    return reason and quoted(reason)
+        error_type = code
+    reason = write_reason(error_type, row["message"], row["root_cause"])
+    return quoted(reason) if reason else ""
 
 
 def _name_status(forest: Forest, span: int) -> str:
-    code, is_call = forest.names[forest.spans.code[span]], forest.called[span] != forest.spans.service[span]
-    return f"the status {code}" if code and (is_call or code != "500") else ""
+    """Return the words for the status of a span, or an empty string if it says no more than that a service failed."""
+    code = forest.names[forest.spans.code[span]]
+    if not code or (code == _GENERIC_SERVER_ERROR and not _is_call(forest, span)):
+        return ""
+    return f"the status {code}"
+
+
+def _is_call(forest: Forest, span: int) -> bool:
+    return bool(forest.called[span] != forest.spans.service[span])
 
 
 def _add_missing_server_spans(forest: Forest, finding: Finding, rows: Rows) -> None:
     """Say so if the failed calls have no server span, although the successful ones have."""
-    evidence, successes = finding.evidence, finding.unaffected[forest.in_window[finding.unaffected]]
+    evidence = finding.evidence
+    successes = finding.unaffected[forest.in_window[finding.unaffected]]
     if not (evidence.peer and rows and len(successes)):
         return
-    if min((forest.callee[successes] >= 0).mean(), (forest.callee[finding.calls] < 0).mean()) >= _NEARLY_ALL:
-        ((address, _),) = Counter(row["address"] for row in rows.values()).most_common(1)
-        # A process that crashes or hangs leaves no span either, but it does not reject a request.
-        codes = {forest.names[code] for code in forest.spans.code[list(rows)].tolist()}
-        is_refused = all(is_rejection(code) and code != "408" for code in codes)
-        outcome = f"did not reach {shown(evidence.peer)}{'' if is_refused else ', or it did not finish them'}"
-        target = f" to {shown(address)}" if address else ""
-        evidence.text += f" Unlike the other calls{target}, they have no server span, so they {outcome}."
+    successes_with_server = (forest.callee[successes] >= 0).mean()
+    failures_without_server = (forest.callee[finding.calls] < 0).mean()
+    if min(successes_with_server, failures_without_server) < _NEARLY_ALL:
+        return
+    outcome = f"did not reach {shown(evidence.peer)}"
+    # A process that crashes or hangs leaves no span either, but it does not reject a request.
+    codes = {forest.names[code] for code in forest.spans.code[list(rows)].tolist()}
+    is_refused = all(is_rejection(code) and code != _REQUEST_TIMEOUT for code in codes)
+    if not is_refused:
+        outcome += ", or it did not finish them"
+    address, _ = Counter(row["address"] for row in rows.values()).most_common(1)[0]
+    target = f" to {shown(address)}" if address else ""
+    evidence.text += f" Unlike the other calls{target}, they have no server span, so they {outcome}."
 
 
 def _add_function(forest: Forest, finding: Finding, rows: Rows) -> None:
-    after, before = (np.intersect1d(spans, list(rows)) for spans in (finding.affected, finding.unaffected))
-    if not len(after) or not len(before):
+    """Name the function that accounts for the added time, by comparing the stacks of slow and of usual spans."""
+    slow = np.intersect1d(finding.affected, list(rows))
+    usual = np.intersect1d(finding.unaffected, list(rows))
+    if not len(slow) or not len(usual):
         return
-    is_loop = finding.evidence.type == "calls"
-    times = forest.spans.duration if is_loop else forest.own_time
-    usual, now = ([rows[span]["stacks"] for span in spans.tolist()] for spans in (before, after))
-    added_ns = float(times[after].mean() - times[before].mean())
-    if function := find_grown_function(usual, now, added_ns=added_ns, in_child_spans=is_loop):
+    # Repeated calls add their time in child spans, which the own time leaves out.
+    repeats_calls = finding.evidence.type == "calls"
+    times = forest.spans.duration if repeats_calls else forest.own_time
+    added_ns = float(times[slow].mean() - times[usual].mean())
+    usual_stacks = [rows[span]["stacks"] for span in usual.tolist()]
+    slow_stacks = [rows[span]["stacks"] for span in slow.tolist()]
+    if function := find_grown_function(usual_stacks, slow_stacks, added_ns=added_ns, in_child_spans=repeats_calls):
         add_detail(finding.evidence, ",", function.phrase)
         finding.evidence.location = function.location

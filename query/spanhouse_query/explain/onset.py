@@ -1,35 +1,46 @@
-"""The search for the time at which a change began."""
+"""The search for the time at which a change began, so that Explain can compare the requests before and after it.
+
+The search has two passes, because rollups are cheap but coarse, and spans are exact but expensive:
+
+1. Read a time series for each operation from the rollups, in steps of a minute or more. `find_split` returns the
+   series and the step with the clearest change of errors, latency or rate, such as 12:07.
+2. Read the spans of that one series for a step on each side, 12:06 to 12:08, in steps of two seconds.
+   `refine_split` returns the short step at which the new level begins, such as 12:06:42.
+
+Times are in nanoseconds, except in the query of the rollups, which takes seconds.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 from anyio import to_thread
-from spanhouse_runtime.units import HOUR_NS, MINUTE_NS, SECOND_NS
+from spanhouse_runtime.units import HOUR_NS, MINUTE_NS, SECOND_NS, ceil_div, round_up
 from spanhouse_storage.span_columns import CLIENT_ERROR, HAS_FAILED
 
+from spanhouse_query.explain.change_points import Split, find_split, refine_split
 from spanhouse_query.explain.question import Question
-from spanhouse_query.explain.statistics import LIKELY_Z, Floats
+from spanhouse_query.explain.statistics import Floats
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.services.rollups import select_red_source
 from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, range_parameters
 
-_HISTORY = 30 * MINUTE_NS
+# The history is the time that is read before the searched range. It shows the level before an early change.
+_MIN_HISTORY = 30 * MINUTE_NS
+_RANGE_TO_HISTORY = 4
 _MAX_STEPS = 360
+_WHOLE_HOURS_FROM = 15 * MINUTE_NS
 _MAX_SERIES = 500
-_STEPS_BETWEEN_CHANGES = 10
-_FINE_STEPS = 60
+_FINE_STEPS_PER_STEP = 30
 _MAX_FINE_SPANS = 5_000_000
-# Explain leaves out the last ten seconds.
+# Explain leaves out the last ten seconds, so the window after the onset must be longer than that.
 _MIN_WINDOW = 20 * SECOND_NS
 
-# For errors, latency and rate: the variation between steps that is no change, and the smallest change.
-_NOISE = np.array([0.03, 0.15, 0.15])[:, None, None]
-_MIN_CHANGE = np.array([0.1, np.log(1.5), np.log(1.8)])[:, None, None]
-_RATE = 2
+# Both queries return points of the form [step, stored spans, requests, errors, sum of durations].
+_SUMS_PER_POINT = 4
 
 _SERIES = "cityHash64(service, operation, kind::String)"
 # An operation with 4xx responses has a second series, in which these count as failures. So they hide no errors.
@@ -60,20 +71,13 @@ GROUP BY intDiv(toUnixTimestamp64Nano(ts) - {{from:Int64}}, {{step:Int64}})
 """
 
 
-class _Split(NamedTuple):
-    """The first step after a change. before, after: the levels of its measure."""
-
-    measure: int
-    series: int
-    step: int
-    before: float
-    after: float
-
-
 async def begin_at_onset(
     context: RequestContext, question: Question, searched: TimeRange, *, keeps_baseline: bool = False
 ) -> Question:
-    """Return the question with a window that begins at the clearest change in a range, if one stands out."""
+    """Return the question with a window that begins at the clearest change in a range, if one stands out.
+
+    keeps_baseline: whether the user chose the baseline. Otherwise it becomes the hour before the change.
+    """
     onset = await _find_onset(context, question, searched)
     if onset is None:
         return question
@@ -82,108 +86,74 @@ async def begin_at_onset(
 
 
 async def _find_onset(context: RequestContext, question: Question, searched: TimeRange) -> int | None:
-    """Split the rollups of each operation at each step, and refine the best split from the spans around it."""
+    """Return the time of the clearest change within a range, or None if there is none."""
     reader = context.reader
     end = min(searched.end, reader.now)
-    if end - searched.start < _MIN_WINDOW:
+    length = end - searched.start
+    if length < _MIN_WINDOW:
         return None
-    history = max(_HISTORY, (end - searched.start) // 4)
-    read = TimeRange(max(0, searched.start - history), end)
-    step = -(-(read.end - read.start) // (_MAX_STEPS * MINUTE_NS)) * MINUTE_NS
-    step = step if step < HOUR_NS / 4 else -(-step // HOUR_NS) * HOUR_NS
-    red = select_red_source(read, context.settings.retention, reader.now, step=step)
-    origin = red.effective.start // step * step
-    rows = await reader.rows(
-        _ROLLUP_SQL % red.sql,
-        red.parameters,
+    history = max(_MIN_HISTORY, length // _RANGE_TO_HISTORY)
+    with_history = TimeRange(max(0, searched.start - history), end)
+    step = _choose_step(with_history)
+    rollups = select_red_source(with_history, context.settings.retention, reader.now, step=step)
+    origin = rollups.effective.start // step * step  # the start of step 0
+    series = await reader.rows(
+        _ROLLUP_SQL % rollups.sql,
+        rollups.parameters,
         origin=origin // SECOND_NS,
         step=step // SECOND_NS,
         services=sorted(question.services),
         operation=question.operation or "",
     )
-    if not rows:
+    if not series:
         return None
-    totals = _tabulate([row["points"] for row in rows], -(-(red.effective.end - origin) // step))
-    split = await to_thread.run_sync(_find_latest_split, totals, (searched.start - origin) // step)
+
+    totals = _tabulate([row["points"] for row in series], ceil_div(rollups.effective.end - origin, step))
+    first_searched_step = (searched.start - origin) // step
+    split = await to_thread.run_sync(find_split, totals, first_searched_step)
     if split is None:
         return None
-    onset = origin + split.step * step
-    around = TimeRange(max(0, onset - step), min(onset + step, end))
-    red = select_red_source(around, context.settings.retention, reader.now)
-    (row,) = await reader.rows(f"SELECT sum(spans) AS stored FROM ({red.sql})", red.parameters)
-    if row["stored"] <= _MAX_FINE_SPANS:
-        fine_step = 2 * step // _FINE_STEPS
-        series = {name: rows[split.series][name] for name in ("key", "is_4xx")}
-        points = await reader.rows(_SPANS_SQL, range_parameters(around), step=fine_step, **series)
-        if points:
-            fine_totals = _tabulate([[row["point"] for row in points]], -(-(around.end - around.start) // fine_step))
-            onset = around.start + fine_step * _refine(fine_totals[:, 0], split, fine_step / step)
+
+    coarse_onset = origin + split.step * step
+    around = TimeRange(max(0, coarse_onset - step), min(coarse_onset + step, end))
+    onset = await _find_onset_in_spans(context, series[split.series], split, around, step)
+    if onset is None:
+        onset = coarse_onset
     return max(searched.start, min(onset, end - _MIN_WINDOW))
 
 
+def _choose_step(time_range: TimeRange) -> int:
+    """Return a step that divides a range into at most `_MAX_STEPS`: whole minutes, or whole hours if it is long."""
+    step = round_up(ceil_div(time_range.end - time_range.start, _MAX_STEPS), MINUTE_NS)
+    if step >= _WHOLE_HOURS_FROM:
+        return round_up(step, HOUR_NS)
+    return step
+
+
+async def _find_onset_in_spans(
+    context: RequestContext, series: Mapping[str, Any], split: Split, around: TimeRange, step: int
+) -> int | None:
+    """Return a more exact time for a split, or None if the range around it has too many spans to read, or none."""
+    reader = context.reader
+    rollups = select_red_source(around, context.settings.retention, reader.now)
+    (count,) = await reader.rows(f"SELECT sum(spans) AS stored FROM ({rollups.sql})", rollups.parameters)
+    if count["stored"] > _MAX_FINE_SPANS:
+        return None
+    fine_step = step // _FINE_STEPS_PER_STEP
+    rows = await reader.rows(
+        _SPANS_SQL, range_parameters(around), step=fine_step, key=series["key"], is_4xx=series["is_4xx"]
+    )
+    if not rows:
+        return None
+    points = [row["point"] for row in rows]
+    totals = _tabulate([points], ceil_div(around.end - around.start, fine_step))
+    return around.start + fine_step * refine_split(totals[:, 0], split, fine_step / step)
+
+
 def _tabulate(series: Sequence[Sequence[Any]], steps: int) -> Floats:
-    """Return the stored spans, requests, errors and time of each series and step."""
-    totals = np.zeros((4, len(series), steps))
+    """Convert the points of each series to an array with the axes (sum, series, step). Missing steps are 0."""
+    totals = np.zeros((_SUMS_PER_POINT, len(series), steps))
     for index, points in enumerate(series):
-        step, *columns = np.array(points, np.float64).T
-        totals[:, index, step.astype(np.int64)] = columns
+        step_numbers, *sums = np.array(points, np.float64).T
+        totals[:, index, step_numbers.astype(np.int64)] = sums
     return totals
-
-
-def _find_latest_split(totals: Floats, first_step: int) -> _Split | None:
-    """Return the clearest split, unless another measure changed much later. Consequences follow sooner."""
-    split = _find_split(totals, first_step)
-    later = split and _find_split(totals[:, :, split.step :], _STEPS_BETWEEN_CHANGES)
-    if split and later and later.measure not in (split.measure, _RATE):
-        return later._replace(step=split.step + later.step)
-    return split
-
-
-def _find_split(totals: Floats, first_step: int) -> _Split | None:
-    """Return the clearest rise of errors or latency, or else the clearest change of a rate."""
-    stored, requests, errors, time = totals
-    count = np.maximum(requests, 1e-9)
-    # On these scales, the variance depends only on the number of spans.
-    values = np.stack([np.arcsin(np.sqrt(np.minimum(errors / count, 1))), np.log1p(time / count), np.log(count + 0.5)])
-    weights = stored / (np.array([0.25, 1, 1])[:, None, None] + stored * _NOISE**2)
-    # The first and last steps with data are incomplete, also those around a pause.
-    has_data = np.pad(stored.sum(axis=0) > 0, 1)
-    is_complete = has_data[:-2] & has_data[1:-1] & has_data[2:]
-    typical = np.maximum(stored.mean(axis=1, keepdims=True), 1e-9)
-    weights[_RATE] = is_complete * typical / (1 + typical * _NOISE[_RATE] ** 2)
-
-    weight_before, sum_before = (np.cumsum(own, axis=2) - own for own in (weights, weights * values))
-    weight_after = weights.sum(axis=2, keepdims=True) - weight_before
-    before = sum_before / np.maximum(weight_before, 1e-9)
-    after = ((weights * values).sum(axis=2, keepdims=True) - sum_before) / np.maximum(weight_after, 1e-9)
-    change = after - before
-    change[_RATE] = np.abs(change[_RATE])
-    explained = change**2 * weight_before * weight_after / np.maximum(weight_before + weight_after, 1e-9)
-    explained *= weights > 0
-    # A series that varies more than expected needs a greater change.
-    total = (weights * (values - after[:, :, :1]) ** 2).sum(axis=2, keepdims=True)
-    dispersion = np.maximum(1, (total - explained) / np.maximum((weights > 0).sum(axis=2, keepdims=True) - 2, 1))
-    z = np.sqrt(explained / dispersion) * (change >= _MIN_CHANGE)
-    # A change that is older than the range must not appear at its start.
-    z *= explained >= explained.max(axis=2, keepdims=True)
-    z[:, :, : max(1, first_step)] = 0
-    if z[:_RATE].max() >= LIKELY_Z:
-        z[_RATE] = 0
-    measure, series, step = (int(index) for index in np.unravel_index(z.argmax(), z.shape))
-    cell = measure, series, step
-    return _Split(measure, series, step, before[cell], after[cell]) if z[cell] >= LIKELY_Z else None
-
-
-def _refine(totals: Floats, split: _Split, share_of_step: float) -> int:
-    """Return the short step from which on the values are nearer to the later level than to the earlier one."""
-    _, requests, errors, time = totals
-    if split.measure == _RATE:
-        amounts, exposure = requests, np.full(len(requests), share_of_step)
-    else:
-        amounts, exposure = (errors, time)[split.measure], requests
-    levels = np.array([split.before, split.after])
-    before, after = np.maximum(np.exp(levels) if split.measure else np.sin(levels) ** 2, 1e-6)
-    # This is the likelihood ratio for counts, and nearly that for durations.
-    gains = amounts * np.log(after / before) - exposure * (after - before)
-    later_gains = np.cumsum(gains[::-1])[::-1]
-    return int(np.flatnonzero(later_gains == later_gains.max())[-1])

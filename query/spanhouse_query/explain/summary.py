@@ -1,4 +1,17 @@
-"""The sentences that summarize an explanation."""
+"""The headline and the summary of an explanation, which are put together from the sentences of its evidence.
+
+Causes arrive ranked, each with its main evidence first. The headline names only the first cause, as in "payment takes
+120 ms longer". The summary has lines of these types, in this order, and leaves out those that have nothing to say:
+
+    effect        what clients notice, and since when
+    place         where the change is
+    reason        what else changed there that can say why
+    improvement   what has become better, unless requests are worse or a cause is likely
+    trigger       events such as a release
+    note          a change in the mix of requests
+
+A cause is `shared` if its change is confined to one version, instance, node, zone or region.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +28,11 @@ from spanhouse_query.explain.trace_comparison import Changes
 _NO_CHANGE = "No service has made requests slower or less reliable."
 # The types that can say why something changed, with the most specific first.
 _REASONS = ("clients", "workers", "loop", "pool", "load", "errors", "logs", "restarts", "attribute", "usage", "metric")
+# After main evidence of these types, changed metrics and restarts count as side effects.
 _MECHANISMS = ("calls", "overlap", "loop", "timeout", "status")
 _MAX_REASONS = 3
 _MAX_TRIGGERS = 2
+_MAX_NAMED_SERVICES = 3
 _PREDICATES = {
     "errors": "fails more often",
     "status": "rejects more requests",
@@ -34,14 +49,22 @@ def write_headline(explanation: Explanation) -> str:
         return "Requests have improved" if explanation.improvements else "Nothing has become worse"
     if explanation.verdict == "unclear":
         return "No single cause stands out"
-    cause = explanation.causes[0]
+    return _write_cause_headline(explanation.causes[0])
+
+
+def _write_cause_headline(cause: ExplainedCause) -> str:
     evidence = cause.evidence[0]
-    subject = cause.shared.text[0].upper() + cause.shared.text[1:] if cause.shared else shown(cause.service)
+    if cause.shared:
+        subject = cause.shared.text[0].upper() + cause.shared.text[1:]
+        added_ns = cause.shared.added_ns
+    else:
+        subject = shown(cause.service)
+        added_ns = evidence.added_ns
     if evidence.type == "errors" and evidence.caller and not cause.shared:
         return f"Calls to {subject} fail"
     if evidence.type == "gap" and evidence.peer:
         return f"{subject} falls behind its queue"
-    if added_ns := (cause.shared or evidence).added_ns:
+    if added_ns:
         return f"{subject} takes {humanize_duration(added_ns)} longer"
     return f"{subject} {_PREDICATES.get(evidence.type, 'behaves differently')}"
 
@@ -59,67 +82,103 @@ def summarize(explanation: Explanation, changes: Changes, *, has_two_faults: boo
         parts["effect"] = [_describe_effect(effect, explanation.onset)]
         parts["place"] = ["No single part of them stands out."]
     if explanation.verdict != "likely" and not changes.is_worse:
-        clearest = {evidence.type: evidence.text for evidence in reversed(explanation.improvements)}
-        parts["improvement"] = list(reversed(clearest.values()))
+        parts["improvement"] = _describe_improvements(explanation.improvements)
     parts["trigger"] = [_join_triggers(explanation)]
-    parts["note"] = [changes.mix.text] if changes.mix else []
-    return [SummaryLine(type=type_, text=text) for type_, texts in parts.items() for text in texts if text]
+    if changes.mix:
+        parts["note"] = [changes.mix.text]
+    lines = []
+    for line_type, texts in parts.items():
+        lines += [SummaryLine(type=line_type, text=text) for text in texts if text]
+    return lines
+
+
+def _describe_improvements(improvements: Sequence[Evidence]) -> list[str]:
+    """Return one sentence for each type of evidence: the first, which is the clearest."""
+    first_of_type = {evidence.type: evidence.text for evidence in reversed(improvements)}
+    return list(reversed(first_of_type.values()))
 
 
 def _describe_place(explanation: Explanation, changes: Changes, *, has_two_faults: bool) -> list[str]:
     first, *others = explanation.causes
     is_likely = explanation.verdict == "likely"
-    if not is_likely and changes.common_factor > 1 and first.evidence[0].type not in FAILURE_TYPES:
+    is_general_slowdown = changes.common_factor > 1 and first.evidence[0].type not in FAILURE_TYPES
+    if is_general_slowdown and not is_likely:
         factor = f"{changes.common_factor:.1f}"
         return [f"Most services take at least {factor} times as long.", f"The greatest change: {first.text}"]
     if has_two_faults and others:
         return [f"One change: {first.text}", f"Another change: {others[0].text}"]
-    return [first.text if is_likely else f"No cause stands out; the greatest change: {first.text}"]
+    if is_likely:
+        return [first.text]
+    return [f"No cause stands out; the greatest change: {first.text}"]
 
 
 def _describe_effect(effect: str, onset: str | None) -> str:
     if onset:
         since = f"since {format_clock(int(onset))}"
         return f"{effect}, {since}." if effect else f"The traces have changed {since}."
-    return effect and f"{effect}."
+    return f"{effect}." if effect else ""
 
 
 def _join_triggers(explanation: Explanation) -> str:
-    """Return one sentence. It leaves out a release that the first cause names."""
-    named = [("release", own.service) for own in explanation.causes[:1] if own.shared and own.shared.type == "version"]
-    clauses = [trigger.text[:-1] for trigger in explanation.triggers if (trigger.type, trigger.service) not in named]
-    return f"{'; '.join(clauses[:_MAX_TRIGGERS])}." if clauses else ""
+    """Return the first triggers as one sentence. It leaves out a release that the first cause already names."""
+    triggers = explanation.triggers
+    if explanation.causes:
+        cause = explanation.causes[0]
+        if cause.shared and cause.shared.type == "version":
+            triggers = [
+                trigger for trigger in triggers if (trigger.type, trigger.service) != ("release", cause.service)
+            ]
+    if not triggers:
+        return ""
+    clauses = [trigger.text[:-1] for trigger in triggers[:_MAX_TRIGGERS]]  # without their full stops
+    return "; ".join(clauses) + "."
 
 
 def select_reasons(evidence: Sequence[Evidence]) -> list[Evidence]:
-    """Return the further items of a cause that say most about why it changed."""
+    """Return the items after the main evidence of a cause that say most about why it changed."""
     if not evidence:
         return []
-    first, *others = evidence
-    failures = {own.detail for own in evidence if own.type == "errors" and own.detail}
-    reasons = []
-    for own in others:
-        is_symptom = own.type == "errors" and (own.caller or not own.detail)
-        repeats_failure = own.type == "logs" and any(_repeats(own, failure) for failure in failures)
-        is_side_effect = own.type in ("metric", "restarts") and first.type in _MECHANISMS
-        if own.type in _REASONS and not (is_symptom or repeats_failure or is_side_effect):
-            reasons.append(own)
-    return sorted(reasons, key=lambda own: _REASONS.index(own.type))[:_MAX_REASONS]
+    main, *others = evidence
+    failures = {item.detail for item in evidence if item.type == "errors" and item.detail}
+    reasons = [item for item in others if _is_reason(item, main, failures)]
+    reasons.sort(key=lambda item: _REASONS.index(item.type))
+    return reasons[:_MAX_REASONS]
+
+
+def _is_reason(item: Evidence, main: Evidence, failures: set[str]) -> bool:
+    """Return whether an item helps to explain the main evidence. failures: the known exceptions and statuses."""
+    if item.type == "errors":
+        # Failed calls to the node, and failures without a known reason, are only symptoms.
+        return bool(item.detail) and not item.caller
+    if item.type == "logs":
+        return not any(_repeats(item, failure) for failure in failures)
+    if item.type in ("metric", "restarts"):
+        return main.type not in _MECHANISMS
+    return item.type in _REASONS
 
 
 def _repeats(logs: Evidence, failure: str) -> bool:
-    """Return whether log records add nothing to the reason of failures. They can lack an exception's module."""
-    return failure.endswith(logs.detail[1:]) if logs.detail else logs.operation is not None
+    """Return whether log records add nothing to the reason of failures."""
+    if not logs.detail:
+        return logs.operation is not None
+    # Records can lack an exception's module, so only the ends are compared, without the opening quote.
+    return failure.endswith(logs.detail[1:])
 
 
 def summarize_rollups(verdict: Verdict, causes: Sequence[ExplainedCause]) -> str:
-    without_cause = _NO_CHANGE if verdict == "no_change" else "There are too few such calls."
-    result = causes[0].text if causes else without_cause
+    """Return the summary for ranges of which only the rollups are left."""
+    if causes:
+        result = causes[0].text
+    elif verdict == "no_change":
+        result = _NO_CHANGE
+    else:
+        result = "There are too few such calls."
     return f"The spans are deleted, so this compares the means of calls between services, of all operations. {result}"
 
 
 def describe_lack(question: Question, traces_before: int, traces_after: int) -> str:
-    selection = " or ".join(shown(service) for service in sorted(question.services)[:3])
+    """Return the summary for ranges that have too few traces."""
+    selection = " or ".join(shown(service) for service in sorted(question.services)[:_MAX_NAMED_SERVICES])
     if question.operation is not None:
         selection = f"{shown(question.operation)} in {selection}"
     subject = f"traces of {selection}" if selection else "traces"

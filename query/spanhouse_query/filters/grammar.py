@@ -5,7 +5,16 @@ conjunction = negation { "and" negation }
 negation    = "not" negation | "(" filter ")" | condition
 condition   = name ( operator value | ":" value | "in" "(" value { "," value } ")" | "exists" ) | plain text
 
-`scanner` translates other spellings to these tokens.
+`scanner` translates other spellings to these tokens, and inserts `and` between terms that only a space separates.
+`FilterGrammar` parses them by recursive descent. The subject says which fields exist; other names are attributes.
+
+People type filters with the habits of other tools, so a condition can have several meanings. In logs, `level = error`
+can be about an attribute `level` or about the field `severity`. The parser then rewinds the tokens, parses the
+comparison once for each meaning, and joins the valid ones with `or`.
+
+Besides returning the syntax tree, it takes notes in a `Search`. Hints about mistyped filters use its `terms`, `names`,
+`words` and `readings`. Its `guesses` are tokens that may be meant otherwise, such as a value without quotes. Deletions
+must not guess, so they set `is_exact`, which makes these errors, and turns off loose matching such as that of words.
 """
 
 from __future__ import annotations
@@ -60,6 +69,7 @@ from spanhouse_query.filters.value_matching import has_wildcard, match_wildcard,
 KEYWORDS = ("and", "or", "not", "in", "exists", "true", "false")
 _KIND, _SEVERITY = Field("kind"), Field("severity")
 _ENUMERATIONS = (_KIND, _SEVERITY, Field("status"))
+_CAPITALIZED_BOOLEANS = ("True", "TRUE", "False", "FALSE")
 _OR = re.compile(r"or\b|\|\|", re.IGNORECASE)
 
 
@@ -102,6 +112,8 @@ def parse_names(text: str, subject: Subject = SPAN) -> list[Field | Attribute]:
 
 
 class FilterGrammar:
+    """The rules of the grammar. The methods that parse consume their tokens, and raise FilterError for wrong ones."""
+
     def __init__(self, tokens: Tokens, search: Search) -> None:
         self._tokens = tokens
         self._search = search
@@ -123,11 +135,13 @@ class FilterGrammar:
 
     def negate(self, operand: Callable[[], Node]) -> Node:
         """Parse what follows `not`."""
-        first, node = len(self._search.terms), operand()
+        first = len(self._search.terms)
+        node = operand()
         self._make_optional(first)
         return Not(node)
 
     def _make_optional(self, first: int) -> None:
+        """Note that the terms from an index on need not match, so that a result does not prove them right."""
         for term in self._search.terms[first:]:
             term.is_optional = True
 
@@ -137,12 +151,8 @@ class FilterGrammar:
     def value(self, name: Field | Attribute, operator: Operator = "=") -> Value:
         """Parse the value with which a filter compares a field or attribute."""
         token = self._tokens.take()
-        is_duration = token.kind == "duration" and operator in EQUALITY
-        is_duration |= token.kind in ("duration", "string") and operator in ORDER
-        if is_duration and isinstance(name, Attribute) and not self._search.is_exact:
-            with suppress(ValueError):
-                if parse_duration_ns(text := token_text(token)) or text != "0":
-                    return Duration(text)
+        if isinstance(name, Attribute) and not self._search.is_exact and _is_duration(token, operator):
+            return Duration(token_text(token))
         value = read_value(token, name, operator)
         if token.kind != "string" and isinstance(value, str) and name not in _ENUMERATIONS:
             self._search.guesses.append(token)
@@ -152,99 +162,136 @@ class FilterGrammar:
         with self._tokens.nesting():
             if self._tokens.next.kind == "name" and self._tokens.accept("not"):
                 return self.negate(self._negation)
-            is_group = self._tokens.next.text == "("
-            return self._tokens.parse_parentheses(self.filter) if is_group else self._condition()
+            if self._tokens.next.text == "(":
+                return self._tokens.parse_parentheses(self.filter)
+            return self._condition()
 
     def _condition(self) -> Node:
+        if self._tokens.next.kind == "plain":
+            return self._plain_text()
+        if (node := self._try_trace_condition()) is not None:
+            return node
+        return self._row_condition()
+
+    def _plain_text(self) -> Node:
+        token = self._tokens.take()
+        if WILDCARD in token.text and token.text[0] not in QUOTES:
+            self._search.guesses.append(token)
+        is_as_typed = self._search.text.startswith(token.text, token.position)  # the scanner also creates tokens
+        if is_as_typed:
+            self._search.words.append(token)
+        return text_condition(token)
+
+    def _try_trace_condition(self) -> Node | None:
+        """Parse a condition that begins with `root.` or `trace.`. For any other, consume nothing and return None."""
         token, start = self._tokens.next, self._tokens.index
-        if token.kind == "plain":
-            if WILDCARD in token.text and token.text[0] not in QUOTES:
-                self._search.guesses.append(token)
-            if self._search.text.startswith(token.text, token.position):
-                self._search.words.append(token)
-            return text_condition(self._tokens.take())
-        may_name_trace = self._subject is SPAN and token.kind in ("name", "attribute") and not self._search.is_exact
-        if may_name_trace and (parts := split_owner(token.text)):
-            try:
-                return self._trace_condition(*parts)
-            except FilterError:
-                if not SPAN.find_field(parts[1]):
-                    raise
-            self._tokens.index = start
-            message = f"{token.text} was read as an attribute, because the condition does not fit the field {parts[1]}"
-            self._search.readings.append(Reading(message))
-        has_colon = self._tokens.after_next.text == ":"
-        name = self.unquoted_name(has_synonyms=True) if has_colon else self._name()
-        operator = self._tokens.next
-        others = self._subject.other_meanings(token.text, has_colon=has_colon) if isinstance(name, Attribute) else []
-        meanings = self._meanings([name, *others])
-        if name in meanings and all(isinstance(other, Attribute) for other in list(meanings)[1:]):
-            self._search.names[token] = list(meanings)[-1]
-        values = [value for value in self._tokens.since(start)[2:] if value.kind != "sign"]
-        self._search.terms.append(Term(token, list(meanings)[-1], operator.text, values))
-        return self._with_pair(self._combine(meanings, operator), start, next(iter(meanings)))
+        if self._subject is not SPAN or self._search.is_exact or token.kind not in ("name", "attribute"):
+            return None
+        parts = split_owner(token.text)
+        if parts is None:
+            return None
+        owner, key = parts
+        try:
+            return self._trace_condition(owner, key)
+        except FilterError:
+            if not SPAN.find_field(key):
+                raise
+        # `trace.status = sampled` is invalid for the field `status`, but spans can have an attribute with this key.
+        self._tokens.index = start
+        message = f"{token.text} was read as an attribute, because the condition does not fit the field {key}"
+        self._search.readings.append(Reading(message))
+        return None
 
     def _trace_condition(self, owner: Owner, key: str) -> Node:
         """Parse a condition on the root or on any span. Without quotes, the name may also be a whole attribute key."""
         token = self._tokens.take()
-        inner = Token("string" if token.kind == "attribute" else "name", key, token.end - len(key))
-        name: Field | Attribute = Attribute("any", parse_string(inner) if inner.kind == "string" else key)
-        if inner.kind == "name":
-            name = Field(field) if (field := SPAN.find_field(key)) else Attribute("any", key.removeprefix("resource."))
-        start, operator = self._tokens.index, self._tokens.next
-        condition = self._comparison(name)
-        node = InTrace(And((IS_ROOT, condition)) if owner == "root" else condition, is_near=True)
-        if inner.kind == "string":
-            return node
+        key_position = token.end - len(key)
+        if token.kind == "attribute":  # the key is in quotes
+            attribute = Attribute("any", parse_string(Token("string", key, key_position)))
+            return _in_trace(owner, self._comparison(attribute))
+
+        field = SPAN.find_field(key)
+        name = Field(field) if field else Attribute("any", key.removeprefix("resource."))
+        operator, start = self._tokens.next, self._tokens.index
+        in_trace = _in_trace(owner, self._comparison(name))
         whole_key = Attribute("any", token.text)
         if isinstance(name, Attribute):
-            self._search.names[inner] = name
-            self._search.terms.append(Term(inner, name, operator.text, [], whole_key=whole_key))
+            key_token = Token("name", key, key_position)
+            self._search.names[key_token] = name
+            self._search.terms.append(Term(key_token, name, operator.text, [], whole_key=whole_key))
         self._tokens.index = start
-        return Or((node, self._comparison(whole_key)))
+        return Or((in_trace, self._comparison(whole_key)))
+
+    def _row_condition(self) -> Node:
+        """Parse a condition on a field or attribute of the row itself, with all meanings of its name."""
+        token, start = self._tokens.next, self._tokens.index
+        has_colon = self._tokens.after_next.text == ":"
+        name = self.unquoted_name(has_synonyms=True) if has_colon else self._name()
+        candidates = [name]  # a field, if there is one, comes last
+        if isinstance(name, Attribute):
+            candidates += self._subject.other_meanings(token.text, has_colon=has_colon)
+        meanings = self._meanings(candidates)
+        valid_names = list(meanings)
+        _, operator, *operands = self._tokens.since(start)
+
+        # Hints must not report an attribute as missing if its name also stands for a field.
+        is_also_field = any(isinstance(other, Field) for other in valid_names[1:])
+        if name in meanings and not is_also_field:
+            self._search.names[token] = valid_names[-1]
+        values = [operand for operand in operands if operand.kind != "sign"]
+        self._search.terms.append(Term(token, valid_names[-1], operator.text, values))
+
+        node = _combine_meanings(meanings, operator.text)
+        return self._with_pair(node, start, valid_names[0])
 
     def _meanings(self, names: list[Field | Attribute]) -> dict[Field | Attribute, Node]:
         """Parse the rest of a condition for each name with which it is valid."""
-        start, end, meanings = self._tokens.index, 0, {}
+        start = end = self._tokens.index
+        meanings = {}
         for name in names:
             self._tokens.index = start
             with suppress(FilterError):
-                meanings[name], end = self._comparison(name), self._tokens.index
-        self._tokens.index = end or start
-        meanings = meanings or {names[-1]: self._comparison(names[-1])}
-        operator, *values = self._tokens.since(start)
-        is_text = operator.text == ":" or (operator.text in ("=", "in") and any(v.kind == "string" for v in values))
-        return {_SEVERITY: meanings[_SEVERITY]} if _SEVERITY in meanings and not is_text else meanings
+                meanings[name] = self._comparison(name)
+                end = self._tokens.index
+        self._tokens.index = end
+        if not meanings:
+            self._comparison(names[-1])  # raises the error that was suppressed
 
-    def _combine(self, meanings: dict[Field | Attribute, Node], operator: Token) -> Node:
-        """Combine the meanings of a condition. `Status = "error"` compares the field only without such an attribute."""
-        first, *others = meanings
-        nodes = [meanings[first]]
-        for name in others:
-            is_fallback = isinstance(name, Field) and name != _SEVERITY and operator.text != ":"
-            rivals = meanings if operator.text in ("!=", "!~") else [first]
-            is_missing = [Not(Exists(rival)) for rival in rivals if is_fallback and isinstance(rival, Attribute)]
-            nodes.append(And((*is_missing, meanings[name])) if is_missing else meanings[name])
-        return Or(tuple(nodes)) if others else nodes[0]
+        # `level >= warn` is only about the severity. `level:warn` and `level = "warn"` can be about an attribute too.
+        operator, *values = self._tokens.since(start)
+        has_quotes = any(value.kind == "string" for value in values)
+        compares_text = operator.text == ":" or (operator.text in ("=", "in") and has_quotes)
+        if _SEVERITY in meanings and not compares_text:
+            return {_SEVERITY: meanings[_SEVERITY]}
+        return meanings
 
     def _with_pair(self, node: Node, start: int, name: Field | Attribute) -> Node:
         """Let `status=502` also find log records that have no such attribute, but this text. start: its first token."""
-        search, (token, operator, *values) = self._search, self._tokens.since(start)
-        if self._subject is not LOG or not search.has_plain_text or search.is_exact:
+        if self._subject is not LOG or not self._search.has_plain_text or self._search.is_exact:
             return node
-        if operator.text != "=" or token.kind != "name" or (isinstance(name, Field) and name.name != "event"):
+        if isinstance(name, Field) and name.name != "event":
+            return node
+        key, operator, *values = self._tokens.since(start)
+        if operator.text != "=" or key.kind != "name":
             return node
         (value,) = values
-        is_spaced = token.end < operator.position and operator.end < value.position
-        is_literal = value.kind != "word" or value.text in BOOLEANS
-        follows_word = start > 0 and self._tokens.since(start - 1)[0] == Token("name", "and", token.position)
         text = parse_string(value) if value.kind == "string" else value.text
-        if (is_spaced and is_literal and not follows_word) or (value.kind == "string" and WILDCARD in text):
+        if value.kind == "string" and WILDCARD in text:  # in a pair, the * would become a wildcard
             return node
-        pair = Contains(f"{token.text}={text}", "pair")
-        return Or((node, And((Not(Exists(Attribute("log", token.text))), pair))))
+
+        # `status = 502` is only a comparison, unless it continues other text, as in `failed with status = 502`.
+        is_spaced = key.end < operator.position and operator.end < value.position
+        is_literal = value.kind != "word" or value.text in BOOLEANS
+        inserted_and = Token("name", "and", key.position)
+        continues_text = start > 0 and self._tokens.since(start - 1)[0] == inserted_and
+        if is_spaced and is_literal and not continues_text:
+            return node
+        lacks_attribute = Not(Exists(Attribute("log", key.text)))
+        has_pair = Contains(f"{key.text}={text}", "pair")
+        return Or((node, And((lacks_attribute, has_pair))))
 
     def _comparison(self, name: Field | Attribute) -> Node:
+        """Parse what follows the name in a condition."""
         token = self._tokens.take()
         operators = FILTER_TYPES.of(name).operators
         if token.text in operators:
@@ -255,7 +302,10 @@ class FilterGrammar:
             return self.membership(name)
         if token.text == "exists" and isinstance(name, Attribute):
             return Exists(name)
-        raise token.error(*operators, "in", *(["exists"] if isinstance(name, Attribute) else []))
+        expected = [*operators, "in"]
+        if isinstance(name, Attribute):
+            expected.append("exists")
+        raise token.error(*expected)
 
     def compare(self, name: Field | Attribute, operator: Operator = "=") -> Node:
         """Parse a value, and return the comparison with it."""
@@ -267,19 +317,20 @@ class FilterGrammar:
             return IS_ROOT if operator == "=" else Not(IS_ROOT)
         if operator in EQUALITY and has_wildcard(name, token):
             return match_wildcard(name, operator, token.text)
-        is_printed = self._subject is LOG and isinstance(value, bool) and not self._search.is_exact
-        if (
-            operator in EQUALITY
-            and token.kind == "word"
-            and (is_printed or value in ("True", "TRUE", "False", "FALSE"))
-        ):
+        if operator in EQUALITY and token.kind == "word" and self._is_boolean_in_any_case(value):
             texts = (token.text.lower(), token.text.title(), token.text.upper())
             spellings = tuple(Compare(name, operator, text) for text in texts)
             return Or(spellings) if operator == "=" else And(spellings)
         return Compare(name, operator, value)
 
+    def _is_boolean_in_any_case(self, value: Value) -> bool:
+        """Return whether a value stands for all of `true`, `True` and `TRUE`, or the same for false."""
+        if isinstance(value, bool):  # log lines have booleans as their program prints them
+            return self._subject is LOG and not self._search.is_exact
+        return value in _CAPITALIZED_BOOLEANS
+
     def _match(self, name: Field | Attribute) -> Node:
-        """Parse the value after a colon."""
+        """Parse the value after a colon. It matches a word where possible, or else the whole stored value."""
         token = self._tokens.take()
         if name == Field("duration"):
             raise token.error("a comparison such as duration > 250ms")
@@ -288,17 +339,19 @@ class FilterGrammar:
         if not self._search.is_exact and (node := match_word(name, token)):
             return node
         value = read_value(token, name, "=")
-        text = token.text if isinstance(value, bool) else value
-        return IS_ROOT if (name, value) == (_KIND, ROOT) else Compare(name, "=", text)
+        if name == _KIND and value == ROOT:
+            return IS_ROOT
+        if isinstance(value, bool):
+            value = token.text
+        return Compare(name, "=", value)
 
     def membership(self, name: Field | Attribute) -> Node:
-        """Parse the list after `in`."""
+        """Parse the list after `in`. Plain values become one `In`, and others, such as wildcards, alternatives."""
         nodes = self._tokens.parse_parentheses(lambda: self._tokens.parse_list(lambda: self.compare(name)))
         values = tuple(node.value for node in nodes if _is_equality(node, name))
-        conditions = [
-            *([In(name, values)] if values else []),
-            *(node for node in nodes if not _is_equality(node, name)),
-        ]
+        conditions = [node for node in nodes if not _is_equality(node, name)]
+        if values:
+            conditions.insert(0, In(name, values))
         return conditions[0] if len(conditions) == 1 else Or(tuple(conditions))
 
     def _name(self, *, has_synonyms: bool = False) -> Field | Attribute:
@@ -315,6 +368,7 @@ class FilterGrammar:
         return Attribute("any", token.text)
 
     def _attribute(self, token: Token) -> Attribute:
+        """Convert a token such as `resource."host.name"`."""
         scope, _, quoted_key = token.text.partition(".")
         if scope not in self._subject.scopes:
             raise token.error(self._subject.scoped_name)
@@ -333,7 +387,50 @@ class FilterGrammar:
         return Attribute(scope, key)
 
 
+def _is_duration(token: Token, operator: Operator) -> bool:
+    """Return whether an attribute is compared with a duration, as in `took = 1s`, `took > 1s` and `took > "1s"`."""
+    is_unquoted = token.kind == "duration" and (operator in EQUALITY or operator in ORDER)
+    is_quoted = token.kind == "string" and operator in ORDER
+    if not is_unquoted and not is_quoted:
+        return False
+    try:
+        text = token_text(token)
+        parse_duration_ns(text)
+    except ValueError:
+        return False
+    return text != "0"  # it parses as a duration, but has no unit
+
+
+def _in_trace(owner: Owner, condition: Node) -> Node:
+    if owner == "root":
+        condition = And((IS_ROOT, condition))
+    return InTrace(condition, is_near=True)
+
+
+def _combine_meanings(meanings: dict[Field | Attribute, Node], operator: str) -> Node:
+    """Join the meanings of a condition with `or`.
+
+    A field under another name is mostly a fallback: `Status = "error"` compares the field `status` only in rows without
+    an attribute `Status`. The severity, and any field before a colon, are compared in all rows.
+    """
+    first, *others = meanings
+    if not others:
+        return meanings[first]
+    # A negative comparison with the field would let a row pass although another of the attributes has the value.
+    preferred = list(meanings) if operator in ("!=", "!~") else [first]
+    lacks_preferred = [Not(Exists(name)) for name in preferred if isinstance(name, Attribute)]
+    alternatives = [meanings[first]]
+    for name in others:
+        is_fallback = isinstance(name, Field) and name != _SEVERITY and operator != ":"
+        if is_fallback and lacks_preferred:
+            alternatives.append(And((*lacks_preferred, meanings[name])))
+        else:
+            alternatives.append(meanings[name])
+    return Or(tuple(alternatives))
+
+
 def _is_equality(node: Node, name: Field | Attribute) -> TypeGuard[Compare]:
-    return (
-        isinstance(node, Compare) and (node.left, node.operator) == (name, "=") and not isinstance(node.value, Duration)
-    )
+    """Return whether a node is a plain `name = value`, which `In` can replace."""
+    if not isinstance(node, Compare) or isinstance(node.value, Duration):
+        return False
+    return node.left == name and node.operator == "="

@@ -1,10 +1,23 @@
-"""The search for stored series that match a PromQL selector, first by metric name and then by labels."""
+"""The search for stored series that match a PromQL selector, such as `latency_bucket{job="cart", le="1"}`.
+
+PromQL sees a stored metric as one or more parts: a histogram has `_bucket`, `_sum` and `_count`. The steps are:
+
+1. Choose the parts whose name matches.
+2. Find the ids of their series whose labels match. `le` and `quantile` belong to the data points of a series, so their
+   matchers are passed on with the result. `target_info`, the part "info", has no ids, as it is derived from resources.
+3. Read the metadata of the ids, and make a candidate with PromQL's labels for each series and part.
+4. Merge candidates with equal labels, or tell them apart, because PromQL identifies a series by its labels.
+
+The result of the last two steps is cached. The key includes the ids, so a new series leads to a new entry.
+
+A job is replicated if it has run several processes without an instance id at once. Its series get other labels.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 from anyio import to_thread
 from spanhouse_storage.metric_units import REMOTE_WRITE
@@ -27,51 +40,88 @@ MAX_CLOCK_SKEW = 3_600_000
 _POINT_LABELS = {"bucket": "le", "quantile": "quantile"}
 
 
+@dataclass(slots=True)
+class _Matches:
+    """What a selector matches.
+
+    series_ids: groups of parts, each with the ids of its matching series.
+    is_complete: whether these are all series of their metrics, because no matcher restricts them.
+    """
+
+    series_ids: list[tuple[Sequence[NamedPart], SeriesIds]] = field(default_factory=list)
+    target_infos: list[Series] = field(default_factory=list)
+    is_complete: bool = True
+
+
 async def select_series(search: SeriesSearch, selector: Selector, parts: Sequence[NamedPart]) -> Selection:
     """Return the stored series that match a PromQL selector. parts: the metrics to search."""
     reader, cache = search.reader, search.cache
     replicated_jobs = await find_replicated_jobs(reader, cache) if parts else frozenset()
-    series_ids: list[tuple[Sequence[NamedPart], SeriesIds]] = []
-    target_infos: list[Series] = []
-    is_complete = True
-    labels = named_labels(selector)
+    matches = await _find_matches(search, selector, parts, replicated_jobs)
+
+    digests = tuple((hash(tuple(group)), ids.digest) for group, ids in matches.series_ids)
+    key = selector, replicated_jobs, digests
+    is_cacheable = not matches.target_infos  # the key does not cover them
+    if is_cacheable and (cached := cache.get(key, Selection)) is not None:
+        return cached
+
+    candidates: list[CandidateSeries] = []
+    for group, ids in matches.series_ids:
+        stored_series = await read_stored_series(reader, ids.ids.tolist())
+        if len(stored_series) != len(ids.ids):  # a replica that lags may have answered
+            is_cacheable = False
+        candidates += await to_thread.run_sync(_candidates, group, stored_series, selector, replicated_jobs)
+    if labels := named_labels(selector):
+        candidates = await to_thread.run_sync(lambda: [_add_resource_labels(item, labels) for item in candidates])
+    series = await to_thread.run_sync(_merge_duplicates, _with_target_infos(candidates, matches.target_infos))
+    selection = Selection(series, selector.point_matchers, matches.is_complete and not matches.target_infos)
+
+    # A resource is stored shortly after its first series. Until then, the labels are incomplete.
+    if is_cacheable and all(candidate.series.resource for candidate in candidates):
+        cache.put(key, selection)
+    return selection
+
+
+async def _find_matches(
+    search: SeriesSearch, selector: Selector, parts: Sequence[NamedPart], replicated_jobs: frozenset[str]
+) -> _Matches:
+    matches = _Matches()
     for matchers in selector.alternatives:
         name_matchers = [matcher for matcher in matchers if matcher.name == METRIC_NAME]
         label_matchers = [matcher for matcher in matchers if matcher.name != METRIC_NAME and not accepts_all(matcher)]
-        for group in _group_by_point_label(await _select_parts(reader, parts, name_matchers)):
-            part = group[0].part
-            series_matchers = [matcher for matcher in label_matchers if matcher.name != _POINT_LABELS.get(part)]
-            is_complete = is_complete and not series_matchers
-            if part == "info":
-                target_infos += await select_target_info(
-                    reader, series_matchers, search.seen_from, replicated_jobs, labels
+        named_parts = await _select_parts(search.reader, parts, name_matchers)
+        for group in _group_by_point_label(named_parts):
+            kind = group[0].part
+            series_matchers = [matcher for matcher in label_matchers if matcher.name != _POINT_LABELS.get(kind)]
+            if series_matchers:
+                matches.is_complete = False
+            if kind == "info":
+                matches.target_infos += await select_target_info(
+                    search.reader, series_matchers, search.seen_from, replicated_jobs, named_labels(selector)
                 )
             else:
-                has_remote_write = any(part.metric.unit == REMOTE_WRITE for part in group)
-                conditions = SeriesConditions(replicated_jobs, has_remote_write=has_remote_write)
-                conditions.add(series_matchers)
-                metrics = sorted({part.metric.name for part in group})
-                series_ids.append((group, await search.find(metrics, conditions)))
-    key = selector, replicated_jobs, tuple((hash(tuple(group)), ids.digest) for group, ids in series_ids)
-    if not target_infos and (cached := cache.get(key, Selection)) is not None:
-        return cached
-    candidates: list[CandidateSeries] = []
-    has_all_metadata = True
-    for named_parts, ids in series_ids:
-        stored_series = await read_stored_series(reader, ids.ids.tolist())
-        has_all_metadata &= len(stored_series) == len(ids.ids)  # another replica may have answered
-        candidates += await to_thread.run_sync(_candidates, named_parts, stored_series, selector, replicated_jobs)
-    if labels:
-        candidates = await to_thread.run_sync(lambda: [_add_resource_labels(item, labels) for item in candidates])
-    infos = [CandidateSeries(info, {}, identity(info.labels)) for info in target_infos]
-    # Prometheus may have sent the same `target_info`.
-    stored = {candidate.identity for candidate in candidates} if infos else set()
-    others = [info for info in infos if info.identity not in stored]
-    series = await to_thread.run_sync(_merge_duplicates, candidates + others)
-    selection = Selection(series, selector.point_matchers, is_complete and not infos)
-    if not infos and has_all_metadata and all(candidate.series.resource for candidate in candidates):
-        cache.put(key, selection)
-    return selection
+                ids = await _find_ids(search, group, series_matchers, replicated_jobs)
+                matches.series_ids.append((group, ids))
+    return matches
+
+
+async def _find_ids(
+    search: SeriesSearch, parts: Sequence[NamedPart], matchers: Sequence[Matcher], replicated_jobs: frozenset[str]
+) -> SeriesIds:
+    has_remote_write = any(part.metric.unit == REMOTE_WRITE for part in parts)
+    conditions = SeriesConditions(replicated_jobs, has_remote_write=has_remote_write)
+    conditions.add(matchers)
+    metrics = sorted({part.metric.name for part in parts})
+    return await search.find(metrics, conditions)
+
+
+def _with_target_infos(candidates: list[CandidateSeries], target_infos: Sequence[Series]) -> list[CandidateSeries]:
+    """Append the derived series of `target_info`, except those that are stored too because Prometheus sent them."""
+    if not target_infos:
+        return candidates
+    stored = {candidate.identity for candidate in candidates}
+    derived = [CandidateSeries(info, {}, identity(info.labels)) for info in target_infos]
+    return candidates + [candidate for candidate in derived if candidate.identity not in stored]
 
 
 async def _select_parts(reader: Reader, parts: Sequence[NamedPart], matchers: Sequence[Matcher]) -> list[NamedPart]:
@@ -80,16 +130,19 @@ async def _select_parts(reader: Reader, parts: Sequence[NamedPart], matchers: Se
     Matchers apply to the names in Prometheus. A name in OpenTelemetry has to be given exactly.
     """
     names = await filter_values(reader, sorted({part.prometheus for part in parts}), matchers)
-    if names or not matchers or any(matcher.operator != "=" for matcher in matchers):
+    is_exact_name = {matcher.operator for matcher in matchers} == {"="}
+    if names or not is_exact_name:
         return [part for part in parts if part.prometheus in names]
     values = {matcher.value for matcher in matchers}
     return [part for part in parts if {part.opentelemetry} == values]
 
 
 def _group_by_point_label(parts: Iterable[NamedPart]) -> list[list[NamedPart]]:
+    """Group the parts that can share a search, because the same matchers apply to their series."""
     groups: dict[str, list[NamedPart]] = defaultdict(list)
     for part in parts:
-        groups["info" if part.part == "info" else _POINT_LABELS.get(part.part, "")].append(part)
+        key = "info" if part.part == "info" else _POINT_LABELS.get(part.part, "")
+        groups[key].append(part)
     return list(groups.values())
 
 
@@ -99,20 +152,22 @@ def _candidates(
     selector: Selector,
     replicated_jobs: frozenset[str],
 ) -> list[CandidateSeries]:
+    """Return a candidate for each stored series and each selected part of its metric."""
     parts_by_metric = defaultdict(list)
     for part in parts:
         parts_by_metric[part.metric].append(part)
     names = {matcher.value for matchers in selector.alternatives for matcher in matchers if matcher.name == METRIC_NAME}
-    return [
-        series.candidate(
-            part, prometheus_names=_uses_prometheus_names(part, selector, names), replicated_jobs=replicated_jobs
-        )
-        for series in sorted(stored_series, key=lambda series: series.metric.name)
-        for part in parts_by_metric.get(series.metric, ())
-    ]
+    candidates = []
+    for series in sorted(stored_series, key=lambda series: series.metric.name):
+        for part in parts_by_metric.get(series.metric, ()):
+            prometheus_names = _uses_prometheus_names(part, selector, names)
+            candidate = series.candidate(part, prometheus_names=prometheus_names, replicated_jobs=replicated_jobs)
+            candidates.append(candidate)
+    return candidates
 
 
 def _add_resource_labels(candidate: CandidateSeries, names: Iterable[str]) -> CandidateSeries:
+    """Add labels such as `service_name` from the resource. A series only gets those that the query names."""
     series = candidate.series
     if not (added := resource_labels(names, series.resource, series.labels)):
         return candidate
@@ -140,11 +195,15 @@ def _merge_duplicates(candidates: Sequence[CandidateSeries]) -> list[Series]:
         groups[candidate.identity].append(candidate)
     series: list[Series] = []
     for group in groups.values():
-        series += [group[0].series] if len(group) == 1 else _tell_apart(group)
+        if len(group) == 1:
+            series.append(group[0].series)
+        else:
+            series += _tell_apart(group)
     return series
 
 
 def _tell_apart(group: Sequence[CandidateSeries]) -> list[Series]:
+    """Add the labels in which the candidates differ. Those that are still equal become one series with several ids."""
     distinguishing = [
         label
         for label in group[0].distinguishing_labels
@@ -153,8 +212,10 @@ def _tell_apart(group: Sequence[CandidateSeries]) -> list[Series]:
     merged: dict[Identity, Series] = {}
     for candidate in group:
         values = candidate.distinguishing_labels
-        labels = {**candidate.series.labels, **{label: values[label] for label in distinguishing if values[label]}}
+        added = {label: values[label] for label in distinguishing if values[label]}
+        labels = {**candidate.series.labels, **added}
         key = identity(labels)
         series = merged.setdefault(key, replace(candidate.series, labels=labels, ids=()))
-        merged[key] = replace(series, ids=tuple(dict.fromkeys((*series.ids, *candidate.series.ids))))
+        distinct_ids = dict.fromkeys((*series.ids, *candidate.series.ids))
+        merged[key] = replace(series, ids=tuple(distinct_ids))
     return list(merged.values())

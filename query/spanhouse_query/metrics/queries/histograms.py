@@ -1,4 +1,11 @@
-"""Distributions of measurements in histograms, which are merged from several histograms, and their percentiles."""
+"""Merging of histograms, and estimates of their percentiles.
+
+OpenTelemetry has histograms with explicit bounds and exponential ones. For each kind, a function adds up histograms
+with different buckets. It never divides a bucket, but uses coarser ones that fit all inputs, so the counts stay exact.
+
+A `Distribution` estimates a percentile from the merged buckets: it finds the bucket with that rank, and interpolates.
+With 10 measurements in (0, 100] and 10 in (100, 200], p75 is estimated as 150, and is certainly between 100 and 200.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +17,8 @@ from dataclasses import dataclass
 from itertools import accumulate, pairwise
 from math import inf
 from typing import NamedTuple
+
+_POSITIVE, _NEGATIVE = 1, -1
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -68,33 +77,50 @@ class Distribution:
         """
         if not self.buckets:
             return None
-        cumulative = list(accumulate(bucket.count for bucket in self.buckets))
-        rank = q * cumulative[-1]
-        place = next((index for index, count in enumerate(cumulative) if count >= rank), len(cumulative) - 1)
-        bucket = self.buckets[place]
-        fraction = min(1.0, max(0.0, 1 - (cumulative[place] - rank) / bucket.count))
-        low, high = _finite(max(bucket.low, self.smallest)), _finite(min(bucket.high, self.largest))
-        start = 0.0 if low is None and high is not None and high > 0 else low
-        if start is not None and high is not None:
-            return Estimate(self._interpolate(start, high, fraction), low, high)
-        end = high if start is None else start
-        return Estimate(math.nan if end is None else end, low, high)
+        bucket, fraction = self._locate(q)
+        low = _finite(max(bucket.low, self.smallest))
+        high = _finite(min(bucket.high, self.largest))
+        if high is None:
+            value = math.nan if low is None else low
+        elif low is not None:
+            value = self._interpolate(low, high, fraction)
+        elif high > 0:
+            value = self._interpolate(0.0, high, fraction)
+        else:
+            value = high
+        return Estimate(value, low, high)
 
     @property
     def minimum(self) -> Estimate | None:
         """The smallest measurement in the histogram, estimated if the exact value is unknown."""
-        return _exact(self.smallest) if self.buckets and math.isfinite(self.smallest) else self.quantile(0)
+        if self.buckets and math.isfinite(self.smallest):
+            return _exact(self.smallest)
+        return self.quantile(0)
 
     @property
     def maximum(self) -> Estimate | None:
         """The largest measurement in the histogram, estimated if the exact value is unknown."""
-        return _exact(self.largest) if self.buckets and math.isfinite(self.largest) else self.quantile(1)
+        if self.buckets and math.isfinite(self.largest):
+            return _exact(self.largest)
+        return self.quantile(1)
+
+    def _locate(self, q: float) -> tuple[Bucket, float]:
+        """Return the bucket that contains a quantile, and the fraction of its measurements below the quantile."""
+        rank = q * sum(bucket.count for bucket in self.buckets)
+        cumulative = 0
+        for bucket in self.buckets:
+            cumulative += bucket.count
+            if cumulative >= rank:
+                break
+        fraction = 1 - (cumulative - rank) / bucket.count
+        return bucket, min(1.0, max(0.0, fraction))
 
     def _interpolate(self, low: float, high: float, fraction: float) -> float:
-        if not self.geometric or low == 0 or high == 0 or (low < 0) != (high < 0):
+        includes_zero = low == 0 or high == 0 or (low < 0) != (high < 0)
+        if not self.geometric or includes_zero:  # zero has no logarithm
             return low * (1 - fraction) + high * fraction
         exponent = math.log2(abs(low)) * (1 - fraction) + math.log2(abs(high)) * fraction
-        return math.copysign(2.0**exponent if exponent < 1024 else sys.float_info.max, low)
+        return math.copysign(_power_of_two(exponent), low)
 
 
 def merge_explicit(parts: Iterable[tuple[Sequence[float], Sequence[int]]]) -> list[Bucket]:
@@ -107,12 +133,17 @@ def merge_explicit(parts: Iterable[tuple[Sequence[float], Sequence[int]]]) -> li
     nonempty = [(bounds, counts) for bounds, counts in parts if any(counts)]
     if not nonempty:
         return []
-    common = [-inf, *sorted(set.intersection(*(set(bounds) for bounds, _ in nonempty))), inf]
-    cumulative = Counter({-inf: 0})
+    shared_bounds = set.intersection(*(set(bounds) for bounds, _ in nonempty))
+    # Each histogram knows how many measurements it has up to a shared bound, so these numbers can be added.
+    count_up_to = Counter({-inf: 0})
     for bounds, counts in nonempty:
-        cumulative.update(dict(zip([*bounds, inf], accumulate(counts), strict=True)))
-    counts_between = ((low, high, cumulative[high] - cumulative[low]) for low, high in pairwise(common))
-    return [Bucket(*bucket) for bucket in counts_between if bucket[2] > 0]
+        count_up_to.update(dict(zip([*bounds, inf], accumulate(counts), strict=True)))
+    buckets = []
+    for low, high in pairwise([-inf, *sorted(shared_bounds), inf]):
+        count = count_up_to[high] - count_up_to[low]
+        if count > 0:
+            buckets.append(Bucket(low, high, count))
+    return buckets
 
 
 def merge_exponential(parts: Iterable[ExponentialCounts]) -> list[Bucket]:
@@ -123,31 +154,52 @@ def merge_exponential(parts: Iterable[ExponentialCounts]) -> list[Bucket]:
     bucket is extended to the end of any bucket that it would cut. The result is in ascending order.
     """
     nonempty = [part for part in parts if part.zero or any(part.positive.values()) or any(part.negative.values())]
-    scale = min((part.scale for part in nonempty), default=0)
-    counts: Counter[tuple[int, int]] = Counter()
-    for part in nonempty:
-        for sign, side in ((1, part.positive), (-1, part.negative)):
-            for index, count in side.items():
-                counts[sign, index >> (part.scale - scale)] += count
-    bounds = {place: (_bound(place[1], scale), _bound(place[1] + 1, scale)) for place, count in counts.items() if count}
-    threshold = max((part.threshold for part in nonempty), default=0.0)
-    threshold = max([threshold, *(high for low, high in bounds.values() if low < threshold)])
-    zero = sum(part.zero for part in nonempty)
+    if not nonempty:
+        return []
+    scale = min(part.scale for part in nonempty)
+    counts = _add_at_scale(nonempty, scale)
+    bounds = {index: (_bound(index, scale), _bound(index + 1, scale)) for _, index in counts}
+
+    widest_threshold = max(part.threshold for part in nonempty)
+    overlapped_ends = [high for low, high in bounds.values() if low < widest_threshold]
+    threshold = max([widest_threshold, *overlapped_ends])
+
+    zero_count = sum(part.zero for part in nonempty)
     buckets = []
-    for place, (low, high) in bounds.items():
+    for (sign, index), count in counts.items():
+        low, high = bounds[index]
         if high <= threshold:
-            zero += counts[place]
-        elif counts[place] > 0:
-            buckets.append(Bucket(low, high, counts[place]) if place[0] > 0 else Bucket(-high, -low, counts[place]))
-    if zero > 0:
-        buckets.append(Bucket(-threshold if any(bucket.low < 0 for bucket in buckets) else 0.0, threshold, zero))
+            zero_count += count
+        elif count > 0:
+            if sign == _NEGATIVE:
+                low, high = -high, -low
+            buckets.append(Bucket(low, high, count))
+    if zero_count > 0:
+        # Without negative buckets, no estimate should be negative.
+        has_negatives = any(bucket.low < 0 for bucket in buckets)
+        buckets.append(Bucket(-threshold if has_negatives else 0.0, threshold, zero_count))
     return sorted(buckets)
 
 
+def _add_at_scale(parts: Iterable[ExponentialCounts], scale: int) -> dict[tuple[int, int], int]:
+    """Return the total counts by sign and bucket index at a common scale, without those that are 0."""
+    counts: Counter[tuple[int, int]] = Counter()
+    for part in parts:
+        halvings = part.scale - scale
+        for sign, side in ((_POSITIVE, part.positive), (_NEGATIVE, part.negative)):
+            for index, count in side.items():
+                counts[sign, index >> halvings] += count
+    return {key: count for key, count in counts.items() if count}
+
+
 def _bound(index: int, scale: int) -> float:
-    """Return the lower bound of a bucket in an exponential histogram, limited to the largest float."""
-    exponent = index * 2.0**-scale
-    return 2.0**exponent if exponent < 1024 else sys.float_info.max
+    """Return the lower bound of a bucket in an exponential histogram."""
+    return _power_of_two(index * 2.0**-scale)
+
+
+def _power_of_two(exponent: float) -> float:
+    """Return the power, or the largest float where Python would raise OverflowError."""
+    return 2.0**exponent if exponent < sys.float_info.max_exp else sys.float_info.max
 
 
 def _finite(bound: float) -> float | None:
