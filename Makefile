@@ -250,7 +250,7 @@ api-types: $(TOOLS) ## Generate the API types of the web UI from the OpenAPI doc
 	$(GENERATE_API_TYPES)
 
 .PHONY: node-modules
-node-modules: $(TOOLS)
+node-modules: $(TOOLS) ## Install the npm packages of the web UI and the manual
 	$(NPM) ci --prefer-offline
 
 .PHONY: docs
