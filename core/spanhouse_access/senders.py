@@ -7,6 +7,7 @@ import logging
 from contextlib import suppress
 from dataclasses import dataclass
 
+from anyio import to_thread
 from spanhouse_storage import QueryLimits, Store, StoreError
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
@@ -115,10 +116,7 @@ class Senders:
             revision, now = await self._tokens.revision(), self._clock()
             if revision != self._revision or not 0 <= now - self._read_at < _MAX_AGE:
                 stored = await self._tokens.find(["api", "agent"])
-                tokens = first_of_each_host(token for token in stored if token.kind == "agent")
-                if self.are_required:
-                    tokens += [token for token in stored if token.kind == "api"]
-                self._senders = {token.hash: Sender.of(token) for token in tokens if token.is_valid(now)}
+                self._senders = await to_thread.run_sync(self._index, stored, now)
                 self._revision, self._read_at = revision, now
         except Exception as error:  # if this task ended, revoked tokens would stay valid
             if not self._has_failed:
@@ -126,6 +124,12 @@ class Senders:
             self._has_failed = True
         else:
             self._has_failed = False
+
+    def _index(self, stored: list[Token], now: int) -> dict[str, Sender]:
+        tokens = first_of_each_host(token for token in stored if token.kind == "agent")
+        if self.are_required:
+            tokens += [token for token in stored if token.kind == "api"]
+        return {token.hash: Sender.of(token) for token in tokens if token.is_valid(now)}
 
     async def _record_use(self) -> None:
         senders = list(self._unrecorded.values())

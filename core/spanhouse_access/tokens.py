@@ -7,10 +7,11 @@ import json
 import re
 import secrets
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import asdict, dataclass, field, fields, replace
+from dataclasses import dataclass, field, fields, replace
 from functools import partial
 from typing import Any, Literal, TypeAlias
 
+from anyio import to_thread
 from spanhouse_storage import QueryPool, Store
 from spanhouse_storage.damage.server_parts import select_intact_rows
 from spanhouse_storage.rows import insert_rows, select_rows
@@ -57,7 +58,8 @@ class Token:
 
     @property
     def row(self) -> dict[str, Any]:
-        return asdict(self) | {"grants": " ".join(self.grants.texts), "groups": json.dumps(self.groups)}
+        values = {column.name: getattr(self, column.name) for column in fields(self)}
+        return values | {"grants": " ".join(self.grants.texts), "groups": json.dumps(self.groups)}
 
     def is_valid(self, now: int) -> bool:
         is_idle = self.kind not in _NEVER_IDLE and now >= max(self.created_at, self.last_used) + _MAX_IDLE
@@ -109,9 +111,9 @@ class Tokens:
         self._clock = clock
         self.changes = 0  # how often this object has stored or revoked tokens
 
-    async def issue(self, token: Token, secret: str = "") -> str:
-        """Store a token, and return its secret, by default a new one."""
-        secret = secret or create_secret()
+    async def issue(self, token: Token) -> str:
+        """Store a token, and return its new secret."""
+        secret = create_secret()
         await self.store([replace(token, hash=hash_secret(secret), created_at=self._clock())])
         return secret
 
@@ -129,7 +131,9 @@ class Tokens:
     ) -> list[Token]:
         """Return the tokens of some kinds, all or those with a name. They may have expired."""
         parameters = {"kinds": list(kinds), "is_all": name is None, "name": name or "", "with_revoked": with_revoked}
-        return list(map(Token.from_row, await self._select(_BY_KIND, parameters)))
+        rows = await self._select(_BY_KIND, parameters)
+        # With thousands of agents, this would hold up the event loop.
+        return await to_thread.run_sync(lambda: [Token.from_row(row) for row in rows])
 
     async def revision(self) -> object:
         """Return a value that changes whenever a sender's token is created or revoked. It costs less than `find`."""

@@ -6,7 +6,7 @@ import json
 import logging
 import secrets
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import asdict
 
 import anyio
@@ -52,6 +52,10 @@ class AuditLog:
         is_essential: whether to use the spare space if the disk is full.
         """
         await self._append(Counter([event]), is_essential=is_essential and event.action != CHECKPOINT)
+
+    async def record_all(self, events: Iterable[Event]) -> None:
+        """Do the same as `record` for several essential events, with one insert."""
+        await self._append(Counter(events), is_essential=True)
 
     def record_later(self, event: Event) -> None:
         """Store an event within seconds. Equal events share a record."""

@@ -82,6 +82,7 @@ def test_all_other_receivers_refuse_the_token(site, secret):
 def test_request_can_be_repeated_but_no_host_taken_over(site, secret):
     assert enrol(site.server, site.token, agent_secret(), "WEB")[0] == 409
     assert enrol(site.server, site.token, agent_secret(), "db", id="id-web")[0] == 409
+    assert "On a clone of that host, delete" in enrol(site.server, site.token, secret, "clone", id="id-web")[1]
 
     site.api.delete(f"/api/v1/tokens/{site.name}").raise_for_status()
 
