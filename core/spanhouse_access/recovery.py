@@ -12,7 +12,7 @@ from spanhouse_access.tokens import Kind, Tokens
 from spanhouse_access.users import Users
 
 CONSEQUENCES = {
-    "access_tokens": "revokes all API tokens, sessions and invitations, and deletes their damaged parts",
+    "access_tokens": "revokes all API tokens, agents' tokens, sessions and invitations, and deletes damaged parts",
     "access_users": "disables all users, removes their passwords, and deletes their damaged parts",
 }
 

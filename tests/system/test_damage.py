@@ -188,7 +188,7 @@ def test_lost_revocation_stops_spanhouse_until_all_tokens_are_revoked(directory,
     for arguments in (("up", "--http=127.0.0.1:0"), ("backup", tmp_path), ("tokens", "list")):
         ports = ("--otlp-grpc=127.0.0.1:0", "--otlp-http=127.0.0.1:0") * (arguments[0] == "up")
         assert "revoked credentials could work again" in command(data, *arguments, *ports, exit_code=1)
-    assert "revokes all API tokens" in command(data, "verify", "--repair", exit_code=1)
+    assert "revokes all API tokens, agents' tokens" in command(data, "verify", "--repair", exit_code=1)
     command(data, "verify", "--repair", "--yes")
 
     with running_server("up", data, *QUIET) as server:
