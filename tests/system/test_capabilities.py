@@ -24,7 +24,8 @@ def test_location_is_unknown_and_says_why_until_an_agent_can_run_the_check(tmp_p
         with running_server("up", tmp_path / "server", f"--checks-file={checks}", "--no-local-agent") as server:
             options = f"--collector={server.http_url}", "--location=eu"
             with running_agent(tmp_path / "plain", *options, PYTHONPATH=str(tmp_path)):
-                result = eventually(location)
+                eventually(lambda: location().get("error"))
+                result = location()
                 assert (result["state"], result["error"], result["at"]) == ("unknown", "unsupported", None)
                 assert result["message"].endswith("supports kafka_producer: install the agent's extra `kafka`")
                 (node,) = eventually(lambda: server.get_json("/api/v1/nodes")["nodes"])
