@@ -70,9 +70,10 @@ function CommandDialog({ enrolment, close }: { enrolment: Enrolment; close: () =
   if (![status, group].every((query) => query.data || query.error)) return null;
   const destination = status.data && findDestination(status.data.receiving, "", window.location.hostname);
   const instances = group.data?.members.filter((member) => member.role !== "witness") ?? [];
-  const [collector = destination?.http ?? "http://COLLECTOR_HOST:4318", ...copies] = instances.map(
-    (member) => member.url,
-  );
+  // Agents enrol only at their collector, so it must be a member that is running.
+  const member = instances.find(({ reachable }) => reachable);
+  const collector = member?.url ?? destination?.http ?? "http://COLLECTOR_HOST:4318";
+  const copies = instances.filter((other) => other !== member).map(({ url }) => url);
   const flags = [`--collector ${quote(collector)}`, ...copies.map((url) => `--copy ${quote(url)}`)];
   if (enrolment.location) flags.push(`--location=${quote(enrolment.location)}`);
   // A variable, because all users of a host can read the arguments of a process.
