@@ -26,7 +26,7 @@ function capacityText({ capacity }: TopologyNode): string {
   const parts = [];
   if (capacity?.connections != null) parts.push(plural(capacity.connections, "connection"));
   if (capacity?.host_cpus) parts.push(plural(capacity.host_cpus, "CPU"));
-  if (capacity?.host_memory_bytes) parts.push(formatBytes(capacity.host_memory_bytes));
+  if (capacity?.host_memory_bytes) parts.push(`${formatBytes(capacity.host_memory_bytes)} of memory`);
   return parts.join(", ");
 }
 
