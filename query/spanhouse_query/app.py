@@ -52,6 +52,7 @@ from spanhouse_query.metrics.queries import endpoints as metric_queries
 from spanhouse_query.queues import endpoints as queues
 from spanhouse_query.service_map import endpoints as service_map
 from spanhouse_query.services import endpoints as services
+from spanhouse_query.topology import endpoints as topology
 from spanhouse_query.traces import endpoints as traces
 from spanhouse_query.web import link_templates, plain_page, stream
 from spanhouse_query.web.stream import CountInserts, StopsWithin, runs_on
@@ -127,7 +128,7 @@ def _add_features(
     operations: Operations, process: status.Process, stops_within: StopsWithin, count_inserts: CountInserts | None
 ) -> None:
     store, access = operations.store, operations.access
-    features = (services, service_map, databases, queues, traces, errors, logs, explain, metric_queries)
+    features = (services, service_map, databases, queues, traces, errors, logs, explain, metric_queries, topology)
     for feature in (*features, accounts, plain_page, instrumentation, analyze):
         operations.add(feature.ENDPOINTS)
     pool = store.open_pool(2, store.queries.limits)  # saving must not wait for the queries of panels

@@ -10,9 +10,7 @@ from spanhouse_query.metrics.queries.attributes import metrics_attribute_values,
 from spanhouse_query.metrics.queries.catalogue import metrics_catalogue
 from spanhouse_query.metrics.queries.query import metrics_query
 from spanhouse_query.metrics.queries.query_range import metrics_query_range
-from spanhouse_query.metrics.queries.topology import topology
 from spanhouse_query.metrics.queries.trend import metrics_trend
-from spanhouse_query.service_map.drawing import MEDIA_TYPES
 
 _read = partial(Endpoint, permission=Action.READ)
 
@@ -35,12 +33,5 @@ ENDPOINTS = [
         metrics_trend,
         "Line, season, forecast and verdict of a metric's series",
         error_statuses=(404,),
-    ),
-    _read(
-        "GET /topology",
-        topology,
-        "Location and health of all peers, and the calls between them",
-        media_types=MEDIA_TYPES,
-        signals=("traces", "metrics"),
     ),
 ]

@@ -1,6 +1,6 @@
 """The topology: service instances with their location and health, and the calls between them.
 
-It depends only on the stored spans and on the time that it describes. `metrics.queries.topology` adds reported values.
+It depends only on the stored spans and on the time that it describes. `topology.reports` adds reported values.
 """
 
 from __future__ import annotations
