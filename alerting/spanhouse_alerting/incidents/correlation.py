@@ -122,9 +122,9 @@ def next_correlation(state: TenantState, now: int) -> int | None:
 
 
 def _open_cases(cases: dict[str, Case], state: TenantState, now: int) -> list[Case]:
-    """Return a new incident for each alert that has no open one. An alert that fires again keeps its incident."""
+    """Return a new case for each alert without an open incident. Add alerts that fire again to their open cases."""
     open_cases = [case for case in cases.values() if case.incident.ended_at is None]
-    assigned = {id(alert) for case in open_cases for alert in case.alerts}
+    assigned = {id(alert) for case in open_cases for alert in case.alerts}  # `alert.key` would hash the labels
     unassigned = {
         key: alert for key, alert in state[Alert].items() if id(alert) not in assigned and _needs_incident(alert)
     }

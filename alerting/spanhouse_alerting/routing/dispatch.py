@@ -1,15 +1,20 @@
 """Dispatch, which decides when the receiver of a group is notified.
 
 - A new group waits `group_wait`. Further updates wait as long, and until `group_interval` after the last notification.
+- An alert that is seen to end within `group_wait` is not reported. Other unsuppressed alerts that end before their
+  first notification are reported as "past". Until then, their announcements list the receiver in `missed_by`.
 - When all alerts of a group have resolved, the notification follows after `group_wait`.
-- When a silence ends and its alert still fires, the notification is due at once.
+- When a silence ends and its alert still fires, the notification is due at once, unless the alert is both announced
+  and acknowledged.
 - Without updates, the notification is repeated after `repeat_interval`, unless all alerts are acknowledged.
-- A receiver that was told of an alert is always told of its end; if the alert is suppressed then, afterwards.
+- A receiver that was told of an alert is told of its end, unless the alert is no longer routed to it. If the alert is
+  suppressed then, the end is reported afterwards.
 - A flapping alert counts as firing. That it begins and ceases to flap is an update.
 
 A group is the alerts that a route reports together, and a member is one alert in one group. The `Announcement` of an
 alert stores the phase (firing or flapping) that each group has last reported. A member is an *update* if its phase now
 is another one, *urgent* if its silence has just ended, and *visible* unless something such as a silence suppresses it.
+An announced member is *withdrawn* if its group is reported as resolved while the member is suppressed.
 
 Each call derives the members from the state, and computes when each group is due. For a due group, it returns a
 notification, and the records that remember it. Nothing is sent or stored here. Times are in milliseconds.
@@ -112,7 +117,7 @@ def _plan(router: Router, state: TenantState, now: int, tenant: str) -> _Plan:
             groups.append(_record_announcement(notification, members, membership.announcements, state))
         else:
             membership.deadlines.add(due_at)
-    backlog.summarize()
+    backlog.summarize()  # limits the notifications that wait for a receiver that is down
 
     records: list[Record] = [*backlog.changes.values(), *groups, *membership.announcements.values()]
     deadline = min((at for at in membership.deadlines if at > now), default=None)

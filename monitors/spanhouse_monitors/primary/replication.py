@@ -62,7 +62,8 @@ class Report:
 class Step(NamedTuple):
     """What a member must do next, and whose records it needs for that.
 
-    copy: replace the local records and version by those of `member`.
+    copy: replace the local records and version by those of `member`. The caller postpones a copy that lacks records
+    from before this member joined, until the primary has merged them.
     merge: join the records of `member` with the local ones, and write a new version.
     announce: write a new version for the local records.
     """
@@ -114,7 +115,10 @@ class Replication:
         return newest if newest and self.reports[newest].version > self.local.version else None
 
     def next_version(self, now: float, base: Version = Version()) -> Version:
-        """Return the version to write: above the local one and `base`, and at least in the primary's epoch."""
+        """Return the version to write: above the local one and `base`, and at least in the primary's epoch.
+
+        base: in a merge, the version of the other member.
+        """
         latest = max(base, self.local.version)
         primary = self._election.primary(now)
         primary_epoch = primary.epoch if primary else 0

@@ -32,7 +32,7 @@ from spanhouse_query.store_access.time_range import SPANS_IN_RANGE, TimeRange, r
 _MIN_HISTORY = 30 * MINUTE_NS
 _RANGE_TO_HISTORY = 4
 _MAX_STEPS = 360
-_WHOLE_HOURS_FROM = 15 * MINUTE_NS
+_WHOLE_HOURS_FROM = 15 * MINUTE_NS  # only steps of whole hours can use the cheaper hourly rollups
 _MAX_SERIES = 500
 _FINE_STEPS_PER_STEP = 30
 _MAX_FINE_SPANS = 5_000_000
@@ -40,6 +40,7 @@ _MAX_FINE_SPANS = 5_000_000
 _MIN_WINDOW = 20 * SECOND_NS
 
 # Both queries return points of the form [step, stored spans, requests, errors, sum of durations].
+# With sampling, one stored span stands for several requests.
 _SUMS_PER_POINT = 4
 
 _SERIES = "cityHash64(service, operation, kind::String)"
@@ -147,7 +148,7 @@ async def _find_onset_in_spans(
         return None
     points = [row["point"] for row in rows]
     totals = _tabulate([points], ceil_div(around.end - around.start, fine_step))
-    return around.start + fine_step * refine_split(totals[:, 0], split, fine_step / step)
+    return around.start + fine_step * refine_split(totals[:, 0], split, share_of_step=fine_step / step)
 
 
 def _tabulate(series: Sequence[Sequence[Any]], steps: int) -> Floats:

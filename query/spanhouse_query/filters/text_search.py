@@ -94,7 +94,10 @@ def contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False) -> st
 
 
 def log_contains_text(text: str, bind: Bindings, *, is_wildcard: bool = False, has_lists: bool = True) -> str:
-    """Return the condition for the body, the attribute values, the level as it was sent and the ids of a log record.
+    """Return the condition for the body, the attribute values and the ids of a log record.
+
+    The level as it was sent is searched too, unless the text has `whole_words`, as all numbers do, or looks like an id
+    or JSON.
 
     has_lists: whether the records may have lists or maps. Only if not, the condition can use the Bloom filter.
     """
@@ -184,7 +187,7 @@ def log_has_id(text: str, bind: Bindings) -> str:
 def resource_pattern(text: str, *, is_wildcard: bool) -> str:
     """Return the regular expression for the values of resources in which a search of logs finds a text.
 
-    A match selects all records of a program. So a number within its address does not count, nor its command line.
+    A match selects all records of a program. So a number must be the whole value, not a part of an address.
     """
     if _NUMBER.fullmatch(text):
         return f"^{re.escape(text)}$"
@@ -195,6 +198,7 @@ def resource_pattern(text: str, *, is_wildcard: bool) -> str:
 
 def in_resource_sql(pattern: str) -> str:
     """Return the condition that a row of `log_resources` has a value that matches a `resource_pattern`."""
+    # A word in the command line, or in the description of the runtime, would select all records of a program.
     is_name = "letter IN ('s', 'i') AND NOT match(key, '^(process[.](command|runtime)|telemetry[.]|os[.]description)')"
     return (
         f"arrayExists((key, value, letter) -> {is_name} AND match(value, {pattern}), "
