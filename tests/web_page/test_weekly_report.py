@@ -45,3 +45,13 @@ def test_report_is_browsed_scheduled_and_sent(session):
     expect(page.get_by_text("The report is not sent to anyone")).to_be_visible()
     page.get_by_role("link", name="<b>cart").click()
     expect(page.get_by_role("heading", name="<b>cart")).to_be_visible()
+
+
+def test_new_installation_opens_the_current_week(session):
+    page = session.open("/report?tenant=weekly-new")
+    expect(page.get_by_role("heading", name="so far")).to_be_visible()
+    expect(page.get_by_role("link", name="Next week")).to_be_hidden()
+    page.get_by_role("link", name="Previous week").click()
+    expect(page.get_by_role("link", name="Next week")).to_be_visible()
+    page.get_by_role("link", name="Weekly report").click()
+    expect(page.get_by_role("heading", name="so far")).to_be_visible()

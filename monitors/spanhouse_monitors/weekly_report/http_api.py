@@ -45,7 +45,7 @@ class WeeklyReport(Report):
 
     week: date
     previous_week: date
-    next_week: date | None = Field(description="Null if it has not ended.")
+    next_week: date | None = Field(description="Null if it has not begun.")
 
 
 class ReportScheduleBody(Parameters):
@@ -86,7 +86,7 @@ async def get_weekly_report(
         **dict(await reports.create(tenant, week, Limits(parameters.limit, _INSIGHT_SECONDS))),
         week=week.first_day,
         previous_week=week.shifted(-1).first_day,
-        next_week=following.first_day if following.end <= reports.alerting.clock() else None,
+        next_week=following.first_day if following.start <= reports.alerting.clock() else None,
     )
 
 
@@ -137,9 +137,9 @@ def _select_week(reports: WeeklyReports, tenant: str, first_day: date | None) ->
     if first_day is None:
         return Week.last_complete(schedule, now)
     week = Week(first_day, schedule)
-    if first_day.year not in _YEARS or week.end > now:
-        raise invalid_parameter("week", f"expected the first of seven days that have ended, from {_YEARS[0]} on")
-    return week
+    if first_day.year not in _YEARS or week.start > now:
+        raise invalid_parameter("week", f"expected the first of seven days that have begun, from {_YEARS[0]} on")
+    return week.so_far(now)
 
 
 def _find_receiver_problem(reports: WeeklyReports, tenant: str, name: str) -> str | None:

@@ -127,7 +127,7 @@ class SectionReader:
         return Content(summary, [self._describe_incident(incident) for incident in incidents])
 
     def _describe_incident(self, incident: Incident) -> ReportEntry:
-        duration = "still open at the end of the week"
+        duration = "still open" if self.week.cut_at else "still open at the end of the week"
         if incident.ended_at is not None:
             duration = f"lasted {_format_minutes((incident.ended_at - incident.started_at) / MINUTE_MS)}"
         return ReportEntry(

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, datetime, time, timedelta
 from typing import get_args
 from zoneinfo import ZoneInfo
 
 from spanhouse_alerting.report import ReportSchedule, Weekday
-from spanhouse_runtime.units import MILLISECOND_NS
+from spanhouse_runtime.units import MILLISECOND_NS, MINUTE_MS
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,6 +17,7 @@ class Week:
 
     first_day: date
     schedule: ReportSchedule
+    cut_at: int | None = None  # the end of the part that has passed, if the week is not over
 
     @classmethod
     def last_complete(cls, schedule: ReportSchedule, now: int) -> Week:
@@ -32,13 +33,19 @@ class Week:
     def shifted(self, weeks: int) -> Week:
         return Week(self.first_day + timedelta(weeks=weeks), self.schedule)
 
+    def so_far(self, now: int) -> Week:
+        """Return the whole minutes of the week that have passed, and at least one."""
+        if now >= self.end:
+            return self
+        return replace(self, cut_at=max(now - now % MINUTE_MS, self.start + MINUTE_MS))
+
     @property
     def start(self) -> int:
         return self._instant(days=0)
 
     @property
     def end(self) -> int:
-        return self._instant(days=7)
+        return self.cut_at or self._instant(days=7)
 
     @property
     def due_at(self) -> int:
@@ -52,7 +59,10 @@ class Week:
 
     def describe(self) -> str:
         first, last = self.first_day, self.first_day + timedelta(days=6)
-        return f"{first.day} {first:%b} to {last.day} {last:%b %Y} ({self.schedule.time_zone})"
+        days = f"{first.day} {first:%b} to {last.day} {last:%b %Y}"
+        if self.cut_at:
+            days += ", so far"
+        return f"{days} ({self.schedule.time_zone})"
 
     def format_time(self, at: int) -> str:
         local = datetime.fromtimestamp(at // 1000, ZoneInfo(self.schedule.time_zone))

@@ -123,7 +123,7 @@ async def test_deleted_receiver_is_a_visible_problem(site, webhook):
         ("put_report_schedule", {"body": {"receiver": "team", "time_zone": "Berlin"}}, "Europe/Berlin"),
         ("put_report_schedule", {"body": {"receiver": "team", "hour": 24}}, "hour"),
         ("send_weekly_report", {}, "no receiver"),
-        *(("get_weekly_report", {"week": day}, "have ended") for day in ("0001-01-01", "2100-01-01", "9999-12-31")),
+        *(("get_weekly_report", {"week": day}, "have begun") for day in ("0001-01-01", "2100-01-01", "9999-12-31")),
     ],
 )
 async def test_invalid_request_is_refused_with_the_reason(site, operation, values, reason):

@@ -5,7 +5,7 @@ import pytest
 from spanhouse_monitors.weekly_report import sections
 from spanhouse_monitors.weekly_report.sections import Limits
 from spanhouse_monitors.weekly_report.week import Week
-from spanhouse_runtime.units import DAY_MS
+from spanhouse_runtime.units import DAY_MS, MINUTE_MS
 from spanhouse_storage import StoreUnavailable
 
 from tests.monitors.weekly_report.reporting import MONDAY, create_reports, store_eventful_week
@@ -21,10 +21,11 @@ def tenant(shared_store, tmp_path_factory):
     return tenant
 
 
-async def read(store, tenant, entries=10):
-    reports = create_reports(store, lambda: MONDAY + 2 * DAY_MS)
+async def read(store, tenant, entries=10, now=MONDAY + 2 * DAY_MS):
+    reports = create_reports(store, lambda: now)
     await reports.alerting.refresh()
-    report = await reports.create(tenant, Week.last_complete(reports.schedule(tenant), MONDAY), Limits(entries, 600))
+    week = Week.last_complete(reports.schedule(tenant), MONDAY).so_far(now)
+    report = await reports.create(tenant, week, Limits(entries, 600))
     return {section.title: section for section in report.sections}
 
 
@@ -53,6 +54,17 @@ async def test_each_section_has_what_happened_in_the_week(shared_store, tenant):
     [release] = lines(report["Releases"])
     assert release.startswith("info search: 1.1 → 2.0, Wed")
     assert any("/data" in line for line in lines(report["Insights"]))
+
+
+async def test_current_week_is_judged_by_the_time_that_has_passed(shared_store, tenant):
+    report = await read(shared_store, tenant, now=MONDAY - 2 * DAY_MS + 7 * MINUTE_MS + 123)
+    assert all(section.known for section in report.values())
+    assert lines(report["Uptime"]) == ["failing shop: 98.751% up, down for 1h30m", "ok blog: 100% up"]
+
+
+async def test_week_that_has_just_begun_can_be_read(shared_store, tenant):
+    report = await read(shared_store, tenant, now=MONDAY - 7 * DAY_MS)
+    assert [title for title, section in report.items() if "failed" in section.summary] == []
 
 
 async def test_tenant_without_data_has_only_unknown_sections(shared_store, tenant):

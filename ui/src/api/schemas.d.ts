@@ -4763,6 +4763,6 @@ export type WeeklyReport = {
     sections: ReportSection[];
     week: string;
     previous_week: string;
-    /** Null if it has not ended. */
+    /** Null if it has not begun. */
     next_week: string | null;
 };

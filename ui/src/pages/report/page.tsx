@@ -1,11 +1,11 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 
 import { useQuery } from "../../api/query";
 import type { ReportScheduleAnswer, ReportSection, WeeklyReport } from "../../api/schemas";
 import { Card } from "../../components/card";
 import { QueryContent } from "../../components/query-content";
 import { StateIcon } from "../../components/state";
-import { link, linkHere, parameter } from "../../state/location";
+import { link, linkHere, parameter, setParameters } from "../../state/location";
 import "./report.css";
 import { SCHEDULE_PATH, Schedule } from "./schedule";
 
@@ -16,6 +16,11 @@ export function ReportPage() {
   const options = { refetchOnUpdate: false, revision: String(changes) };
   const report = useQuery<WeeklyReport>("/api/v1/weekly-report", week ? { week } : {}, options);
   const schedule = useQuery<ReportScheduleAnswer>(SCHEDULE_PATH, {}, options);
+  // A new installation has nothing to show for last week, so the page opens the current one.
+  useEffect(() => {
+    if (week || report.isLoading || !report.data?.next_week || report.data.sections.some(hasEvidence)) return;
+    setParameters({ week: report.data.next_week }, { replace: true });
+  }, [week, report.isLoading, report.data]);
   return (
     <div class="stack report">
       <QueryContent query={schedule}>
@@ -43,6 +48,11 @@ export function ReportPage() {
       </QueryContent>
     </div>
   );
+}
+
+function hasEvidence({ known, entries }: ReportSection): boolean {
+  if (entries.length === 0) return known;
+  return entries.some((entry) => entry.state !== "unknown");
 }
 
 function Section({ title, summary, known, entries, total }: ReportSection) {
