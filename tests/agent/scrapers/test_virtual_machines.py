@@ -120,6 +120,7 @@ def test_intended_stops_are_no_failures(libvirt, scrapers):
 
     assert labels(points, "vm.state", "state").items() >= {**expected, "always-off": "stopped"}.items()
     assert labels(points, "vm.failed", "reason").keys().isdisjoint({*expected, "always-off", "shut-down"})
+    assert {point.metric.name for point in points if point.attributes.get("vm.name") == "destroy"} == {"vm.state"}
 
 
 def test_failed_and_completed_migrations_are_no_failures(libvirt, scrapers):
