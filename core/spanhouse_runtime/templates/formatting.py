@@ -103,15 +103,18 @@ def sprintf(layout: str, *values: object) -> str:
         if verb == "%":
             return "%"
         if position:
-            next_index = int(position) - 1
             has_positions = True
-        if not 0 <= next_index < len(values):
-            problem = "BADINDEX" if position else "MISSING"
-            return f"%!{verb}({problem})"
+            if not 1 <= int(position) <= len(values):
+                return f"%!{verb}(BADINDEX)"
+            next_index = int(position) - 1
+        if next_index >= len(values):
+            return f"%!{verb}(MISSING)"
         value = values[next_index]
         next_index += 1
         if width < 0:
             flags += "-"
+        if precision is not None and precision < 0:
+            return concatenate(["%!(BADPREC)", _format(value, verb, flags, abs(width))])
         return _format(value, verb, flags, abs(width), precision)
 
     text = substitute(_DIRECTIVE, expand, layout)
@@ -124,7 +127,7 @@ def sprintf(layout: str, *values: object) -> str:
 def _format(value: object, verb: str, flags: str = "", width: int = 0, precision: int | None = None) -> str:
     """Apply one directive to a value, or to each item of a list, map or struct."""
     length = len(value) if isinstance(value, str) else 0
-    spend(characters=width + abs(precision or 0) + length)
+    spend(characters=width + (precision or 0) + length)
 
     def part(item: object) -> str:
         return _format(item, verb, flags, width, precision)

@@ -55,6 +55,7 @@ a  {{- " b " -}}  c {{/* comment }} */}} d {{- /* trimmed */ -}} e {{-3}} {{ 3 -
 {{ printf "%s|%10s|%-10s|%.2s|%q|%x|%v|%5v|%T|%T|%T" "a" "ü" "b" "üöä" "ü\n\x01\"" "hi" "v" true 1 1.5 "" }}
 {{ printf "%d|%5d|%-5d|%05d|%+d|%x|%#X|%o|%b|%c|%.3d|% d|%t|100%%" 1 2 3 -4 5 255 255 8 5 65 7 8 true }}
 {{ printf "%[2]s %[1]s %s" "a" "b" }} {{ printf "%*d|%.*f|%.f" 4 1 2 1.0 2.5 }} {{ printf "%[3]s" 1 }}
+{{ printf "%[0]d %d" 7 8 }} {{ printf "%[3]d %d" 7 8 }} {{ printf "%.*s|%.*f" -1 "abc" -1 1.5 }}
 {{ printf "%s %s" 1 }} {{ printf "%d" "a" 2 }} {{ printf "%.2f" "1.234" }} {{ printf "%.1f%" 1.0 }} {{ printf "%f" 1 }}
 {{ $value | printf "%.2f% used" }} {{ printf "%s" $labels }} {{ printf "%q" $labels }} {{ printf "%s" $value }}
 {{ range query "up" | sortByLabel "job" }}{{ .Labels.job }}={{ .Value }} {{ . | label "__name__" }} {{ end }}
