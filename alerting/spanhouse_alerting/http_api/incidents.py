@@ -6,7 +6,7 @@ counts.
 
 The timeline of an incident is not stored. `get_incident` derives it from the differences between the incident's
 versions, and from its alerts, acknowledgements and notifications. Reads from the journal are limited, and `truncated`
-says that versions of the incident, its alerts or its notifications may be missing.
+says that versions of the incident, or of its alerts, acknowledgements or notifications, may be missing.
 """
 
 from __future__ import annotations
@@ -84,7 +84,7 @@ async def get_incident(
     earlier = await _read_earlier(alerting, tenant, incident)
     is_truncated = (
         len(incident.alerts) > _MAX_ALERTS
-        or max(len(versions), len(alert_versions)) >= MAX_VERSIONS
+        or max(len(versions), len(alert_versions), len(acks)) >= MAX_VERSIONS
         or len(notification_versions) >= _MAX_NOTIFICATION_VERSIONS
     )
 
