@@ -10,10 +10,10 @@ from dataclasses import replace
 import xxhash
 from spanhouse_storage.tenant import OWN_TENANT, TENANT_HEADER, TENANT_PATTERN
 
-from spanhouse_collector.admission.agent_data import restrict_to_host
 from spanhouse_collector.admission.authentication import Admission, EnrolledAgent, Routing
 from spanhouse_collector.admission.recent_requests import RecentRequests, request_key
 from spanhouse_collector.admission.resource_groups import group_resources
+from spanhouse_collector.agent_data import restrict_to_host
 from spanhouse_collector.config import CollectorConfig
 from spanhouse_collector.errors import Forbidden, MalformedRequest, PayloadTooLarge, RequestError, too_many_items
 from spanhouse_collector.receiver import Receiver, Request

@@ -6,7 +6,7 @@ from spanhouse_agent.command.options import Options
 from spanhouse_agent.command.reports import describe_resource
 from spanhouse_agent.delivery.encoding import encode_points, encode_spans
 from spanhouse_agent.telemetry import Metric, Point, Span
-from spanhouse_collector.admission.agent_data import restrict_to_host
+from spanhouse_collector.agent_data import restrict_to_host
 from spanhouse_collector.errors import Forbidden, MalformedRequest
 from spanhouse_collector.receiver import Request
 from spanhouse_collector.signals import METRICS, TRACES
