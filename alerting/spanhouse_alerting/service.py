@@ -14,8 +14,8 @@ from spanhouse_runtime.background import start_task, stop_tasks
 from spanhouse_runtime.config_file import format_duration_ms
 from spanhouse_storage import ShardUnavailable, Store, StoreError
 from spanhouse_storage.cluster.health import find_shard_error
-from spanhouse_storage.encryption.keys import UnreadableSecret
 from spanhouse_storage.leases import HOLD_SECONDS
+from spanhouse_storage.secret_keys import UnreadableSecret
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import Alert

@@ -15,9 +15,9 @@ from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff, re
 from spanhouse_storage.size_limit.early_moves import move_partition, select_oldest
 from spanhouse_storage.size_limit.oldest_rows import LIMITED_TABLES, POINT_TABLES, day_of, delete_before, find_cutoff
 from spanhouse_storage.size_limit.part_settings import limit_parts
+from spanhouse_storage.table_watch import TableWatch
 from spanhouse_storage.tables import TABLES
 from spanhouse_storage.usage import Partition, read_partitions
-from spanhouse_storage.write_counts import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.edges.rollup import EdgeRollup

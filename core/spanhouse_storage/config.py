@@ -7,7 +7,7 @@ from pathlib import Path
 
 from spanhouse_runtime.units import DAY_S
 
-from spanhouse_storage.encryption.keys import SecretKeys
+from spanhouse_storage.secret_keys import SecretKeys
 
 MIB = 1 << 20
 

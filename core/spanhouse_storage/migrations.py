@@ -12,7 +12,7 @@ from importlib.resources import files
 from itertools import dropwhile
 
 from spanhouse_storage.cluster.ddl import translate
-from spanhouse_storage.cluster.growth import count_used_shards
+from spanhouse_storage.cluster_admin.growth import count_used_shards
 from spanhouse_storage.config import Retention
 from spanhouse_storage.damage.table_files import require_definitions
 from spanhouse_storage.errors import SchemaError

@@ -11,12 +11,8 @@ import threading
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
 
 from spanhouse_runtime.units import MINUTE_NS, MINUTE_S
-
-if TYPE_CHECKING:
-    from spanhouse_storage.store import Store
 
 _READS = re.compile(r"[\s(]*(?:SELECT|WITH|SHOW|SET|KILL|EXISTS|DESCRIBE|CHECK|SYSTEM (?:STOP|START) TTL MERGES)\b")
 _INSERT = re.compile(r"\s*INSERT INTO `?(\w+)`?[\s(]")
@@ -107,26 +103,3 @@ class WriteCounts:
 
 WRITE_COUNTS = WriteCounts()
 """A process has one engine, which all its stores share."""
-
-
-class TableWatch:
-    """Tells a job whether some tables may have changed since the beginning of its last complete step.
-
-    A step calls `begin` before its first read, and `confirm` if it leaves no work. Steps must not overlap.
-    """
-
-    def __init__(self, store: Store, *tables: str) -> None:
-        self._store = store
-        self._tables = tables
-        self._count: int | None = None
-        self._is_confirmed = False
-
-    def has_changed(self) -> bool:
-        """Return whether the job may have work. That is always so on a server, to which other processes write too."""
-        return not self._is_confirmed or self._count is None or self._count != self._store.write_count(*self._tables)
-
-    def begin(self) -> None:
-        self._count, self._is_confirmed = self._store.write_count(*self._tables), False
-
-    def confirm(self) -> None:
-        self._is_confirmed = True

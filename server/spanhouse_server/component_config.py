@@ -10,7 +10,7 @@ from spanhouse_collector import CollectorConfig, Rate, RollupConfig
 from spanhouse_runtime.resources import own_resources
 from spanhouse_storage import DataDirectory, EmbeddedConfig, QueryLimits, Retention, ServerConfig, StoreConfig
 from spanhouse_storage.config import ColdStorage
-from spanhouse_storage.encryption.keys import MIN_KEY_BYTES, SecretKey, SecretKeys
+from spanhouse_storage.secret_keys import MIN_KEY_BYTES, SecretKey, SecretKeys
 
 from spanhouse_server.configuration.settings import Settings, default_data_dir
 from spanhouse_server.configuration.sizing import full_memory

@@ -25,13 +25,13 @@ from spanhouse_storage import (
     open_store,
 )
 from spanhouse_storage.cold_storage import check_cold_storage
-from spanhouse_storage.encryption.keys import UnreadableSecret
-from spanhouse_storage.encryption.stored_secrets import StoredSecrets
 from spanhouse_storage.errors import code_of
 from spanhouse_storage.expiry import Expiry
 from spanhouse_storage.retention import is_retention_postponed
+from spanhouse_storage.secret_keys import UnreadableSecret
 from spanhouse_storage.size_limit.cutoffs import correct_cutoff, load_cutoff
 from spanhouse_storage.size_limit.part_settings import reset_parts
+from spanhouse_storage.stored_secrets import StoredSecrets
 
 from spanhouse_server.component_config import retention, store_config
 from spanhouse_server.configuration.settings import Settings

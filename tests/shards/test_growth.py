@@ -5,8 +5,8 @@ import time
 
 import pytest
 from spanhouse_storage import METRICS, StoreUnavailable
-from spanhouse_storage.cluster import growth
 from spanhouse_storage.cluster.placement import sharding_key
+from spanhouse_storage.cluster_admin import growth
 
 from tests.support.command import invoke_command
 from tests.support.metrics import gauge, metrics_request, metrics_segment, number

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 from spanhouse_storage import ServerConfig, StoreError
-from spanhouse_storage.cluster import keeper, servers
+from spanhouse_storage.cluster_admin import keeper, servers
 
 MEMBERS = {"01": "ch-1", "02": "ch-2"}
 

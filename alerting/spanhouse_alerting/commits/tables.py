@@ -8,9 +8,9 @@ from typing import Any
 
 from anyio import to_thread
 from spanhouse_storage import QueryPool
-from spanhouse_storage.encryption.keys import RECEIVERS, SecretKeys
 from spanhouse_storage.leases import Epoch
 from spanhouse_storage.rows import encode_rows, select_row, select_rows
+from spanhouse_storage.secret_keys import RECEIVERS, SecretKeys
 
 from spanhouse_alerting.commits.current import Version
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_key, encode_record

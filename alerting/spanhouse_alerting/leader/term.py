@@ -7,7 +7,7 @@ import asyncio
 from spanhouse_runtime.background import start_task
 from spanhouse_runtime.clock_steps import ClockWatch
 from spanhouse_runtime.periodic import Job
-from spanhouse_storage.write_counts import TableWatch
+from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis.stored_slo import StoredSlo

@@ -8,7 +8,7 @@ from spanhouse_query.interface.series import METRIC_NAME
 from spanhouse_query.interface.tenant_data import Reader, TenantQueries
 from spanhouse_runtime.units import MINUTE_MS
 from spanhouse_storage.span_columns import IS_REQUEST
-from spanhouse_storage.write_counts import TableWatch
+from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_alerting.evaluation.recording import Sample, store_series
 

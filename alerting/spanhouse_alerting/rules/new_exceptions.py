@@ -8,7 +8,7 @@ from spanhouse_query.interface.series import METRIC_NAME
 from spanhouse_query.interface.services import ENVIRONMENT_SQL, read_releases
 from spanhouse_query.interface.tenant_data import SPANS_IN_RANGE, TenantQueries, TimeRange, range_parameters
 from spanhouse_runtime.units import HOUR_NS, MILLISECOND_NS, MINUTE_NS
-from spanhouse_storage.write_counts import TableWatch
+from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_alerting.evaluation.recording import Sample, store_series
 

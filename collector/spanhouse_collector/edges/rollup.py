@@ -20,7 +20,7 @@ from spanhouse_calls.rollup_tables import DAYS, HOURS, MINUTE_COLUMNS, MINUTES, 
 from spanhouse_runtime.clock_steps import CLOCK_TOLERANCE_MS, warn_of_setback
 from spanhouse_runtime.units import DAY_S, HOUR_S, MINUTE_MS, MINUTE_S, unix_milliseconds
 from spanhouse_storage import QueryLimits, Store
-from spanhouse_storage.write_counts import TableWatch
+from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.config import RollupConfig

@@ -10,7 +10,7 @@ import time
 from contextlib import suppress
 
 from spanhouse_storage import QueryLimits, Store, StoreError
-from spanhouse_storage.write_counts import TableWatch
+from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.signals import OtlpSignal

@@ -14,7 +14,7 @@ from prometheus_client import Gauge
 from spanhouse_storage import QueryLimits, Store
 from spanhouse_storage.cluster.health import find_shard_error
 from spanhouse_storage.cluster.sizes import memory_sql, tables_sql
-from spanhouse_storage.write_counts import TableWatch
+from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_collector.background_job import BackgroundJob
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics

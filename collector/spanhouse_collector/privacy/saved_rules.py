@@ -15,7 +15,7 @@ from spanhouse_runtime.periodic import Job, OperationalError
 from spanhouse_storage import Store, StoreUnavailable
 from spanhouse_storage.errors import PartUnreadable
 from spanhouse_storage.rows import select_rows
-from spanhouse_storage.write_counts import TableWatch
+from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_collector.privacy.parser import parse_rules
 from spanhouse_collector.privacy.policy import PrivacyPolicy

@@ -8,10 +8,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from spanhouse_storage.backup.archive import BackupError, SettingRows
-from spanhouse_storage.encryption.keys import SECRET_COLUMNS, SecretKeys
 from spanhouse_storage.pool import QueryPool
 from spanhouse_storage.promotion.tables import read_tables
 from spanhouse_storage.rows import ColumnTypes, insert_rows, select_rows
+from spanhouse_storage.secret_keys import SECRET_COLUMNS, SecretKeys
 from spanhouse_storage.tables import SETTINGS
 
 # The table also has alerts, acknowledgements and earlier versions, which include replaced secrets.

@@ -9,7 +9,7 @@ from contextlib import closing
 from itertools import product
 
 from spanhouse_storage import native
-from spanhouse_storage.cluster.servers import join_servers, require_shared_tables
+from spanhouse_storage.cluster_admin.servers import join_servers, require_shared_tables
 from spanhouse_storage.config import ServerConfig, StoreConfig
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.migrations import migrate

@@ -9,8 +9,8 @@ from typing import Any
 from anyio import to_thread
 from pydantic import ValidationError
 from spanhouse_storage import QueryPool
-from spanhouse_storage.encryption.keys import CHECKS, SecretKeys
 from spanhouse_storage.rows import insert_rows, select_row, select_rows
+from spanhouse_storage.secret_keys import CHECKS, SecretKeys
 
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.definition import StoredDefinition

@@ -13,7 +13,7 @@ import orjson
 from spanhouse_query.interface.tenant_data import TenantQueries
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS, unix_milliseconds
 from spanhouse_storage import Store, StoreError
-from spanhouse_storage.write_counts import TableWatch
+from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_monitors.nodes.agent import Agent, parse_capabilities
 from spanhouse_monitors.nodes.removals import Removals

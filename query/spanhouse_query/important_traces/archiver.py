@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from spanhouse_runtime.units import DAY_NS, HOUR_S, MINUTE_NS, MINUTE_S, SECOND_NS
 from spanhouse_storage import QueryPool, QueryTimeout, QueryTooLarge, Store
-from spanhouse_storage.write_counts import TableWatch
+from spanhouse_storage.table_watch import TableWatch
 
 from spanhouse_query.config import QueryConfig
 from spanhouse_query.filters.log_filter import LOGS_IN_RANGE

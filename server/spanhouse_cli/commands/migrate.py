@@ -32,7 +32,7 @@ def migrate(configuration: Configuration, *others: Configuration, check: bool, r
     from spanhouse_server.promotion import follow_promotion
     from spanhouse_storage import DataDirectory, ServerConfig, StoreError, check_schema, known_migrations, open_store
     from spanhouse_storage import migrate as apply_migrations
-    from spanhouse_storage.cluster.servers import join_servers, require_shared_tables
+    from spanhouse_storage.cluster_admin.servers import join_servers, require_shared_tables
 
     settings = configuration.settings
     urls = [each.settings.store for each in (configuration, *others)]

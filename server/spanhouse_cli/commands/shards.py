@@ -14,7 +14,7 @@ from spanhouse_cli.flags import GroupedCommand, with_configuration
 from spanhouse_cli.output import format_json, format_table, humanize_size
 
 if TYPE_CHECKING:
-    from spanhouse_storage.cluster.overview import ServerState
+    from spanhouse_storage.cluster_admin.overview import ServerState
 
 EXAMPLES = """
 spanhouse shards --store http://clickhouse:8123 --store-database spanhouse
@@ -35,8 +35,8 @@ def shards(configuration: Configuration, count: int | None, as_json: bool) -> No
     from spanhouse_server.component_config import store_config
     from spanhouse_server.promotion import follow_promotion
     from spanhouse_storage import StoreError, check_schema, open_store
-    from spanhouse_storage.cluster.growth import count_used_shards, use_shards
-    from spanhouse_storage.cluster.overview import describe_servers
+    from spanhouse_storage.cluster_admin.growth import count_used_shards, use_shards
+    from spanhouse_storage.cluster_admin.overview import describe_servers
 
     try:
         settings = follow_promotion(configuration.settings)

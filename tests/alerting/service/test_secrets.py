@@ -5,8 +5,8 @@ from prometheus_client import CollectorRegistry
 from spanhouse_alerting.files.stored_receiver import StoredReceiver
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
-from spanhouse_storage.encryption.keys import RECEIVERS, SecretKey, SecretKeys, UnreadableSecret
-from spanhouse_storage.encryption.stored_secrets import StoredSecrets
+from spanhouse_storage.secret_keys import RECEIVERS, SecretKey, SecretKeys, UnreadableSecret
+from spanhouse_storage.stored_secrets import StoredSecrets
 
 pytestmark = pytest.mark.anyio
 

@@ -23,7 +23,7 @@ from spanhouse_monitors.primary.shared_configuration import SharedConfiguration
 from spanhouse_monitors.primary.stored_configuration import StoredConfiguration
 from spanhouse_query.http_api.problems import Problem
 from spanhouse_storage import StoreUnavailable
-from spanhouse_storage.encryption.keys import SecretKey, SecretKeys
+from spanhouse_storage.secret_keys import SecretKey, SecretKeys
 from starlette.routing import Route
 
 from tests.monitors.primary.test_group import Network, describe, until, write_tls

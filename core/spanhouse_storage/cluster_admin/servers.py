@@ -9,9 +9,10 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 
-from spanhouse_storage.cluster import keeper, shards
+from spanhouse_storage.cluster import shards
 from spanhouse_storage.cluster.ddl import SERVER_REPLICA
-from spanhouse_storage.cluster.node import Node
+from spanhouse_storage.cluster_admin import keeper
+from spanhouse_storage.cluster_admin.node import Node
 from spanhouse_storage.config import ServerConfig
 from spanhouse_storage.errors import StoreError, code_of
 from spanhouse_storage.sql import identifier, literal

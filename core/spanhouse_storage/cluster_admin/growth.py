@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from spanhouse_storage.cluster import shards
 from spanhouse_storage.cluster.ddl import distributed_table
-from spanhouse_storage.cluster.overview import describe_servers
 from spanhouse_storage.cluster.placement import sharding_key
+from spanhouse_storage.cluster_admin.overview import describe_servers
 from spanhouse_storage.errors import SchemaError, StoreError
 from spanhouse_storage.schema_changes import change_schema, wait_for_table
 from spanhouse_storage.store import Store

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from spanhouse_storage.cluster.node import Node
+from spanhouse_storage.cluster_admin.node import Node
 from spanhouse_storage.errors import StoreError
 from spanhouse_storage.sql import literal
 

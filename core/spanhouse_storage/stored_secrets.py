@@ -11,8 +11,8 @@ from anyio import to_thread
 
 from spanhouse_storage.config import QueryLimits
 from spanhouse_storage.deletion.files import remove_replaced_parts
-from spanhouse_storage.encryption.keys import SECRET_COLUMNS, SecretColumn, UnreadableSecret
 from spanhouse_storage.rows import select_rows
+from spanhouse_storage.secret_keys import SECRET_COLUMNS, SecretColumn, UnreadableSecret
 from spanhouse_storage.sql import literal
 from spanhouse_storage.store import Store
 

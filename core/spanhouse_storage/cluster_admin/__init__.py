@@ -1,0 +1,1 @@
+"""Administration of a cluster: joining and listing servers, and adding shards."""

@@ -1,1 +1,0 @@
-"""Encryption of the stored receivers and checks, which contain secrets."""
