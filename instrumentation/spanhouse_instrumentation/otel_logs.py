@@ -1,5 +1,6 @@
 """OpenTelemetry's API and SDK for logs. Version 1.46 has renamed their modules, and warns about the old names."""
 
+from contextvars import ContextVar
 from importlib import import_module
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
@@ -20,9 +21,13 @@ __all__ = [
     "ReadWriteLogRecord",
     "SeverityNumber",
     "get_logger",
+    "is_exporting",
     "load_log_encoder",
     "set_logger_provider",
 ]
+
+# Records that are logged during an export are dropped, because they would cause the next one.
+is_exporting = ContextVar("is_exporting", default=False)
 
 
 def load_log_encoder() -> Any:

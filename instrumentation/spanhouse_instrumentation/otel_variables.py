@@ -96,3 +96,8 @@ def strip_quotes(value: str) -> str:
     if len(text) > 1 and text[0] == text[-1] and text[0] in "\"'":
         return text[1:-1].strip()
     return text
+
+
+def disabled_names(value: str) -> set[str]:
+    """Return the instrumentations that OTEL_PYTHON_DISABLED_INSTRUMENTATIONS names; `*` stands for all."""
+    return {name.strip() for name in value.split(",")}

@@ -16,7 +16,7 @@ from opentelemetry.context import Context, attach, get_current
 from spanhouse_instrumentation.concurrency.threads import enter_job_context, has_span, leave_ended_trace
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.import_hooks import when_imported
-from spanhouse_instrumentation.startup.libraries import MODULES
+from spanhouse_instrumentation.libraries import MODULES
 
 _CONTEXTS = "_otel_contexts"
 _INTERMEDIATE_MODULES = {"queue", "asyncio.queues", "spanhouse_instrumentation.errors", __name__}

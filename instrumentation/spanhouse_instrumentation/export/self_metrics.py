@@ -8,7 +8,7 @@ from opentelemetry.metrics import CallbackOptions, Meter, Observation
 
 from spanhouse_instrumentation.export.counts import DROP_REASONS, ExportCounts, Outcome
 from spanhouse_instrumentation.export.exporter import SpanhouseExporter
-from spanhouse_instrumentation.spans.processor import ProcessorCounts
+from spanhouse_instrumentation.export.span_processor import ProcessorCounts
 
 _PREFIX = "spanhouse.instrumentation."
 _OUTCOMES: Mapping[Outcome, str] = {

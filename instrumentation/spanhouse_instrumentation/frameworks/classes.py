@@ -11,7 +11,7 @@ from typing import Any
 from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
 from spanhouse_instrumentation.call_hooks import call_after, call_before
-from spanhouse_instrumentation.startup.program_options import read_options, without_providers
+from spanhouse_instrumentation.program_options import read_options, without_providers
 
 
 def restore_class(module: Any, name: str, instrumentor: Any, instrument: Callable[[Any], None] | None = None) -> None:

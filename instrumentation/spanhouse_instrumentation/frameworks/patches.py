@@ -6,6 +6,7 @@ import sys
 from types import ModuleType
 
 from spanhouse_instrumentation.frameworks import classes, handled_errors
+from spanhouse_instrumentation.libraries import loaded_instrumentations
 
 _PATCH_ATTRIBUTE = "servers.hooks:patch_attribute"
 _GRANIAN_MODULES = ("granian.asgi", "granian.asgi.impl", "granian.wsgi", "granian.wsgi.impl")
@@ -25,8 +26,6 @@ INSTRUMENTATIONS: dict[str, dict[str, str]] = {
 }
 if "uwsgi" in sys.builtin_module_names:  # uWSGI embeds this Python, so there is no import to wait for
     INSTRUMENTATIONS["uwsgi"] = {"sys": "servers.uwsgi:watch_start"}
-
-loaded_instrumentations: set[str] = set()
 
 
 def adjust(instrumentation: str, upstream: ModuleType) -> None:

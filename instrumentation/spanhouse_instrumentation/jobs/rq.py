@@ -12,9 +12,9 @@ from opentelemetry import trace
 from wrapt import wrap_function_wrapper  # type: ignore[import-untyped]
 
 from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.export.span_processor import start_exporters
 from spanhouse_instrumentation.jobs import spans
 from spanhouse_instrumentation.lifecycle.immediate_exit import find_logger_provider
-from spanhouse_instrumentation.spans.processor import start_exporters
 
 _CONTEXT = "_spanhouse_context"  # an attribute of jobs that were sent, or read from Redis
 _batch_span: ContextVar[trace.Span | None] = ContextVar("batch_span", default=None)

@@ -12,10 +12,10 @@ from opentelemetry.instrumentation.dependencies import get_dependency_conflicts,
 from opentelemetry.util._importlib_metadata import EntryPoint, entry_points
 
 from spanhouse_instrumentation.launcher.gaps import find_gaps, find_installed_packages
+from spanhouse_instrumentation.libraries import MODULES
+from spanhouse_instrumentation.otel_variables import disabled_names
 from spanhouse_instrumentation.settings import Settings
-from spanhouse_instrumentation.startup.begin import disabled_names
 from spanhouse_instrumentation.startup.lazy import default_exclusion
-from spanhouse_instrumentation.startup.libraries import MODULES
 from spanhouse_instrumentation.startup.newer_versions import has_newer_version
 from spanhouse_instrumentation.startup.patches import OWN_INSTRUMENTATIONS
 

@@ -8,6 +8,9 @@ from collections.abc import Callable
 
 from spanhouse_instrumentation.errors import suppress_errors
 
+# Exports everything within this number of seconds.
+Flush = Callable[[float], object]
+
 # For a flush after earlier ones have used up the time: enough to store spans on disk.
 MIN_TIMEOUT = 0.1
 # A flush this long after the previous one belongs to another exit: a program may stop one server and start the next.

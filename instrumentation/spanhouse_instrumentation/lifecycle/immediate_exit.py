@@ -12,9 +12,9 @@ import signal
 import sys
 from typing import Any, NoReturn
 
+from spanhouse_instrumentation.export.span_processor import find_active_processors
 from spanhouse_instrumentation.forks import reset_in_children
 from spanhouse_instrumentation.lifecycle.exit_flush import ExitFlush
-from spanhouse_instrumentation.spans.processor import find_active_processors
 
 
 class ImmediateExit:

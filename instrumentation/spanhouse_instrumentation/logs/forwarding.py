@@ -24,8 +24,7 @@ from opentelemetry.instrumentation.utils import is_instrumentation_enabled
 
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.logs.correlation import TRACE_FIELDS
-from spanhouse_instrumentation.logs.provider import is_exporting
-from spanhouse_instrumentation.otel_logs import SeverityNumber, get_logger
+from spanhouse_instrumentation.otel_logs import SeverityNumber, get_logger, is_exporting
 from spanhouse_instrumentation.otel_variables import read_variable
 from spanhouse_instrumentation.settings import BOOLEAN, Settings
 

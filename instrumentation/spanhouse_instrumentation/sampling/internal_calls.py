@@ -15,7 +15,7 @@ from opentelemetry.sdk.trace.sampling import Decision, Sampler, SamplingResult
 from opentelemetry.trace import SpanKind, get_current_span
 
 from spanhouse_instrumentation.errors import suppress_errors
-from spanhouse_instrumentation.startup.libraries import MODULES
+from spanhouse_instrumentation.libraries import MODULES
 
 _INSTRUMENTATION = "opentelemetry.instrumentation."
 # Packages whose own spans describe their calls of other libraries, by the name of their instrumentation.

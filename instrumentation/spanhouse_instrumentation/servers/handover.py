@@ -12,12 +12,12 @@ from opentelemetry.sdk.trace import Tracer
 from opentelemetry.trace import INVALID_SPAN, SpanKind, get_current_span, set_span_in_context
 
 from spanhouse_instrumentation.call_hooks import call_after, call_before
-from spanhouse_instrumentation.frameworks.patches import loaded_instrumentations
 from spanhouse_instrumentation.import_hooks import when_imported
+from spanhouse_instrumentation.libraries import loaded_instrumentations
+from spanhouse_instrumentation.otel_variables import disabled_names
 from spanhouse_instrumentation.sampling.tracer import OutcomeTracer
 from spanhouse_instrumentation.servers.request import Request, find_request
 from spanhouse_instrumentation.servers.routes import ROUTERS, read_route
-from spanhouse_instrumentation.startup.begin import disabled_names
 
 # The methods through which a request reaches an instrumentation. Middleware has no name and is always on.
 _ENTRANCES = (

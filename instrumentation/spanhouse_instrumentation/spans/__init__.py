@@ -1,1 +1,1 @@
-"""Queue for ended spans, and their encoding as OTLP requests."""
+"""Encoding of ended spans as OTLP requests."""

@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
+from spanhouse_instrumentation.otel_variables import disabled_names
 from spanhouse_instrumentation.startup.environment import prepare_environment
 
 _GEVENT_PATCH = "OTEL_PYTHON_AUTO_INSTRUMENTATION_EXPERIMENTAL_GEVENT_PATCH"
@@ -83,11 +84,6 @@ def _keep_warning_filters(sdk: Any) -> None:
     """Remove the warning that `get_tracer` gives and filters. After each new filter, Python repeats old warnings."""
     sdk.InstrumentationInfo.__init__ = sdk.InstrumentationInfo.__init__.__wrapped__
     sdk.filterwarnings = lambda *_, **__: None
-
-
-def disabled_names(value: str) -> set[str]:
-    """Return the instrumentations that OTEL_PYTHON_DISABLED_INSTRUMENTATIONS names; `*` stands for all."""
-    return {name.strip() for name in value.split(",")}
 
 
 def _patch_for_gevent(patch: str) -> None:

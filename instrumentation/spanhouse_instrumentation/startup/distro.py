@@ -10,8 +10,8 @@ from opentelemetry.instrumentation.distro import BaseDistro  # type: ignore[attr
 from opentelemetry.util._importlib_metadata import EntryPoint
 
 from spanhouse_instrumentation.errors import suppress_errors
+from spanhouse_instrumentation.otel_variables import disabled_names
 from spanhouse_instrumentation.settings import Settings
-from spanhouse_instrumentation.startup.begin import disabled_names
 from spanhouse_instrumentation.startup.environment import prepare_environment
 from spanhouse_instrumentation.startup.exporters import exporter_names
 from spanhouse_instrumentation.startup.lazy import disable_message_spans, instrument_when_imported

@@ -17,12 +17,12 @@ from spanhouse_instrumentation.call_hooks import call_before
 from spanhouse_instrumentation.connections.psycopg_pool import trace_pool_waits
 from spanhouse_instrumentation.errors import suppress_errors, warn_once
 from spanhouse_instrumentation.import_hooks import when_imported
+from spanhouse_instrumentation.libraries import AT_START, MODULES
+from spanhouse_instrumentation.program_options import accept_options
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.exporters import exporter_names
-from spanhouse_instrumentation.startup.libraries import AT_START, MODULES
 from spanhouse_instrumentation.startup.newer_versions import allow_sqlalchemy_without_greenlet, has_newer_version
 from spanhouse_instrumentation.startup.patches import OWN_INSTRUMENTATIONS, adjust
-from spanhouse_instrumentation.startup.program_options import accept_options
 from spanhouse_instrumentation.startup.shared_repairs import repair_wrappers
 
 # The instrumentation of asyncio creates spans only with one of these. Tasks inherit the trace context without it.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from importlib import import_module
 
@@ -18,13 +18,14 @@ from spanhouse_instrumentation.conformance import UndecidedParentSampler
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.export.exporter import SpanhouseExporter
 from spanhouse_instrumentation.export.self_metrics import register_self_metrics
+from spanhouse_instrumentation.export.span_processor import SpanhouseSpanProcessor
+from spanhouse_instrumentation.lifecycle.exit_flush import Flush
 from spanhouse_instrumentation.lifecycle.shutdown import flush_on_exit
 from spanhouse_instrumentation.otel_variables import SIGNALS
 from spanhouse_instrumentation.privacy.censor import Censor
 from spanhouse_instrumentation.privacy.setup import create_censor
 from spanhouse_instrumentation.sampling.internal_calls import InternalCallSampler
 from spanhouse_instrumentation.settings import Settings
-from spanhouse_instrumentation.spans.processor import SpanhouseSpanProcessor
 from spanhouse_instrumentation.startup.components import create_sampler, load_component, tracer_provider_factory
 from spanhouse_instrumentation.startup.exporters import (
     OTLP,
@@ -35,8 +36,6 @@ from spanhouse_instrumentation.startup.exporters import (
 )
 from spanhouse_instrumentation.threads import run_in_background
 
-# Exports everything within this number of seconds.
-Flush = Callable[[float], object]
 _NO_FLUSHES: Sequence[Flush] = ()
 
 
@@ -106,7 +105,7 @@ def _install_meter_provider(
     # Without a provider, the program could install one that knows nothing of noise.
     if not exporter_names("metrics", environment) and not settings.noise:
         return _NO_FLUSHES
-    from spanhouse_instrumentation.metrics.provider import install_meter_provider
+    from spanhouse_instrumentation.startup.meter_provider import install_meter_provider
 
     return install_meter_provider(settings, environment, resource, censor)
 
@@ -117,7 +116,7 @@ def _install_logger_provider(
 ) -> Sequence[Flush]:
     if not exporter_names("logs", environment):
         return _NO_FLUSHES
-    from spanhouse_instrumentation.logs.provider import install_logger_provider
+    from spanhouse_instrumentation.startup.logger_provider import install_logger_provider
 
     return [install_logger_provider(settings, environment, resource, censor)]
 

@@ -5,8 +5,8 @@ from opentelemetry.sdk.metrics import MeterProvider
 from opentelemetry.sdk.metrics.export import InMemoryMetricReader, NumberDataPoint
 from spanhouse_instrumentation.export.exporter import SpanhouseExporter
 from spanhouse_instrumentation.export.self_metrics import register_self_metrics
+from spanhouse_instrumentation.export.span_processor import ProcessorCounts
 from spanhouse_instrumentation.settings import Settings
-from spanhouse_instrumentation.spans.processor import ProcessorCounts
 
 from tests.instrumentation.export.otlp import create_batch
 from tests.support.ports import free_port

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 from opentelemetry.util._importlib_metadata import EntryPoint, entry_points
 from spanhouse_instrumentation.launcher.inventory import list_instrumentations
+from spanhouse_instrumentation.libraries import AT_START, MODULES
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup.lazy import instrument
-from spanhouse_instrumentation.startup.libraries import AT_START, MODULES
 from spanhouse_instrumentation.startup.patches import OWN_INSTRUMENTATIONS
 
 from tests.instrumentation.running import environment, run

@@ -4,7 +4,7 @@ import os
 import sys
 
 from opentelemetry.sdk.trace import TracerProvider
-from spanhouse_instrumentation.spans.processor import SpanhouseSpanProcessor
+from spanhouse_instrumentation.export.span_processor import SpanhouseSpanProcessor
 
 from tests.instrumentation.spans.sdk_spans import decode_spans
 from tests.support.polling import MAX_SECONDS

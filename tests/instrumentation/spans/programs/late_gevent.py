@@ -3,7 +3,7 @@
 import sys
 
 from opentelemetry.sdk.trace import TracerProvider
-from spanhouse_instrumentation.spans.processor import SpanhouseSpanProcessor
+from spanhouse_instrumentation.export.span_processor import SpanhouseSpanProcessor
 
 from tests.instrumentation.spans.recording_exporter import RecordingExporter
 from tests.support.polling import MAX_SECONDS

@@ -6,7 +6,7 @@ import sys
 from importlib import import_module
 
 from opentelemetry.util._importlib_metadata import EntryPoint, entry_points
-from spanhouse_instrumentation.startup.libraries import MODULES
+from spanhouse_instrumentation.libraries import MODULES
 
 
 def outcome(entry_point: EntryPoint) -> str:

@@ -9,7 +9,7 @@ from opentelemetry import trace
 from opentelemetry.instrumentation.utils import is_instrumentation_enabled
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.sampling import ALWAYS_OFF
-from spanhouse_instrumentation.spans.processor import QueueConfig, SpanhouseSpanProcessor
+from spanhouse_instrumentation.export.span_processor import QueueConfig, SpanhouseSpanProcessor
 
 from tests.instrumentation.spans.recording_exporter import RecordingExporter
 from tests.support.polling import MAX_SECONDS, eventually

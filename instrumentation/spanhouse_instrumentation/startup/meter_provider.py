@@ -21,6 +21,7 @@ from opentelemetry.sdk.resources import Resource
 from spanhouse_instrumentation.errors import suppress_errors
 from spanhouse_instrumentation.export.sdk_exporter import SdkExporter
 from spanhouse_instrumentation.export.self_metrics import register_drops
+from spanhouse_instrumentation.lifecycle.exit_flush import Flush
 from spanhouse_instrumentation.metrics.interval_reader import IntervalReader, OtlpMetricExporter
 from spanhouse_instrumentation.otel_variables import read_seconds
 from spanhouse_instrumentation.privacy.censor import Censor, CensoredResource
@@ -28,7 +29,6 @@ from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.startup import lazy
 from spanhouse_instrumentation.startup.components import load_component
 from spanhouse_instrumentation.startup.exporters import exporter_class, exporter_names, otlp_protocol, uses_own_exporter
-from spanhouse_instrumentation.startup.providers import Flush
 
 _PREFERENCES = (
     "OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE",

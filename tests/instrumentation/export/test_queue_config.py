@@ -1,4 +1,4 @@
-from spanhouse_instrumentation.spans.processor import QueueConfig
+from spanhouse_instrumentation.export.span_processor import QueueConfig
 
 
 def test_opentelemetry_variables_are_read():

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
-from contextvars import ContextVar
 from typing import Any
 
 from opentelemetry.metrics import get_meter
@@ -15,6 +14,7 @@ from spanhouse_instrumentation.export.self_metrics import register_drops
 from spanhouse_instrumentation.otel_logs import (
     BatchLogRecordProcessor,
     LoggerProvider,
+    is_exporting,
     load_log_encoder,
     set_logger_provider,
 )
@@ -27,8 +27,6 @@ from spanhouse_instrumentation.startup.exporters import exporter_class, exporter
 # OpenTelemetry's 2,048 records can fill up before the exporter is imported.
 _QUEUE_SIZE = 10_000
 _CLOSE_TIMEOUT = 1.0
-
-is_exporting = ContextVar("is_exporting", default=False)
 
 
 def install_logger_provider(

@@ -29,3 +29,6 @@ MODULES = {name: name for name in _MODULE_NAMES.split()} | {
     "tortoiseorm": "tortoise",
     "urllib": "urllib.request",
 }
+
+# Those that this process has loaded and adjusted so far.
+loaded_instrumentations: set[str] = set()
