@@ -14,9 +14,9 @@ from spanhouse_storage import Store
 
 from spanhouse_monitors.agreement import http_api as agreement_api
 from spanhouse_monitors.agreement.agreement import Agreement
+from spanhouse_monitors.assignment.assignments import Assignments
 from spanhouse_monitors.checks import http_api as checks_api
 from spanhouse_monitors.checks import trial
-from spanhouse_monitors.checks.assignment import Assignments
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.fleet import http_api as fleet_api
 from spanhouse_monitors.insights import http_api as insights_api

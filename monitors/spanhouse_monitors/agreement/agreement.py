@@ -22,11 +22,11 @@ from spanhouse_monitors.agreement.maintenance import Maintenance
 from spanhouse_monitors.agreement.minutes import read_checkpoint, record_minutes
 from spanhouse_monitors.agreement.results import ResultReader, read_certificates
 from spanhouse_monitors.agreement.rules import assigned_until
-from spanhouse_monitors.agreement.state import Checkpoint, CheckState
 from spanhouse_monitors.agreement.tally import Tally
-from spanhouse_monitors.checks.capabilities import capabilities_by_location
+from spanhouse_monitors.assignment.capabilities import capabilities_by_location
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import Checkpoint, CheckState
 from spanhouse_monitors.condition import Condition
 from spanhouse_monitors.heartbeats.jobs import Jobs
 from spanhouse_monitors.heartbeats.rules import excuse_silence

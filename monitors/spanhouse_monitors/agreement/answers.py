@@ -7,7 +7,7 @@ from typing import Literal
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer, ListMeta, Time
 
-from spanhouse_monitors.agreement.state import Outcome, State
+from spanhouse_monitors.checks.state import Outcome, State
 
 
 class LocationAnswer(Answer):

@@ -23,8 +23,8 @@ from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS, SECOND_MS
 
 from spanhouse_monitors.agreement.details import read_details
-from spanhouse_monitors.agreement.state import CheckState, Details, Run
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import CheckState, Details, Run
 from spanhouse_monitors.condition import Condition
 from spanhouse_monitors.heartbeats.reports import EXIT_CODE, LOCATION
 from spanhouse_monitors.heartbeats.rules import FAILED, Alert

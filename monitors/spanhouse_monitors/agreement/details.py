@@ -11,8 +11,8 @@ from opentelemetry.proto.common.v1.common_pb2 import AnyValue
 from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_monitors.agreement.results import SERIES
-from spanhouse_monitors.agreement.state import Details, Run
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import Details, Run
 from spanhouse_monitors.heartbeats.reports import EXIT_CODE
 
 _DURATION = "probe.duration"

@@ -16,7 +16,7 @@ from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import DAY_MS, MINUTE_MS
 
 from spanhouse_monitors.agreement.minutes import RECORDED_STATES
-from spanhouse_monitors.agreement.state import State
+from spanhouse_monitors.checks.state import State
 
 Values: TypeAlias = NDArray[np.float64]
 

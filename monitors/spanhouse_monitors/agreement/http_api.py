@@ -38,9 +38,9 @@ from spanhouse_monitors.agreement.answers import (
 from spanhouse_monitors.agreement.details import read_failures
 from spanhouse_monitors.agreement.minutes import RECORDED_STATES
 from spanhouse_monitors.agreement.rules import assigned_until
-from spanhouse_monitors.agreement.state import CheckState, State, Vote
 from spanhouse_monitors.agreement.summaries import describe_vote, summarize, worst_first
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import CheckState, State, Vote
 
 Primary: TypeAlias = Callable[[], tuple[str, int] | None]
 """Function that returns the name and the epoch of the primary, if there is one."""

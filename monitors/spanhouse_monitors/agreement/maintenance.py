@@ -10,10 +10,10 @@ from spanhouse_alerting.service import Alerting
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.agreement.conditions import DOWN_ALERT, alert_labels
-from spanhouse_monitors.agreement.state import Checkpoint
 from spanhouse_monitors.agreement.tally import Tally
-from spanhouse_monitors.agreement.timeline import periods
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import Checkpoint
+from spanhouse_monitors.timeline import periods
 
 
 @dataclass(frozen=True, slots=True)

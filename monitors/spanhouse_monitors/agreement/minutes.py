@@ -12,9 +12,9 @@ from opentelemetry.proto.metrics.v1.metrics_pb2 import NumberDataPoint
 from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_monitors.agreement.state import Checkpoint, Outcome, State
 from spanhouse_monitors.agreement.tally import Tally
-from spanhouse_monitors.agreement.timeline import Timeline, periods
+from spanhouse_monitors.checks.state import Checkpoint, Outcome, State
+from spanhouse_monitors.timeline import Timeline, periods
 
 RECORDED_STATES: tuple[State, ...] = ("up", "partial", "down", "unknown")
 

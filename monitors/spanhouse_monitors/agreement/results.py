@@ -13,8 +13,8 @@ from spanhouse_query.interface.tenant_data import Reader
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.agreement.rules import freshness
-from spanhouse_monitors.agreement.state import Outcome, Run
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import Outcome, Run
 
 SERIES = """
 SELECT series, attributes['check.name'] AS name, attributes['check.location'] AS location, resource_id AS agent

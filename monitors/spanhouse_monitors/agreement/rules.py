@@ -9,10 +9,10 @@ from typing import TypeAlias
 
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_monitors.agreement.state import Outcome, Result, State
-from spanhouse_monitors.agreement.timeline import FOREVER, Period, Timeline, combine, periods
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import Outcome, Result, State
 from spanhouse_monitors.nodes.agent import Agent
+from spanhouse_monitors.timeline import FOREVER, Period, Timeline, combine, periods
 
 Results: TypeAlias = dict[int, dict[int, Result]]
 """The results of a check in one location, by agent and by the time at which the run was due."""

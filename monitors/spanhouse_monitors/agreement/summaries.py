@@ -10,8 +10,8 @@ from spanhouse_runtime.units import MILLISECOND_NS
 
 from spanhouse_monitors.agreement.answers import CheckSummary, Durations, LocationAnswer
 from spanhouse_monitors.agreement.details import read_details
-from spanhouse_monitors.agreement.state import CheckState, Details, Run, State, Vote
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import CheckState, Details, Run, State, Vote
 
 _WORST_FIRST = get_args(State)
 

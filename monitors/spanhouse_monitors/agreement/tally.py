@@ -7,7 +7,9 @@ from collections.abc import Collection, Iterable, Mapping
 from itertools import groupby
 
 from spanhouse_monitors.agreement import rules
-from spanhouse_monitors.agreement.state import (
+from spanhouse_monitors.assignment.capabilities import explain_unsupported
+from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import (
     OUTDATED,
     Checkpoint,
     CheckState,
@@ -18,11 +20,9 @@ from spanhouse_monitors.agreement.state import (
     State,
     Vote,
 )
-from spanhouse_monitors.agreement.timeline import FOREVER, Timeline, change_at
-from spanhouse_monitors.checks.capabilities import explain_unsupported
-from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.heartbeats.reports import LOCATION
 from spanhouse_monitors.nodes.agent import Capabilities
+from spanhouse_monitors.timeline import FOREVER, Timeline, change_at
 
 # Decides between points of one run that contradict each other, so that their order does not matter.
 _PRECEDENCE: dict[Outcome, int] = {"unknown": 0, "down": 1, "up": 2}

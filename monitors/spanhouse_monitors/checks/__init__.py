@@ -1,1 +1,1 @@
-"""Definitions of checks, and their assignment to agents."""
+"""Definitions of checks, and the types of their results."""

@@ -7,7 +7,7 @@ from typing import Literal, TypeAlias
 from pydantic import Field
 from spanhouse_query.interface.endpoints import Answer, Time
 
-from spanhouse_monitors.agreement.state import State
+from spanhouse_monitors.checks.state import State
 from spanhouse_monitors.nodes.node import NodeStatus
 
 Level: TypeAlias = Literal["region", "zone"]

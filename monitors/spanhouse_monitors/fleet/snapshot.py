@@ -10,7 +10,7 @@ from anyio import to_thread
 from spanhouse_query.interface.tenant_data import Reader
 
 from spanhouse_monitors.agreement.agreement import Agreement
-from spanhouse_monitors.agreement.state import CheckState
+from spanhouse_monitors.checks.state import CheckState
 from spanhouse_monitors.nodes.node import Node
 from spanhouse_monitors.nodes.nodes import Nodes
 from spanhouse_monitors.nodes.signals import read_peer_durations

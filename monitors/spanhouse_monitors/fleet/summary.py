@@ -10,7 +10,7 @@ from typing import get_args
 from spanhouse_query.interface.services import judge_region
 from spanhouse_runtime.units import MILLISECOND_NS
 
-from spanhouse_monitors.agreement.state import State
+from spanhouse_monitors.checks.state import State
 from spanhouse_monitors.fleet.answers import (
     DistributionAnswer,
     FleetAnswer,

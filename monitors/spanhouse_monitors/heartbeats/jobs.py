@@ -13,12 +13,12 @@ from spanhouse_query.interface.tenant_data import Documents, Reader
 from spanhouse_runtime.units import HOUR_MS, MINUTE_MS
 from spanhouse_storage import StoreError
 
-from spanhouse_monitors.agreement.state import Vote
-from spanhouse_monitors.agreement.timeline import Timeline, change_at
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.schedule import Schedule
+from spanhouse_monitors.checks.state import Vote
 from spanhouse_monitors.heartbeats.reports import Report, read_reports
 from spanhouse_monitors.heartbeats.rules import MISSED, Alert, JobState, Rules
+from spanhouse_monitors.timeline import Timeline, change_at
 
 _KIND, _ID = "heartbeat summary", "jobs"
 # A report can wait in the WAL of a collector.

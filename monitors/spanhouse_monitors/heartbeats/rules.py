@@ -8,10 +8,10 @@ from typing import NamedTuple
 
 from spanhouse_runtime.units import MINUTE_MS
 
-from spanhouse_monitors.agreement.state import Details, Run, Vote
-from spanhouse_monitors.agreement.timeline import FOREVER, Timeline
 from spanhouse_monitors.checks.schedule import Schedule
+from spanhouse_monitors.checks.state import Details, Run, Vote
 from spanhouse_monitors.heartbeats.reports import LOCATION, STARTED, Report, describe_failure
+from spanhouse_monitors.timeline import FOREVER, Timeline
 
 MISSED, UNFINISHED, FAILED = "missed", "unfinished", "failed"
 

@@ -21,8 +21,8 @@ from starlette.responses import HTMLResponse, Response
 
 from spanhouse_monitors.agreement import history
 from spanhouse_monitors.agreement.agreement import Agreement
-from spanhouse_monitors.agreement.state import CheckState
 from spanhouse_monitors.checks.check import Check
+from spanhouse_monitors.checks.state import CheckState
 from spanhouse_monitors.status_page.rendering import DAYS, PublicCheck, render_badge, render_page
 
 _STATES_SECONDS, _HISTORY_SECONDS = 5.0, 60.0

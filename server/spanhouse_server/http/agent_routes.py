@@ -10,7 +10,7 @@ from spanhouse_collector import Collector
 from spanhouse_collector.admission.authentication import AUTHORIZATION, EnrolledAgent
 from spanhouse_collector.errors import Forbidden, RequestError, Unauthenticated
 from spanhouse_collector.transports.otlp_http import JSON, error_response, peer_of
-from spanhouse_monitors.checks.assignment import Assignments
+from spanhouse_monitors.assignment.assignments import Assignments
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Receive, Scope, Send

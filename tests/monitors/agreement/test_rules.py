@@ -2,12 +2,12 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from spanhouse_monitors.agreement.rules import assigned_until
-from spanhouse_monitors.agreement.state import Run
 from spanhouse_monitors.agreement.tally import Tally
-from spanhouse_monitors.agreement.timeline import FOREVER
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.definition import Definition
+from spanhouse_monitors.checks.state import Run
 from spanhouse_monitors.nodes.agent import Agent
+from spanhouse_monitors.timeline import FOREVER
 
 from tests.monitors.agreement.checked_site import at
 

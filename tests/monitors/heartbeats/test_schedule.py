@@ -2,10 +2,10 @@ from datetime import datetime
 
 import pytest
 from pydantic import ValidationError
+from spanhouse_monitors.assignment.shares import CheckShares
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.definition import Defaults, Definition
 from spanhouse_monitors.checks.schedule import Schedule
-from spanhouse_monitors.checks.shares import CheckShares
 
 
 def instant(text):

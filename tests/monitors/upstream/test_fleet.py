@@ -2,7 +2,7 @@ from functools import partial
 
 import pytest
 from prometheus_client import CollectorRegistry
-from spanhouse_monitors.agreement.state import CheckState, Vote
+from spanhouse_monitors.checks.state import CheckState, Vote
 from spanhouse_monitors.fleet.http_api import ENDPOINTS, FleetParameters, get_fleet
 from spanhouse_monitors.fleet.snapshot import build_snapshot, read_snapshot
 from spanhouse_monitors.fleet.summary import summarize

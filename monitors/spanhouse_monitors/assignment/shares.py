@@ -12,10 +12,10 @@ import orjson
 import xxhash
 from numpy.typing import NDArray
 
-from spanhouse_monitors.checks.capabilities import can_run
+from spanhouse_monitors.assignment.capabilities import can_run
+from spanhouse_monitors.assignment.rendezvous import Candidate, Items, Scores
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.checks_file import Peers
-from spanhouse_monitors.checks.rendezvous import Candidate, Items, Scores
 from spanhouse_monitors.checks.targets import parse_host
 from spanhouse_monitors.nodes.agent import Capabilities
 

@@ -1,6 +1,6 @@
 import pytest
 from spanhouse_agent.checks.probe import find_capabilities
-from spanhouse_monitors.checks.capabilities import capabilities_by_location, explain_unsupported
+from spanhouse_monitors.assignment.capabilities import capabilities_by_location, explain_unsupported
 from spanhouse_monitors.checks.definition import TYPES
 from spanhouse_monitors.nodes.agent import Agent, parse_capabilities
 

@@ -5,10 +5,10 @@ from types import SimpleNamespace
 from urllib.parse import urlencode
 
 import pytest
-from spanhouse_monitors.checks.assignment import Assignments
+from spanhouse_monitors.assignment.assignments import Assignments
+from spanhouse_monitors.assignment.shares import Member, PeerShares
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.checks_file import Peers
-from spanhouse_monitors.checks.shares import Member, PeerShares
 from spanhouse_monitors.nodes.agent import Agent
 from spanhouse_storage import StoreUnavailable
 from starlette.requests import Request

@@ -18,10 +18,10 @@ from spanhouse_storage import StoreError
 from starlette.requests import Request
 from starlette.responses import Response
 
+from spanhouse_monitors.assignment.shares import CheckShares, Member, PeerShares
 from spanhouse_monitors.checks.catalogue import Catalogue
 from spanhouse_monitors.checks.check import Check
 from spanhouse_monitors.checks.checks_file import Peers
-from spanhouse_monitors.checks.shares import CheckShares, Member, PeerShares
 from spanhouse_monitors.nodes.agent import Agent, parse_capabilities
 from spanhouse_monitors.nodes.registry import Registry
 

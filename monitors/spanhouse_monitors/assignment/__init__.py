@@ -1,0 +1,1 @@
+"""Assignment of checks to the agents that can run them."""
