@@ -26,14 +26,14 @@ from spanhouse_runtime.config_file import (
 )
 from spanhouse_runtime.regex import compile_regex
 
+from spanhouse_alerting.alerting_file import AlertingFile, TenantSection
 from spanhouse_alerting.analysis import Count, Slo
 from spanhouse_alerting.analysis.base import AlertingAnalysis
 from spanhouse_alerting.configuration import Configuration, TenantConfig, create_destinations
 from spanhouse_alerting.evaluation.language import has_two_languages
 from spanhouse_alerting.evaluation.promql import QUERY_ERRORS, describe_error
-from spanhouse_alerting.files.alerting_file import AlertingFile, TenantSection
-from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile, read_alertmanager_file
 from spanhouse_alerting.files.rule_file import RuleFile, RuleGroup
+from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile, read_alertmanager_file
 from spanhouse_alerting.routing.reachability import unreachable_routes
 from spanhouse_alerting.templates import NotificationTemplates, find_rule_template_problems
 

@@ -13,15 +13,15 @@ from spanhouse_runtime.reloadable_file import ReloadableFile, expand_pattern
 from spanhouse_storage.tenant import DEFAULT_TENANT
 
 from spanhouse_alerting.alert import SEVERITY_ALIASES
-from spanhouse_alerting.delivery.destinations import Destinations
+from spanhouse_alerting.alerting_file import OWN_TENANT, AlertingFile, TenantSection
 from spanhouse_alerting.evaluation.evaluator import EvaluationOptions
-from spanhouse_alerting.files.alerting_file import OWN_TENANT, AlertingFile, TenantSection
-from spanhouse_alerting.files.alertmanager_file import (
+from spanhouse_alerting.files.rule_file import RuleFile, RuleGroup
+from spanhouse_alerting.notifier.destinations import Destinations
+from spanhouse_alerting.routing.alertmanager_file import (
     AlertmanagerFile,
     default_alertmanager_file,
     read_alertmanager_file,
 )
-from spanhouse_alerting.files.rule_file import RuleFile, RuleGroup
 from spanhouse_alerting.routing.router import Router
 from spanhouse_alerting.rules import builtin_groups
 from spanhouse_alerting.rules.overrides import BUILTIN

@@ -20,8 +20,8 @@ from spanhouse_alerting.delivery.targets import Targets
 from spanhouse_alerting.external_alerts import AlertCensor
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.stored_group import SOURCE, StoredGroup
-from spanhouse_alerting.files.stored_receiver import StoredReceiver
 from spanhouse_alerting.metrics import AlertingMetrics
+from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
 from spanhouse_alerting.rules.overrides import RuleOverride, apply_overrides
 from spanhouse_alerting.snapshots import Snapshot, SnapshotThread
 from spanhouse_alerting.standby.member import GroupConfiguration, GroupMember

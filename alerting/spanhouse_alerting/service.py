@@ -23,20 +23,20 @@ from spanhouse_alerting.analysis import runner
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
 from spanhouse_alerting.commits.journal import Journal, LeaseLost
 from spanhouse_alerting.configuration import TenantConfig
-from spanhouse_alerting.delivery.destinations import Destinations
-from spanhouse_alerting.delivery.sending import deliver
 from spanhouse_alerting.evaluation.evaluator import MAX_CATCH_UP
 from spanhouse_alerting.evaluation.status import GroupStatus
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.files.rule_file import RuleGroup
 from spanhouse_alerting.files.stored_group import StoredGroup
-from spanhouse_alerting.files.stored_receiver import StoredReceiver
 from spanhouse_alerting.incidents.incident import Incident
 from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.leader.term import Term
 from spanhouse_alerting.metrics import AlertingMetrics
 from spanhouse_alerting.notices import MissingPrimary, StoreOutage, create_alert, create_notice, resolve
 from spanhouse_alerting.notification import Attempt, Notification
+from spanhouse_alerting.notifier.destinations import Destinations
+from spanhouse_alerting.notifier.sending import deliver
+from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.report import ReportSchedule
 from spanhouse_alerting.routing import dispatch

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from spanhouse_alerting.configuration import TenantConfig
-from spanhouse_alerting.delivery.destinations import Destinations, Restriction
 from spanhouse_alerting.delivery.targets import Targets
-from spanhouse_alerting.files.stored_receiver import InvalidSetting, StoredReceiver
+from spanhouse_alerting.notifier.destinations import Destinations, Restriction
+from spanhouse_alerting.receivers.stored_receiver import InvalidSetting, StoredReceiver
 from spanhouse_alerting.routing.router import Router
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 from playwright.sync_api import Browser, expect
-from spanhouse_alerting.files.stored_receiver import TYPES
+from spanhouse_alerting.receivers.stored_receiver import TYPES
 
 from tests.alerting.delivery.recipients import HttpRecipient, http_recipient
 from tests.support.command import RunningServer

@@ -1,1 +1,1 @@
-"""Delivery sends notifications to their receivers, retries them, and reports failures."""
+"""Delivery of one message over HTTP or SMTP, which all types of receivers use."""

@@ -1,1 +1,1 @@
-"""Configuration files: rules in the format of Prometheus, routes in that of Alertmanager, and `alerting_file`."""
+"""Formats of configuration: rules in that of Prometheus, and the settings that all receivers share."""

@@ -17,7 +17,7 @@ from spanhouse_alerting.alert import SEVERITIES, Alert
 from spanhouse_alerting.http_api.answers import AcknowledgementAnswer, AlertAnswer, AlertsAnswer, Status
 from spanhouse_alerting.http_api.listing import MAX_VERSIONS, ListParameters, list_records
 from spanhouse_alerting.incidents.incident import nodes_of
-from spanhouse_alerting.routing.matchers import matches, parse_matchers
+from spanhouse_alerting.matchers import matches, parse_matchers
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.snapshots import Snapshot
 

@@ -21,8 +21,10 @@ from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.configuration import TenantConfig
 from spanhouse_alerting.delivery.targets import ForbiddenTarget
-from spanhouse_alerting.files.receivers import Receiver
-from spanhouse_alerting.files.stored_receiver import (
+from spanhouse_alerting.http_api.editing import edits_configuration
+from spanhouse_alerting.http_api.text_limits import MAX_RECEIVERS
+from spanhouse_alerting.receivers.receiver import Receiver
+from spanhouse_alerting.receivers.stored_receiver import (
     TYPES,
     InvalidSetting,
     ReceiverType,
@@ -30,8 +32,6 @@ from spanhouse_alerting.files.stored_receiver import (
     is_secret,
     keep_secrets,
 )
-from spanhouse_alerting.http_api.editing import edits_configuration
-from spanhouse_alerting.http_api.text_limits import MAX_RECEIVERS
 from spanhouse_alerting.routing.router import named_receivers
 from spanhouse_alerting.service import Alerting
 from spanhouse_alerting.stored_receivers import find_problem

@@ -14,16 +14,16 @@ from spanhouse_query.interface.tenant_data import RequestContext
 
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.alert import SEVERITIES, Alert, Severity
-from spanhouse_alerting.files.stored_receiver import StoredReceiver
 from spanhouse_alerting.http_api.answers import FailingReceiver, HealthAnswer, SummaryAnswer
 from spanhouse_alerting.http_api.handling import find_acknowledged, find_silenced
 from spanhouse_alerting.http_api.notifications import failed_attempts
 from spanhouse_alerting.incidents.incident import Incident, nodes_of
 from spanhouse_alerting.incidents.request import IncidentRequest
 from spanhouse_alerting.notification import Attempt, Notification
-from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.snapshots import Snapshot
 from spanhouse_alerting.state import TenantState
 

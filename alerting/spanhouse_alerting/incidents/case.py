@@ -12,7 +12,7 @@ from spanhouse_alerting.alert import INCIDENT_LABEL, Alert, fingerprint
 from spanhouse_alerting.incidents.description import describe_onset
 from spanhouse_alerting.incidents.grouping import nodes_of_alerts
 from spanhouse_alerting.incidents.incident import Incident, Note, NoteType
-from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.state import TenantState
 
 JOIN_WINDOW = 5 * MINUTE_MS

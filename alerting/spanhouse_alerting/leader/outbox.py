@@ -13,10 +13,10 @@ from spanhouse_runtime.background import start_task
 from spanhouse_storage import StoreError
 
 from spanhouse_alerting.commits.journal import LeaseLost
-from spanhouse_alerting.delivery.destinations import Destinations
-from spanhouse_alerting.delivery.schedule import Delivery, Schedule
-from spanhouse_alerting.delivery.sending import make_attempt, record_attempts
 from spanhouse_alerting.notification import Attempt, Notification
+from spanhouse_alerting.notifier.destinations import Destinations
+from spanhouse_alerting.notifier.schedule import Delivery, Schedule
+from spanhouse_alerting.notifier.sending import make_attempt, record_attempts
 from spanhouse_alerting.runtime import Runtime
 from spanhouse_alerting.standby.deliveries import Deliveries
 

@@ -1,1 +1,1 @@
-"""The types of receivers. Each module has the keys of one type, and the message that results from them."""
+"""Receivers and their types. The module of a type has its keys, and the message that results from them."""

@@ -48,9 +48,9 @@ from spanhouse_alerting.routing.backlog import Backlog, by_importance
 from spanhouse_alerting.routing.membership import Member, Membership
 from spanhouse_alerting.routing.records import Announcement, NotificationGroup
 from spanhouse_alerting.routing.router import Router
-from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.routing.silence_index import SilenceIndex
 from spanhouse_alerting.routing.tree import GroupIdentity
+from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.state import TenantState
 from spanhouse_alerting.tenant_scope import tenant_field
 

@@ -8,7 +8,7 @@ from pydantic import Field, model_validator
 from spanhouse_runtime.config_file import Duration, Section
 
 from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.routing.matchers import Matcher, Matchers
+from spanhouse_alerting.matchers import Matcher, Matchers
 
 _FIRINGS_RETENTION = 3_600_000
 _DEFAULT_DELAY = 900_000

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
-from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile, Route
-from spanhouse_alerting.routing.matchers import Matcher, format_matchers
+from spanhouse_alerting.matchers import Matcher, format_matchers
+from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile, Route
 
 _ALTERNATIVES = re.compile(r"[\w |:/-]*")
 

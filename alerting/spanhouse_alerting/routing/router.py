@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from typing import NamedTuple, TypeAlias
 
 from spanhouse_alerting.alert import SEVERITIES, Alert, Labels, Severity
-from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
-from spanhouse_alerting.routing.matchers import matches
+from spanhouse_alerting.matchers import matches
+from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile
 from spanhouse_alerting.routing.policies import Escalation, Maintenance
 from spanhouse_alerting.routing.silence_index import MatchingSilences, SilenceIndex
 from spanhouse_alerting.routing.time_intervals import TimeInterval

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from itertools import takewhile
 
 from spanhouse_alerting.alert import Labels
-from spanhouse_alerting.routing.matchers import matches
-from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.matchers import matches
+from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.state import TenantState
 
 

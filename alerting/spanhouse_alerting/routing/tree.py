@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from spanhouse_alerting.alert import INCIDENT_LABEL, Labels, fingerprint
-from spanhouse_alerting.files.alertmanager_file import ALL_LABELS, AlertmanagerFile, Route
-from spanhouse_alerting.routing.matchers import Matcher, format_matchers, matches, quote
+from spanhouse_alerting.matchers import Matcher, format_matchers, matches, quote
+from spanhouse_alerting.routing.alertmanager_file import ALL_LABELS, AlertmanagerFile, Route
 from spanhouse_alerting.routing.policies import Escalation
 from spanhouse_alerting.routing.time_intervals import TimeInterval
 

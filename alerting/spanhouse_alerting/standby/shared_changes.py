@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from spanhouse_alerting.acknowledgement import Acknowledgement
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_record
 from spanhouse_alerting.record import Record
-from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.standby.member import Entry, GroupMember
 from spanhouse_alerting.state import TenantState
 

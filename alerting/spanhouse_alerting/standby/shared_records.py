@@ -10,7 +10,7 @@ from spanhouse_runtime.periodic import OperationalError
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
 from spanhouse_alerting.commits.encoding import RecordDecoder, encode_record
 from spanhouse_alerting.files.stored_group import StoredGroup
-from spanhouse_alerting.files.stored_receiver import StoredReceiver, is_secret
+from spanhouse_alerting.receivers.stored_receiver import StoredReceiver, is_secret
 from spanhouse_alerting.record import Record
 from spanhouse_alerting.report import ReportSchedule
 from spanhouse_alerting.rules.overrides import RuleOverride

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from spanhouse_alerting.routing.matchers import matches
-from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.matchers import matches
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.silence import Silence
 from spanhouse_runtime.units import MINUTE_MS
 
 from spanhouse_monitors.agreement.conditions import DOWN_ALERT, alert_labels

@@ -1,7 +1,7 @@
 import sys
 
 import pytest
-from spanhouse_alerting.files.alertmanager_file import read_alertmanager_file
+from spanhouse_alerting.routing.alertmanager_file import read_alertmanager_file
 from spanhouse_alerting.templates import TemplateError
 from spanhouse_runtime.config_file import InvalidFile
 

@@ -4,9 +4,9 @@ import pytest
 from spanhouse_alerting.alert import Alert
 from spanhouse_alerting.analysis import Insight
 from spanhouse_alerting.incidents.incident import Candidate, Cause, Incident, NewEdge, NewVersion
+from spanhouse_alerting.matchers import Matcher
 from spanhouse_alerting.notification import Attempt, Notification
-from spanhouse_alerting.routing.matchers import Matcher
-from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.silence import Silence
 from spanhouse_query.web.stream import FreshnessCache
 from spanhouse_storage import StoreError
 

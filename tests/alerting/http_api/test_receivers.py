@@ -16,7 +16,7 @@ from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.delivery import exchange
 from spanhouse_alerting.delivery.message import format_time
 from spanhouse_alerting.delivery.targets import ForbiddenTarget, Targets
-from spanhouse_alerting.files.stored_receiver import TYPES, StoredReceiver
+from spanhouse_alerting.receivers.stored_receiver import TYPES, StoredReceiver
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 

@@ -12,8 +12,8 @@ from spanhouse_alerting.incidents.correlation import next_correlation
 from spanhouse_alerting.incidents.examination import next_examination
 from spanhouse_alerting.incidents.incident import Incident, nodes_of
 from spanhouse_alerting.incidents.request import IncidentRequest
-from spanhouse_alerting.routing.matchers import Matcher, matches
-from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.matchers import Matcher, matches
+from spanhouse_alerting.silence import Silence
 from spanhouse_query.http_api.tenant_queries import TenantQueries
 from spanhouse_storage import StoreUnavailable
 

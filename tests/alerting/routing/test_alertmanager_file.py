@@ -1,6 +1,6 @@
 import pytest
 from spanhouse_alerting.alert import Alert
-from spanhouse_alerting.files.alertmanager_file import (
+from spanhouse_alerting.routing.alertmanager_file import (
     AlertmanagerFile,
     default_alertmanager_file,
     read_alertmanager_file,

@@ -1,5 +1,5 @@
 import pytest
-from spanhouse_alerting.routing.matchers import Matcher, format_matchers, parse_matchers
+from spanhouse_alerting.matchers import Matcher, format_matchers, parse_matchers
 
 
 @pytest.mark.parametrize(

@@ -1,10 +1,10 @@
 import random
 
 import pytest
+from spanhouse_alerting.matchers import Matcher, matches
 from spanhouse_alerting.routing.dispatch import dispatch
-from spanhouse_alerting.routing.matchers import Matcher, matches
-from spanhouse_alerting.routing.silence import EXPIRED_RETENTION, Silence
 from spanhouse_alerting.routing.silence_index import MatchingSilences, SilenceIndex
+from spanhouse_alerting.silence import EXPIRED_RETENTION, Silence
 from spanhouse_alerting.state import TenantState
 
 from tests.alerting.routing.timeline import Timeline

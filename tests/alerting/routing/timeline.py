@@ -6,13 +6,13 @@ from datetime import datetime
 import yaml
 from pydantic import TypeAdapter
 from spanhouse_alerting.alert import Alert, fingerprint, severity_of
-from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
+from spanhouse_alerting.matchers import parse_matchers
 from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile
 from spanhouse_alerting.routing.dispatch import RECORD_TYPES, dispatch, next_dispatch
-from spanhouse_alerting.routing.matchers import parse_matchers
 from spanhouse_alerting.routing.policies import Escalation, Maintenance
 from spanhouse_alerting.routing.router import Router
-from spanhouse_alerting.routing.silence import Silence
+from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.state import TenantState
 from spanhouse_runtime.config_file import format_duration_ms, parse_document
 from spanhouse_runtime.durations import parse_duration_ms

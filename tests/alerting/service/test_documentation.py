@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 import yaml
+from spanhouse_alerting.alerting_file import AlertingFile
 from spanhouse_alerting.check import FileContents
 from spanhouse_alerting.configuration import Configuration
-from spanhouse_alerting.files.alerting_file import AlertingFile
-from spanhouse_alerting.files.receivers import Receiver
+from spanhouse_alerting.receivers.receiver import Receiver
 from spanhouse_alerting.rules import builtin_groups
 
 DOCS = Path(__file__).parents[3] / "docs"

@@ -2,7 +2,7 @@
 
 import pytest
 from prometheus_client import CollectorRegistry
-from spanhouse_alerting.files.stored_receiver import StoredReceiver
+from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
 from spanhouse_storage.secret_keys import RECEIVERS, SecretKey, SecretKeys, UnreadableSecret

@@ -9,7 +9,7 @@ import trustme
 from prometheus_client import CollectorRegistry
 from spanhouse_alerting.analysis.stored_slo import StoredSlo
 from spanhouse_alerting.files.stored_group import StoredGroup
-from spanhouse_alerting.files.stored_receiver import StoredReceiver
+from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
 from spanhouse_alerting.rules.overrides import RuleOverride
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting

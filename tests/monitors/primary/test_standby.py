@@ -9,11 +9,11 @@ from spanhouse_alerting.configuration import Configuration
 from spanhouse_alerting.delivery import exchange
 from spanhouse_alerting.external_alerts import ExternalAlert
 from spanhouse_alerting.http_api.notifications import notification_answer
+from spanhouse_alerting.matchers import parse_matchers
 from spanhouse_alerting.notification import Notification
-from spanhouse_alerting.routing.matchers import parse_matchers
-from spanhouse_alerting.routing.silence import Silence
 from spanhouse_alerting.runtime import AlertingOptions
 from spanhouse_alerting.service import Alerting
+from spanhouse_alerting.silence import Silence
 from spanhouse_alerting.standby.deliveries import Deliveries
 from spanhouse_alerting.standby.shared_changes import SharedChanges
 from spanhouse_alerting.state import TenantState

@@ -1,8 +1,8 @@
 """Times are hours since the start of a Monday. The report is due at 9."""
 
 import pytest
-from spanhouse_alerting.files.stored_receiver import StoredReceiver
 from spanhouse_alerting.notification import Notification
+from spanhouse_alerting.receivers.stored_receiver import StoredReceiver
 from spanhouse_monitors.primary.shared_entries import SharedEntries
 from spanhouse_monitors.weekly_report import http_api
 from spanhouse_query.http_api.problems import Problem

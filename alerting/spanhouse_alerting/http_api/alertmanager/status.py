@@ -12,9 +12,9 @@ from spanhouse_query.interface.tenant_data import RequestContext
 from spanhouse_runtime.config_file import format_duration_ms
 from starlette.responses import PlainTextResponse, Response
 
-from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
 from spanhouse_alerting.http_api.alertmanager.adapter import Message, Time
 from spanhouse_alerting.http_api.alertmanager.alerts import ReceiverName, ReceiversParameters
+from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile
 from spanhouse_alerting.routing.time_intervals import Period
 from spanhouse_alerting.service import Alerting
 

@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from typing import ClassVar, Literal
 
 from spanhouse_alerting.alert import Labels
+from spanhouse_alerting.matchers import Matcher
 from spanhouse_alerting.record import Record
-from spanhouse_alerting.routing.matchers import Matcher
 
 EXPIRED_RETENTION = 5 * 86_400_000
 """How long a silence is listed after its end, as in Alertmanager."""

@@ -17,7 +17,7 @@ from pydantic import ValidationError
 from spanhouse_runtime.units import DAY_MS
 
 from spanhouse_alerting.alert import Severity
-from spanhouse_alerting.files.receivers import GlobalSettings, Receiver
+from spanhouse_alerting.receivers.receiver import GlobalSettings, Receiver
 from spanhouse_alerting.record import NamedRecord
 
 ReceiverType: TypeAlias = Literal[

@@ -12,7 +12,7 @@ from spanhouse_storage.tenant import tenant_of
 
 from spanhouse_alerting.alert import Severity
 from spanhouse_alerting.analysis import Baseline, Capacity, Count, Slo
-from spanhouse_alerting.files.alertmanager_file import AlertmanagerFile
+from spanhouse_alerting.routing.alertmanager_file import AlertmanagerFile
 from spanhouse_alerting.routing.policies import Escalation, Maintenance
 from spanhouse_alerting.rules import builtin_groups
 

@@ -1,0 +1,1 @@
+"""The notifier sends notifications to their receivers, retries them, and reports failures."""
