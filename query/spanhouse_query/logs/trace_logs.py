@@ -22,9 +22,9 @@ from spanhouse_query.logs.windows import find_records
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.store_access.time_range import TimeRange
 from spanhouse_query.traces.analysis.clock_skew import list_corrections
-from spanhouse_query.traces.analysis.tree import MAX_SPANS, SpanTree, build_tree, read_trees
+from spanhouse_query.traces.analysis.tree import SpanTree, build_tree, read_trees
 from spanhouse_query.traces.copies import is_unexpired, read_copies
-from spanhouse_query.traces.extent import TRACE_ID_IN, bind_trace_ids, locate_trace, locate_traces
+from spanhouse_query.traces.extent import MAX_SPANS, TRACE_ID_IN, bind_trace_ids, locate_trace, locate_traces
 
 # Unlike the extent of a trace, this includes the start of long spans, and the end of the last span.
 _TIMES_SQL = f"""

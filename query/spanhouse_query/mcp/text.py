@@ -11,7 +11,7 @@ from typing import Any
 from spanhouse_runtime.units import humanize_duration
 
 from spanhouse_query.filters import FilterError, parse
-from spanhouse_query.traces.analysis.calls import Call
+from spanhouse_query.traces.calls import Call
 from spanhouse_query.traces.normalization import omit_columns
 
 Json = Mapping[str, Any]

@@ -11,8 +11,8 @@ from spanhouse_runtime.units import MINUTE_NS, SECOND_NS
 from spanhouse_storage.span_columns import START_NS
 
 from spanhouse_query.store_access.reader import Reader
-from spanhouse_query.traces.analysis.calls import path_of, status_code_of
 from spanhouse_query.traces.attribute_sample import MAX_VALUE_LENGTH
+from spanhouse_query.traces.calls import path_of, status_code_of
 from spanhouse_query.traces.extent import TraceExtent
 from spanhouse_query.traces.summaries import TraceSummary, extent_of
 

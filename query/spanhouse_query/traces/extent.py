@@ -15,6 +15,9 @@ from spanhouse_query.store_access.time_range import MAX_INT64
 from spanhouse_query.traces.copies import SPANS, is_unexpired, read_copies
 from spanhouse_query.traces.short_ids import find_short_id
 
+MAX_SPANS = 100_000
+"""Limit for one analysis, which ignores later spans."""
+
 CORRECTED_SPANS = (
     "Spans with corrected times. A span that ended more than 30 days before its arrival, or started an hour after it, "
     "starts at its arrival. A negative duration becomes 0."

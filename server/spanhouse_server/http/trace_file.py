@@ -13,7 +13,7 @@ from spanhouse_query.http_api.endpoint import Endpoint, RequestContext
 from spanhouse_query.http_api.middleware import MAX_TRACE_FILE
 from spanhouse_query.http_api.parameters import Parameters
 from spanhouse_query.http_api.problems import body_too_large, invalid_body
-from spanhouse_query.traces.analysis.tree import MAX_SPANS
+from spanhouse_query.traces.extent import MAX_SPANS
 from spanhouse_query.traces.files.answer import TraceFileAnswer, describe_file
 from starlette.responses import Response
 

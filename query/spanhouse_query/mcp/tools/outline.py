@@ -12,7 +12,7 @@ from spanhouse_query.mcp.text import (
     duration,
     quote,
 )
-from spanhouse_query.traces.analysis.calls import NO_CALL, Call, Calls
+from spanhouse_query.traces.calls import NO_CALL, Call, Calls
 
 _MIN_FOLDED = 3
 _MAX_INDENT = 20

@@ -26,9 +26,9 @@ from spanhouse_query.mcp.text import (
 )
 from spanhouse_query.mcp.tools.outline import outline
 from spanhouse_query.mcp.tools.stacks import add_span_stacks, add_trace_stacks
-from spanhouse_query.traces.analysis.calls import NO_CALL, Call, Calls
 from spanhouse_query.traces.analysis.trace_analysis import MAX_ITEMS
-from spanhouse_query.traces.analysis.tree import MAX_SPANS
+from spanhouse_query.traces.calls import NO_CALL, Call, Calls
+from spanhouse_query.traces.extent import MAX_SPANS
 from spanhouse_query.traces.stacks import STACKS_ATTRIBUTE
 
 _PART_LENGTH = 1000

@@ -19,8 +19,8 @@ from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.critical_path import compute_self_times
-from spanhouse_query.traces.analysis.tree import MAX_SPANS, Span, SpanTree, read_tree, read_trees
-from spanhouse_query.traces.extent import NO_TRACES, TraceExtent, locate_trace
+from spanhouse_query.traces.analysis.tree import Span, SpanTree, read_tree, read_trees
+from spanhouse_query.traces.extent import MAX_SPANS, NO_TRACES, TraceExtent, locate_trace
 from spanhouse_query.traces.search import locate_recent_traces
 
 _MAX_BASE_TRACES = 50

@@ -12,8 +12,8 @@ from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.store_access.reader import Meta
 from spanhouse_query.traces.analysis.clock_skew import correct_clocks
 from spanhouse_query.traces.analysis.critical_path import compute_self_times, find_critical_path
-from spanhouse_query.traces.analysis.tree import MAX_SPANS, SpanTree, read_trees
-from spanhouse_query.traces.extent import NO_TRACES, locate_traces
+from spanhouse_query.traces.analysis.tree import SpanTree, read_trees
+from spanhouse_query.traces.extent import MAX_SPANS, NO_TRACES, locate_traces
 from spanhouse_query.traces.search import SearchParameters, find_traces
 
 _MAX_OPERATIONS = 100

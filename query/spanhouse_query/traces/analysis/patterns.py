@@ -9,8 +9,8 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 
-from spanhouse_query.traces.analysis.calls import NO_CALL, Calls
 from spanhouse_query.traces.analysis.tree import Span, SpanTree
+from spanhouse_query.traces.calls import NO_CALL, Calls
 
 MIN_REPETITIONS = 5
 

@@ -12,7 +12,6 @@ from spanhouse_runtime.concurrently import run_both
 from spanhouse_query.http_api.endpoint import RequestContext
 from spanhouse_query.http_api.parameters import Parameters, TraceIdPrefix
 from spanhouse_query.store_access.reader import Meta
-from spanhouse_query.traces.analysis.calls import NO_CALL, Call, Calls, read_calls
 from spanhouse_query.traces.analysis.clock_skew import ClockCorrection, ClockSkew, correct_clocks, list_corrections
 from spanhouse_query.traces.analysis.critical_path import find_critical_path
 from spanhouse_query.traces.analysis.path_analysis import OperationShare, ServiceShare, compute_shares, sum_by_service
@@ -23,8 +22,9 @@ from spanhouse_query.traces.analysis.patterns import (
     find_retries,
     is_sequential,
 )
-from spanhouse_query.traces.analysis.tree import MAX_SPANS, Span, SpanTree, read_tree
-from spanhouse_query.traces.extent import locate_trace
+from spanhouse_query.traces.analysis.tree import Span, SpanTree, read_tree
+from spanhouse_query.traces.calls import NO_CALL, Call, Calls, read_calls
+from spanhouse_query.traces.extent import MAX_SPANS, locate_trace
 
 MAX_ITEMS = 50
 _MAX_SEGMENTS = 1_000

@@ -14,12 +14,9 @@ from spanhouse_query.filters.span_filter import MAX_DURATION
 from spanhouse_query.http_api.problems import not_found
 from spanhouse_query.store_access.reader import Reader
 from spanhouse_query.traces.analysis.span_hosts import RESOURCE_HOSTS_SQL, SPAN_HOSTS, SpanHosts
-from spanhouse_query.traces.extent import TraceExtent, bind_trace_ids
+from spanhouse_query.traces.extent import MAX_SPANS, TraceExtent, bind_trace_ids
 from spanhouse_query.traces.merged_spans import MAX_MERGED_SPANS
 from spanhouse_query.traces.shared_ids import SpanNode, has_shared_ids, resolve_shared_ids
-
-MAX_SPANS = 100_000
-"""Limit for one analysis, which ignores later spans."""
 
 # The end of a long span is plausible, however long it took.
 _DURATION = f"if(start < toUnixTimestamp64Nano(ts), duration, least(duration, {MAX_DURATION}))"

@@ -9,8 +9,8 @@ from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, Status
 from pydantic import BaseModel, Field
 
 from spanhouse_query.http_api.problems import body_too_large, not_found
-from spanhouse_query.traces.analysis.calls import calls_of
 from spanhouse_query.traces.analysis.trace_analysis import CallGroup, TraceFindings, analyse_tree, group_calls
+from spanhouse_query.traces.calls import calls_of
 from spanhouse_query.traces.files.spans import FileSpan, group_by_trace
 from spanhouse_query.traces.files.tree import tree_of
 from spanhouse_query.traces.merged_spans import merge_traces

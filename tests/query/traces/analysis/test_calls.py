@@ -47,7 +47,7 @@ def calls_in_sequence(attributes, failed=()):
 @pytest.fixture
 def analyse(service, tenant, monkeypatch):
     """Analyse with the query for large traces. Files and the tests of MCP cover the way of small ones."""
-    monkeypatch.setattr("spanhouse_query.traces.analysis.calls._MAX_SPANS_IN_PYTHON", 0)
+    monkeypatch.setattr("spanhouse_query.traces.calls._MAX_SPANS_IN_PYTHON", 0)
 
     def analyse_spans(spans):
         service.feed([request({"web": spans})], tenant=tenant)

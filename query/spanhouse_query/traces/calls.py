@@ -17,8 +17,7 @@ from spanhouse_storage.span_columns import START_NS
 from spanhouse_query.filters.literals import KINDS
 from spanhouse_query.filters.values import Bindings
 from spanhouse_query.http_api.endpoint import RequestContext
-from spanhouse_query.traces.analysis.tree import MAX_SPANS
-from spanhouse_query.traces.extent import TraceExtent
+from spanhouse_query.traces.extent import MAX_SPANS, TraceExtent
 from spanhouse_query.traces.merged_spans import needs_merging, read_spans
 from spanhouse_query.traces.normalization import (
     COLLECTION_KEYS,
