@@ -76,6 +76,7 @@ endif
 
 # The pins are complete, so --no-deps is safe. The isolated build environment gets Node.js only if the build needs it.
 $(PYTHON_STAMP): $(UV) $(PYTHON_SOURCES)
+	@echo "Installing Spanhouse and building its web UI; the first time, this can take a few minutes"
 	@$(INSTALL) --only-binary :all: --require-hashes -r constraints/demo.txt
 	@$(INSTALL) --build-constraints constraints/build.txt --editable . --editable instrumentation --editable agent
 	@touch $@
@@ -99,7 +100,7 @@ $(NATIVE_STAMP): $(UV) $(NATIVE_SOURCES)
 	elif echo "Building spanhouse-native"; $(INSTALL_NATIVE); then touch $@; exit; \
 	else remedy="correct the error above, and run make install"; fi; \
 	$(UV) pip uninstall --quiet --python $(BIN)/python spanhouse-native; \
-	echo "Without its native module, Spanhouse runs in the reduced mode. To end it, $$remedy." >&2; \
+	echo "Without its native module, Spanhouse runs in the slower reduced mode. For full speed, $$remedy." >&2; \
 	[ "$(NATIVE_BUILD)" != required ]
 
 $(TOOLS): $(STAMP)

@@ -152,8 +152,10 @@ def test_missing_cargo_is_reported_in_one_line(make_with_crate):
     result, calls = make_with_crate("install", "NATIVE_DOWNLOAD=off")
     assert result.returncode == 0
     assert "--editable ." in calls
-    (line,) = (result.stdout + result.stderr).splitlines()
-    assert "reduced mode. To end it, run make install" in line
+    (progress,) = result.stdout.splitlines()
+    assert progress.startswith("Installing Spanhouse")
+    (line,) = result.stderr.splitlines()
+    assert "reduced mode. For full speed, run make install" in line
     assert make_with_crate("install", "NATIVE_BUILD=required")[0].returncode != 0
 
 
