@@ -1,0 +1,1 @@
+"""The first example of each guide, read from its page and run against a real server."""

@@ -1,0 +1,127 @@
+"""Guides that begin with `spanhouse-run`. The installed packages take the place of `pip install`."""
+
+import json
+import shlex
+from importlib.metadata import version
+
+import pytest
+from packaging.requirements import Requirement
+from spanhouse_client import Spanhouse, expect_trace
+
+from tests.manual.reader import Guide, wait_for_trace
+from tests.support.ports import free_port
+
+pytestmark = pytest.mark.slow
+
+PRIVATE_PROGRAM = """
+from opentelemetry import trace
+headers = {"cookie": "chocolate", "accept": "text/html", "referer": "elsewhere"}
+attributes = {f"http.request.header.{name}": value for name, value in headers.items()}
+trace.get_tracer("app").start_span("visit", attributes=attributes).end()
+"""
+COUNTING_PROGRAM = """
+from spanhouse_instrumentation.measuring import count
+for user in range(1000):
+    count("orders.placed", 10, plan="pro", **{"user.id": user})
+"""
+SLOW_APPLICATION = """
+import time, flask
+application = flask.Flask(__name__)
+@application.get("/")
+def reserve_stock():
+    time.sleep(1)
+    return "reserved"
+"""
+CHAT_PROGRAM = """
+import openai
+client = openai.OpenAI(base_url="https://model.example", api_key="none")
+client.chat.completions.create(model="small", messages=[{"role": "user", "content": "Will it rain?"}])
+"""
+
+
+def assert_installed(command):
+    _pip, _install, argument = shlex.split(command)
+    requirement = Requirement(argument)
+    assert requirement.specifier.contains(version(requirement.name), prereleases=True)
+
+
+def test_program_is_traced_without_changes(reader, server, website):
+    # tests/packaging/test_install_commands.py checks the installation.
+    _install, run = Guide("docs/guides/instrumentation.md").commands()
+    reader.save(f"from urllib.request import urlopen\nurlopen('{website.url}/prices').close()", "app.py")
+    reader.run(run)
+
+    assert f"{website.url}/prices" in wait_for_trace(server, "checkout", "kind = client")
+
+
+def test_search_finds_the_warning_of_a_program(reader):
+    run, search = Guide("docs/guides/logs.md").commands()
+    reader.save("from logging import *\nbasicConfig(level=INFO)\ninfo('paying')\nwarning('card declined')", "app.py")
+    reader.run(run)
+
+    (line,) = reader.wait_for(lambda: reader.run(search)).splitlines()
+    assert "card declined" in line
+
+
+def test_rules_drop_keep_and_mask_headers(reader, server):
+    rules, run, *_ = Guide("docs/guides/instrumentation-privacy.md").blocks
+    reader.environment["OTEL_SERVICE_NAME"] = "private"
+    reader.save(rules, "privacy.yaml")
+    reader.save(PRIVATE_PROGRAM, "app.py")
+    reader.run(run)
+
+    trace = wait_for_trace(server, "private")
+    assert [text for text in ("cookie", "text/html", "elsewhere", "***") if text in trace] == ["text/html", "***"]
+
+
+def test_datagram_becomes_one_trace(reader, server):
+    reader.save(Guide("docs/guides/instrumentation-peers.md").blocks[0], "app.py")
+    reader.run("OTEL_SERVICE_NAME=peer spanhouse-run python app.py")
+
+    client = Spanhouse(server.url)
+    (trace,) = reader.wait_for(lambda: client.traces(service="peer"))
+    shape = "peer: send gossip\n  peer: process gossip\n    peer: forward gossip"
+    expect_trace(client, trace["trace_id"], shape, within=300)
+
+
+def test_noisy_counter_has_all_plans_and_bounds_each_user(reader, server):
+    install, rules, run, *_ = Guide("docs/guides/noise.md").blocks
+    assert_installed(install)
+    reader.environment["OTEL_SERVICE_NAME"] = "noisy"
+    reader.save(rules, "noise.yaml")
+    reader.save(COUNTING_PROGRAM, "app.py")
+    reader.run(run)
+
+    def read_totals():
+        response = server.get_json("/prometheus/api/v1/query", query="orders_placed_total")
+        return {series["metric"]["plan"]: float(series["value"][1]) for series in response["data"]["result"]}
+
+    assert reader.wait_for(read_totals) == pytest.approx({"pro": 3000, "free": 0, "other": 0}, abs=100)
+
+
+def test_profile_names_the_slow_function(reader, server):
+    address = f"127.0.0.1:{free_port()}"
+    reader.environment["GUNICORN_CMD_ARGS"] = f"--bind={address} --timeout=0"
+    reader.environment |= {"OTEL_SERVICE_NAME": "profiled", "OTEL_BSP_SCHEDULE_DELAY": "100"}
+    reader.save(SLOW_APPLICATION, "shop/wsgi.py")
+    log = reader.start(Guide("docs/guides/profiling.md").blocks[0])
+    reader.wait_for(lambda: "Listening at" in log.read_text())
+
+    assert reader.run(f"curl http://{address}") == "reserved"
+    assert "reserve_stock (shop/wsgi.py:6)" in wait_for_trace(server, "profiled")
+
+
+def test_call_of_a_model_has_its_messages(reader, server, website):
+    install, run = Guide("docs/guides/language-models.md").commands()
+    assert_installed(install)
+    choice = {"index": 0, "finish_reason": "stop", "message": {"role": "assistant", "content": "Take a coat."}}
+    answer = json.dumps({"id": "1", "model": "small", "choices": [choice]})
+    website.respond = lambda _: (200, answer, ("Content-Type", "application/json"))
+    reader.replacements["https://model.example"] = website.url
+    reader.environment["OTEL_SERVICE_NAME"] = "chat"
+    reader.save(CHAT_PROGRAM, "app.py")
+    reader.run(run)
+
+    trace = wait_for_trace(server, "chat")
+    assert "Will it rain?" in trace
+    assert "Take a coat." in trace
