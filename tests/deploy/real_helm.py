@@ -19,7 +19,7 @@ from tests.support.polling import eventually
 from tests.support.ports import free_ports
 
 GUIDE = (DEPLOY / "helm" / "README.md").read_text()
-EMBEDDED, EXISTING_SERVER, VALUES, AGENTS, _ = GUIDE.split("\n## ")
+EMBEDDED, EXISTING_SERVER, VALUES, AGENTS = GUIDE.split("\n## ")
 
 
 @pytest.fixture(scope="module")
