@@ -75,12 +75,13 @@ class Line:
 
     def listed(self) -> str:
         """Return SQL for what a list shows, which is the message instead of a rebuilt line."""
-        return sent_line_sql(self.text) if self.is_stored else self.text
+        return self.statement.share(sent_line_sql(self.text) if self.is_stored else self.text)
 
     def as_sent(self) -> str:
         if not self.is_stored:
             return self.text
-        return f"if({IS_REBUILT}, {let('members', self.members(), _object(_NESTED))}, {self.listed()})"
+        rebuilt = let("members", self.members(), _object(_NESTED))
+        return self.statement.share(f"if({IS_REBUILT}, {rebuilt}, {self.listed()})")
 
     def fitting(self, regex: str) -> str:
         """Return SQL for the first spelling of the line that matches a regular expression, or else for its text."""
@@ -125,7 +126,7 @@ class Line:
             occurs = f"match(%s, {bind(f'(?-s){text}' if '.' in text else text)})"
         if not self.is_stored:
             return occurs % self.text
-        in_members = occurs % _WORDS
+        in_members = occurs % self.statement.share(_WORDS)
         if (_SPANS_MEMBERS_IN_REGEX if is_regex else _SPANS_MEMBERS).search(text):
             in_members = f"arrayExists(line -> {occurs % 'line'}, {self._spellings(text)})"
             unstored = " ".join((*MESSAGE_KEYS, *LEVEL_KEYS, *ID_KEYS["trace_id"], *ID_KEYS["span_id"], "null"))

@@ -60,6 +60,7 @@ class Pipeline:
             self.stored.members = "hidden"
         for stage in query.stages:
             self.apply(stage)
+            self.statement.share(self.line.text)
             limit_length("".join((*self.statement.conditions, *self.assigned.values())))
 
     @classmethod
@@ -74,6 +75,9 @@ class Pipeline:
 
     def value(self, name: str) -> str:
         """Return the SQL for the text of a label, which is empty if a record lacks it."""
+        return self.statement.share(self._value(name))
+
+    def _value(self, name: str) -> str:
         if name in (ERROR, ERROR_DETAILS) and name not in self.assigned:
             cases = (f"{sql}, '{error if name == ERROR else ERRORS[error]}', " for sql, error in self.errors)
             return limit_length(f"multiIf({''.join(cases)}'')") if self.errors else "''"
@@ -95,7 +99,8 @@ class Pipeline:
         if not self.has_stored_labels:
             return parsed
         metadata = first_of_each_name(self.stored.metadata_pairs())
-        return rename_clashes(self.stored.stream_label_names(), f"arrayConcat({metadata}, {parsed})")
+        pairs = rename_clashes(self.stored.stream_label_names(), f"arrayConcat({metadata}, {parsed})")
+        return self.statement.share(pairs)
 
     @property
     def changes_records(self) -> bool:
@@ -181,6 +186,7 @@ class Pipeline:
                 self.line = Line(statement, first_text(json.at(("_entry",)), line.as_sent()), is_stored=False)
 
     def _extract(self, name: str, text: str) -> None:
+        self.statement.share(text)
         if (sent := self._sent(name)) != "''":
             self.assigned[name + EXTRACTED] = f"if({sent} = '', '', {text})"
         self.assigned[name] = first_text(self._before_parser(name), text)
@@ -188,6 +194,7 @@ class Pipeline:
     def _extract_all(self, parser: ParsedText) -> None:
         self.assigned = {name: first_text(text, parser.value(name)) for name, text in self.assigned.items()}
         self.parsers.append(parser)
+        self.statement.share(parser.pairs())
 
     def _assign(self, name: str, source: LineTemplate | str) -> None:
         if isinstance(source, LineTemplate):
@@ -244,7 +251,7 @@ class Pipeline:
             case syntax.Comparison(name, unit=unit):
                 text = self.value(name)
                 is_invalid = let("label", text, f"label != '' AND isNull({number_sql(self.statement, 'label', unit)})")
-                self.errors.append((is_invalid, "LabelFilterErr"))
+                self.errors.append((self.statement.share(is_invalid), "LabelFilterErr"))
                 return comparison_sql(self.statement, condition, text)
         return "NOT " * condition.operator.startswith("!") + f"({self._matches(condition)})"
 
@@ -263,7 +270,7 @@ class Pipeline:
             branches.append(f"{passes}, false")
             conditions.append(passes)
         if error_sql:
-            self.errors.append((error_sql, "LabelFilterErr"))
+            self.errors.append((self.statement.share(error_sql), "LabelFilterErr"))
         return limit_length(any_of(*conditions))
 
     def _matches(self, matcher: Matcher) -> str:
@@ -276,7 +283,7 @@ class Pipeline:
         if name == "level" and not matches(matcher, ""):  # a derived level has its usual name and that of the line
             levels = (LEVEL, "severity_text", self.stored.attribute(name))
             spellings = (matches_sql(self.statement, matcher, level) for level in levels)
-            conditions.append(f"({self._before_parser(name)} = '' AND {any_of(*spellings)})")
+            conditions.append(f"({self.statement.share(self._before_parser(name))} = '' AND {any_of(*spellings)})")
         if name in IDS and not is_stored and not matches(matcher, ""):  # also without leading zeros
             conditions.append(self.stored.matches(matcher))
         return any_of(*conditions)

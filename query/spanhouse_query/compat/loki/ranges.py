@@ -160,7 +160,8 @@ def _outputs(log_range: LogRange, pipeline: Pipeline) -> _Outputs:
     if keys := pipeline.stored.unparsed_keys():
         errors.append((any_of(*(is_from_line(pipeline.statement.bind(key)) for key in keys)), _MISSING_PARSER))
     ranks = "".join(f", if({sql}, {_REPORTED_ERRORS.index(error)}, 0)" for sql, error in errors)
-    return _Outputs(names, texts, stream, parsed, f"toFloat64({sample or 1})", f"greatest(0{ranks})")
+    expressions = (texts, stream, parsed, f"toFloat64({sample or 1})", f"greatest(0{ranks})")
+    return _Outputs(names, *map(pipeline.statement.shorten, expressions))
 
 
 def _other_labels(pipeline: Pipeline, names: Sequence[str]) -> tuple[str, str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -17,7 +17,11 @@ from spanhouse_query.store_access.reader import Reader
 _MAX_LOOKUP_ROWS = 50_000
 _MAX_LOOKUP_BYTES = 16 << 20
 # ClickHouse cannot be interrupted while it analyses a statement.
-_MAX_SQL_LENGTH = 200_000
+_MAX_SQL_LENGTH = 250_000
+_MAX_LENGTH_WITH_REPEATS = 3_000_000
+# Short SQL keeps its repeats, because a shared value is also computed for the records that do not need it.
+_MIN_LENGTH_TO_SHORTEN = 30_000
+_MIN_SHARED_LENGTH = 300
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,12 +51,37 @@ class Statement:
         self.parameters = dict(within.parameters)
         self._placeholders: dict[tuple[str, str], str] = {}
         self._lookups: dict[tuple[str, object], _Lookup] = {}
+        self._shared: set[str] = set()
 
     def bind(self, value: Any, type_: str = "String") -> str:
         """Return a placeholder. Equal values share it, so that ClickHouse computes equal expressions once."""
         name = self._placeholders.setdefault((repr(value), type_), f"v{len(self._placeholders)}")
         self.parameters[name] = value
         return f"{{{name}:{type_}}}"
+
+    def share(self, sql: str) -> str:
+        """Return an expression, and allow `shorten` to name it. It must depend only on a row of `logs`."""
+        if len(sql) >= _MIN_SHARED_LENGTH:
+            self._shared.add(sql)
+        return sql
+
+    def shorten(self, sql: str) -> str:
+        """Return an equal expression. If it is long, the shared parts that it repeats become arguments of lambdas."""
+        if len(limit_length(sql)) < _MIN_LENGTH_TO_SHORTEN:
+            return sql
+        values: dict[str, str] = {}
+        longest_first = sorted(self._shared, key=lambda part: (-len(part), part))
+        for number, part in enumerate(longest_first):
+            uses_in_values = sum(value.count(part) for value in values.values())
+            if sql.count(part) + uses_in_values < 2:
+                continue
+            if uses_in_values:  # an argument can only use the names of an outer lambda
+                sql = _let_all(values, sql)
+                values = {}
+            name = f"shared{number}"
+            values[name] = part
+            sql = sql.replace(part, name)
+        return _let_all(values, sql)
 
     def look_up(
         self, inputs: Sequence[str], convert: Callable[[Sequence[str]], str], subject: str, table: str = "logs"
@@ -69,7 +98,7 @@ class Statement:
 
     async def where(self, reader: Reader, outputs: str = "") -> Condition:
         """Return the condition, with all parameters that it and the SQL in `outputs` need. Raises BadExpression."""
-        sql = limit_length(" AND ".join(self.conditions) + outputs)
+        sql = limit_length(self._join(self.conditions) + outputs, _MAX_SQL_LENGTH)
         conditions = list(self.conditions)
         for lookup in self._lookups.values():
             if f"{{{lookup.name}_keys:" not in sql:
@@ -77,12 +106,21 @@ class Statement:
             await self._fill(reader, lookup)
             if lookup.table == "logs":  # records can arrive in the meantime
                 conditions.append(f"cityHash64({lookup.inputs}) IN {{{lookup.name}_keys:Array(UInt64)}}")
-        return Condition(" AND ".join(conditions), self.parameters)
+        return Condition(self._join(conditions), self.parameters)
+
+    def _join(self, conditions: Sequence[str]) -> str:
+        """Join conditions with AND. Those without shared parts stay outside of lambdas, where indexes can see them."""
+        sql = " AND ".join(conditions)
+        if len(sql) < _MIN_LENGTH_TO_SHORTEN:
+            return sql
+        inside = [condition for condition in conditions if any(part in condition for part in self._shared)]
+        outside = [condition for condition in conditions if condition not in inside]
+        return " AND ".join([*outside, self.shorten(" AND ".join(inside) or "true")])
 
     async def _fill(self, reader: Reader, lookup: _Lookup) -> None:
         sql = f"""
 SELECT cityHash64(inputs), inputs
-FROM (SELECT DISTINCT {lookup.inputs} AS inputs FROM {lookup.table} WHERE {" AND ".join(lookup.conditions)})
+FROM (SELECT DISTINCT {self.shorten(lookup.inputs)} AS inputs FROM {lookup.table} WHERE {self._join(lookup.conditions)})
 LIMIT {_MAX_LOOKUP_ROWS + 1}"""
         settings = {"max_result_bytes": 2 * _MAX_LOOKUP_BYTES}
         lines = await reader.json_lines(sql, settings=settings, **self.parameters)
@@ -105,9 +143,9 @@ def _convert_all(lookup: _Lookup, lines: Sequence[bytes]) -> tuple[list[int], li
     return keys, texts
 
 
-def limit_length(sql: str) -> str:
+def limit_length(sql: str, limit: int = _MAX_LENGTH_WITH_REPEATS) -> str:
     """Return SQL unless it is too long. Each stage repeats the SQL of those before it. Raises BadExpression."""
-    if len(sql) > _MAX_SQL_LENGTH:
+    if len(sql) > limit:
         raise BadExpression("the pipeline is too complex; use fewer labels, or fewer stages that parse or format")
     return sql
 
@@ -115,6 +153,13 @@ def limit_length(sql: str) -> str:
 def let(name: str, value: str, expression: str) -> str:
     """Return an SQL expression in which a name stands for a value, whose SQL then occurs only once."""
     return f"arrayMap({name} -> {expression}, [{value}])[1]"
+
+
+def _let_all(values: Mapping[str, str], expression: str) -> str:
+    if not values:
+        return expression
+    arrays = ", ".join(f"[{value}]" for value in values.values())
+    return f"arrayMap(({', '.join(values)}) -> {expression}, {arrays})[1]"
 
 
 def first_text(*texts: str) -> str:

@@ -148,7 +148,7 @@ class StoredLabels:
         in_body = f"arrayFirst(number -> {is_equal}, extractAll(body, {member}))"
         is_verbatim = f"{_letter_sql(placeholder)} NOT IN ('d', 'i') OR {is_metadata(placeholder)}"
         number = f"multiIf({is_verbatim}, '', {HAS_LAYOUT}, {sent_number_sql(placeholder)}, {in_body})"
-        return first_text(number, self.attribute_of_key(key))
+        return self._statement.share(first_text(number, self.attribute_of_key(key)))
 
     def attribute_of_key(self, key: str, table: str = "logs") -> str:
         placeholder = self._statement.bind(key)

@@ -105,7 +105,7 @@ def _outputs_sql(pipeline: Pipeline) -> str:
     names = {*pipeline.assigned, ERROR, ERROR_DETAILS}
     assigned = ", ".join(f"({pipeline.statement.bind(name)}, {pipeline.value(name)})" for name in sorted(names))
     parsed = pipeline.record_pairs() if pipeline.parsers else "[]"
-    return f"{pipeline.line.listed()}, {parsed}, [{assigned}]"
+    return ", ".join(map(pipeline.statement.shorten, (pipeline.line.listed(), parsed, f"[{assigned}]")))
 
 
 async def _read_outputs(
