@@ -29,6 +29,14 @@ def right(element: Locator) -> float:
     return box(element)["x"] + box(element)["width"]
 
 
+@pytest.mark.parametrize(("width", "height"), [(1280, 720), (1024, 720), (1440, 850), (1920, 950)])
+def test_sidebar_fits(session, width, height):
+    session.page.set_viewport_size({"width": width, "height": height})
+    page = session.open("/traces?tenant=sidebar")
+    wait_until_loaded(page)
+    assert page.get_by_role("navigation", name="Pages").evaluate("sidebar => sidebar.scrollHeight") == height
+
+
 def test_trace_list_fits(page: Page) -> None:
     table = page.get_by_role("table", name="Traces")
     expect(table).to_be_visible()
