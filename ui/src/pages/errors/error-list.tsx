@@ -47,6 +47,7 @@ export function ErrorList() {
       <FilterField
         filter={filter}
         schema={SPAN_SCHEMA}
+        placeholder='A filter, such as service = "payment"'
         examples={EXAMPLES}
         error={hasFilterError ? query.error : undefined}
       />

@@ -8,7 +8,7 @@ import { plural } from "../../format";
 import { AttributeName, describeCounts } from "./attributes";
 
 const PREVIEW_DELAY_MS = 700;
-const EXAMPLE = "- drop: user.id\n- ip_prefix: client.address\n- drop_spans: GET /health";
+const EXAMPLE = "# For example:\n- drop: user.id\n- ip_prefix: client.address\n- drop_spans: GET /health";
 
 /** A text, and the revision from which it was edited. */
 export type Draft = Pick<PrivacyRules, "text" | "revision">;
