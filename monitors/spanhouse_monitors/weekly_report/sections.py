@@ -22,6 +22,7 @@ from spanhouse_query.interface.services import (
     ReleasesParameters,
     Service,
     ServicesParameters,
+    has_versions,
     releases,
     services,
 )
@@ -180,8 +181,8 @@ class SectionReader:
     async def _read_releases(self, context: RequestContext) -> Content:
         parameters = ReleasesParameters.model_validate(self.week.range, context={"now": context.reader.now})
         answer = await releases(context, parameters)
-        if not answer.versions:
-            raise NoData("no service reports service.version")
+        if not answer.releases and not await has_versions(context.reader, parameters.range):
+            raise NoData("no service reported service.version in this week")
         entries = []
         for release in reversed(answer.releases):
             time = self.week.format_time(int(release.t) // MILLISECOND_NS)

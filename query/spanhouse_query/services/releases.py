@@ -150,6 +150,12 @@ async def read_releases(
     return sorted((run for _, run in _version_changes(runs) if run.start >= since), key=lambda run: -run.start)
 
 
+async def has_versions(reader: Reader, time_range: TimeRange) -> bool:
+    """Return whether any service reported its version in a time range."""
+    runs = await _read_runs(reader, time_range.start, ())
+    return any(run.start < time_range.end and run.end >= time_range.start for run in runs)
+
+
 async def _read_runs(reader: Reader, since: int, services: Iterable[str]) -> list[VersionRun]:
     """Return the runs that were active since a time, and all runs of the services that may have a release since."""
     active_since = max(0, since - _MAX_PAUSE) // MILLISECOND_NS

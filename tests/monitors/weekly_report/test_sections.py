@@ -21,10 +21,10 @@ def tenant(shared_store, tmp_path_factory):
     return tenant
 
 
-async def read(store, tenant, entries=10, now=MONDAY + 2 * DAY_MS):
+async def read(store, tenant, entries=10, now=MONDAY + 2 * DAY_MS, end=MONDAY):
     reports = create_reports(store, lambda: now)
     await reports.alerting.refresh()
-    week = Week.last_complete(reports.schedule(tenant), MONDAY).so_far(now)
+    week = Week.last_complete(reports.schedule(tenant), end).so_far(now)
     report = await reports.create(tenant, week, Limits(entries, 600))
     return {section.title: section for section in report.sections}
 
@@ -70,6 +70,16 @@ async def test_week_that_has_just_begun_can_be_read(shared_store, tenant):
 async def test_tenant_without_data_has_only_unknown_sections(shared_store, tenant):
     report = await read(shared_store, fresh_tenant())
     assert [(section.known, section.entries) for section in report.values()] == [(False, [])] * 6
+
+
+async def test_week_before_the_first_data_has_no_known_releases(shared_store, tenant):
+    report = await read(shared_store, tenant, end=MONDAY - 14 * DAY_MS)
+    assert report["Releases"].summary == "Unknown: no service reported service.version in this week."
+
+
+async def test_week_with_one_version_has_no_releases(shared_store, tenant):
+    report = await read(shared_store, tenant, now=MONDAY - 10 * DAY_MS, end=MONDAY - 7 * DAY_MS)
+    assert report["Releases"].summary == "None recorded."
 
 
 async def test_failing_section_is_unknown_and_a_limit_keeps_the_total(shared_store, tenant, monkeypatch):
