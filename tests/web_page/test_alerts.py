@@ -10,6 +10,7 @@ from urllib.parse import quote, urlencode, urlsplit
 
 import pytest
 from playwright.sync_api import expect
+from spanhouse_query.explain.answer import Evidence
 
 from tests.alerting.delivery.recipients import http_recipient
 from tests.alerting.service.files import write_files
@@ -339,8 +340,9 @@ def test_outdated_cause_of_an_old_incident_is_marked_and_links_to_its_explanatio
     incident["cause"] |= {
         "outdated": True,
         "basis": "latency",
-        "summary": "Cause from 20:50 UTC, before web began to fail: cart.",
-        "evidence": [{"text": "<i>cart</i> takes longer."}],
+        "headline": "cart is slower.",
+        "later_event": "web began to fail",
+        "evidence": [Evidence(type="self", text="<i>cart</i> takes longer.", z=9).model_dump(mode="json")],
         "comparison": ranges | {"service": ["a&b", "cart"]},
     }
     incident["analysis"] |= {"pending": False, "failure": "timed out", "retry": incident["started"]}
@@ -349,8 +351,10 @@ def test_outdated_cause_of_an_old_incident_is_marked_and_links_to_its_explanatio
     page = open_incident(session, server)
 
     cause = page.get_by_role("region", name="Cause")
-    expect(cause).to_contain_text("Earlier causeCause from 20:50 UTC, before web began to fail")
-    expect(cause).to_contain_text("It may be outdated. The last analysis timed out. Next attempt at")
+    expect(cause).to_contain_text("Earlier cause")
+    expect(cause.get_by_role("paragraph").first).to_have_text("cart is slower.")
+    expect(cause).to_contain_text("Since then, web began to fail. The cause may be outdated.")
+    expect(cause).to_contain_text("The last analysis timed out. Next attempt at")
     expect(page.get_by_role("region", name="Evidence")).to_contain_text("<i>cart</i> takes longer.")
     expect(page.get_by_role("button", name="Time range: Last 6 hours")).to_be_visible()
     link = cause.get_by_role("link", name="Explain")

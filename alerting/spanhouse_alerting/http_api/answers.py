@@ -149,6 +149,7 @@ class CauseAnswer(Answer):
     outdated: bool = Field(
         validation_alias="is_outdated", description="Whether an alert has joined or an analysis has failed since."
     )
+    later_event: str = Field(description="What has happened since it was determined; empty if no alert has joined.")
     headline: str = Field(description="Empty, like `lines`, if the basis is alerts or an older version stored it.")
     lines: list[SummaryLine]
     text: str = Field(description="The strongest evidence in one sentence; empty if the basis is alerts.")

@@ -97,6 +97,7 @@ def test_outdated_cause_is_served_with_its_time_and_evidence_but_is_not_likely(a
     answer = incident["cause"]
     assert (answer["verdict"], answer["outdated"], answer["determined"]) == ("unclear", True, nanoseconds(MINUTE))
     assert answer["summary"] == "Cause from 00:01 UTC: web. web takes 5 ms longer. The new analysis timed out."
+    assert answer["later_event"] == ""
     assert answer["evidence"][0]["z"] == 9
     times = {"baseline_from": 1, "baseline_to": 2, "from": 3, "to": 4}
     assert answer["comparison"] == {name: nanoseconds(at) for name, at in times.items()} | {"service": ["web"]}

@@ -469,6 +469,8 @@ export type CauseAnswer = {
     determined: string | null;
     /** Whether an alert has joined or an analysis has failed since. */
     outdated: boolean;
+    /** What has happened since it was determined; empty if no alert has joined. */
+    later_event: string;
     /** Empty, like `lines`, if the basis is alerts or an older version stored it. */
     headline: string;
     lines: SummaryLine[];

@@ -33,7 +33,7 @@ export function CauseCard({ incident, examples }: Props) {
         <p class="cause-statement">
           <bdi>{cause ? describeCause(cause, examples) : describeAbsence(incident)}</bdi>
         </p>
-        {cause && !cause.outdated && <SummaryLines lines={cause.lines} near={incident.started} />}
+        {cause && <SummaryLines lines={cause.lines} near={incident.started} />}
         {incident.cause && <Circumstances cause={incident.cause} />}
         <div class="tools">
           <NextSteps incident={incident} examples={examples} />
@@ -45,7 +45,6 @@ export function CauseCard({ incident, examples }: Props) {
 }
 
 function describeCause(cause: Cause, examples: Examples | undefined): string {
-  if (cause.outdated) return formatSentence(cause.summary);
   if (cause.headline && cause.basis !== "failures") return formatSentence(cause.headline);
   const error = examples?.errors[0];
   if (cause.basis !== "failures" || !error?.type || error.service !== cause.node) return describeEvidence(cause);
@@ -101,7 +100,8 @@ function Analysis({ incident: { id, analysis, cause, ended } }: { incident: Inci
     report(await change("POST", `${incidentPath(id)}/analyze`), "Analysis requested", "The analysis was not started");
   const analyzed = cause && cause.basis !== "alerts" ? cause.determined : analysis.succeeded;
   const facts = [
-    cause?.outdated && "It may be outdated.",
+    cause?.later_event && `Since then, ${displayName(cause.later_event)}.`,
+    cause?.outdated && "The cause may be outdated.",
     analysis.failure && `The last analysis ${analysis.failure}.`,
     analysis.pending ? "Analyzing…" : analysis.retry && `Next attempt at ${formatTime(analysis.retry)}.`,
   ];
