@@ -19,6 +19,7 @@ def test_shown_command_enrols_a_host_until_it_is_removed(server, session, tmp_pa
     page.get_by_role("dialog").get_by_label("Location").fill("Joe's rack")
     page.get_by_role("button", name="Create command").click()
     command = page.get_by_role("dialog").locator("pre").inner_text()
+    expect(page.get_by_role("dialog").get_by_role("link", name="Install the agent")).to_be_visible()
     environment = {
         "PATH": f"{Path(sys.executable).parent}:{os.defpath}",
         "HOME": str(tmp_path),

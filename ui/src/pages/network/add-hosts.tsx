@@ -8,6 +8,7 @@ import type { Status } from "../../api/types";
 import { CopyButton } from "../../components/copy-button";
 import { FormDialog } from "../../components/form-dialog";
 import { Select, Switch, TextInput } from "../../components/inputs";
+import { ManualLink } from "../../components/manual-link";
 import { formatTime } from "../../format";
 import { PageActions } from "../../shell/slots";
 import { findDestination } from "../start/snippets";
@@ -20,7 +21,7 @@ const LIFETIMES = [
   ["30d", "In 30 days"],
 ] as const;
 
-type Enrolment = EnrolmentAnswer & { location: string };
+type Enrolment = EnrolmentAnswer & { location: string; scraping: boolean };
 
 /** A button that creates an enrolment token, and shows the command that starts an agent with it. */
 export function AddHosts() {
@@ -50,7 +51,7 @@ function OptionsDialog({ show, close }: { show: (enrolment: Enrolment) => void; 
       expires,
       scraping,
     });
-    if (result) show({ ...result, location: location.trim() });
+    if (result) show({ ...result, location: location.trim(), scraping });
     return error;
   };
   return (
@@ -80,6 +81,10 @@ function CommandDialog({ enrolment, close }: { enrolment: Enrolment; close: () =
   const command = `SPANHOUSE_AGENT_ENROLMENT_TOKEN=${enrolment.token} spanhouse-agent ${flags.join(" ")}`;
   return (
     <FormDialog title="Run this on each host" close={close}>
+      <p class="whole-row">
+        <ManualLink to="docs/guides/agent.md#install-and-start">Install the agent</ManualLink> first.
+        {enrolment.scraping && " To scrape, add --scrape prometheus.yml to the command."}
+      </p>
       <div class="agent-command whole-row">
         <pre>{command}</pre>
         <CopyButton text={command} />
