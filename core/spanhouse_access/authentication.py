@@ -101,6 +101,9 @@ class Authentication:
             return identity
         # Anything but a token is ignored: proxies pass on the credentials with which their own users have signed in.
         if self._config.is_required and is_secret(secret):
+            token = await self._directory.cache.token(hash_secret(secret))
+            if token and token.kind == "enrolment":
+                raise Unauthenticated("an enrolment token can only enrol agents; use an API token")
             raise Unauthenticated(INVALID_CREDENTIALS)
         if self._config.is_required and is_agent_secret(secret):
             raise Unauthenticated("the token of an enrolled agent is only valid at the port for OTLP/HTTP")

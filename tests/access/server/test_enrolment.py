@@ -124,6 +124,7 @@ def test_life_of_an_agent(site, secret, tmp_path):
         return [file for file in (tmp_path / "agent/spool").iterdir() if file.stat().st_size]
 
     assert report(site, site.token) == 401
+    assert b"can only enrol agents" in site.server.get("/api/v1/services", "http", bearer(site.token))[1]
     with agent(site.token, "web") as log:
         eventually(lambda: "is enrolled already; remove it" in log() and spool())
     with agent(site.token) as log:  # the data with the first name does not block the spool
