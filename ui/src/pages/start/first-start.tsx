@@ -24,6 +24,7 @@ import "./start.css";
 export function FirstStart() {
   const services = usePresent<Services>("/api/v1/services", { from: "now-24h" }).data?.services;
   const names = services?.map(({ service }) => service).filter(isRealService) ?? [];
+  const waitingText = services ? "Waiting for the first span of your own service." : "Looking for data…";
   const hasChecks = Boolean(usePresent<Checks>("/api/v1/checks", { limit: 1 }).data?.checks.length);
   const status = usePolling<Status>("/api/v1/status");
   const destination = status && findDestination(status.receiving, me.value?.tenant || tenant || DEFAULT_TENANT, location.hostname);
@@ -40,7 +41,7 @@ export function FirstStart() {
         <Step
           title="Send data"
           isDone={names.length > 0}
-          text={names.length > 0 ? `Data has arrived from ${listServices(names)}.` : "Waiting for the first span of your own service."}
+          text={names.length > 0 ? `Data has arrived from ${listServices(names)}.` : waitingText}
           action={names.length > 0 && <StepLink to="/services">View services</StepLink>}
         >
           {status && destination ? <SendData status={status} destination={destination} /> : <PlaceholderRows count={8} />}
