@@ -6,13 +6,13 @@ period is its number of writes, if the store knows it. Otherwise it is its numbe
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
 from anyio import to_thread
-from spanhouse_runtime.units import HOUR_NS, SECOND_NS
+from spanhouse_runtime.units import DAY_NS, HOUR_NS, MINUTE_NS, SECOND_NS
 from spanhouse_storage.columns import Columns, Names, columns_of
 
 from spanhouse_query.services.rollups import RED_TABLES, build_red_source
@@ -31,6 +31,7 @@ class Summary:
     keys: the name and the SQL of each text by which rows are grouped. measures: the other columns.
     max_rows: of one range. More would displace the other entries of the cache, and then each other.
     reads_ahead: whether a missing minute is read with the rest of its hour, for windows that move through the past.
+    expiry_age: from which a period is read again each minute. The default is the shortest retention.
     """
 
     keys: tuple[tuple[str, str], ...]
@@ -39,6 +40,7 @@ class Summary:
     where: str = "true"
     parameters: tuple[tuple[str, str], ...] = ()
     reads_ahead: bool = False
+    expiry_age: int = DAY_NS
 
     def __repr__(self) -> str:
         return f"Summary({self.parameters})"  # the cache takes this as the size of a key, whose SQL is shared
@@ -98,14 +100,14 @@ async def read_summary(reader: Reader, summary: Summary, parts: Sequence[TierRan
 async def _read_through_cache(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> list[SummaryRows] | None:
     cache, counts_writes = reader.cache, reader.store.counts_writes_by_minute
 
-    def find(versions: Mapping[_Period, int | None]) -> dict[_Period, SummaryRows | None]:
+    def find(versions: Mapping[_Period, Hashable]) -> dict[_Period, SummaryRows | None]:
         return {period: cache.get((summary, period), SummaryRows, version) for period, version in versions.items()}
 
-    versions = _count_writes(reader, parts) if counts_writes else await _count_spans(reader, summary, parts)
+    versions = _count_writes(reader, summary, parts) if counts_writes else await _count_spans(reader, summary, parts)
     requested = list(versions)
     entries = find(versions)
     if counts_writes and summary.reads_ahead and None in entries.values():
-        versions = _count_writes(reader, [*parts[:-1], _to_end_of_hour(parts[-1])])
+        versions = _count_writes(reader, summary, [*parts[:-1], _to_end_of_hour(parts[-1])])
         entries = find(versions)
 
     if missing := [period for period, rows in entries.items() if rows is None]:
@@ -129,11 +131,17 @@ def _to_end_of_hour(part: TierRange) -> TierRange:
     return TierRange(part.tier, TimeRange(part.range.start, part.range.align(HOUR_NS).end))
 
 
-def _count_writes(reader: Reader, parts: Sequence[TierRange]) -> dict[_Period, int | None]:
-    return {period: reader.store.red_write_count(period.start, period.end) for period in _list_periods(parts)}
+def _count_writes(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> dict[_Period, Hashable]:
+    """Return the number of writes of each period. Rows expire without a write, so old ones also get the minute."""
+    versions: dict[_Period, Hashable] = {}
+    for period in _list_periods(parts):
+        writes = reader.store.red_write_count(period.start, period.end)
+        may_expire = period.start < reader.now - summary.expiry_age
+        versions[period] = (writes, reader.now // MINUTE_NS) if may_expire else writes
+    return versions
 
 
-async def _count_spans(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> dict[_Period, int | None]:
+async def _count_spans(reader: Reader, summary: Summary, parts: Sequence[TierRange]) -> dict[_Period, Hashable]:
     """Return the number of spans of each period that has some."""
     red = build_red_source(parts)
     sql = f"""

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 import numpy as np
 from anyio import to_thread
 from spanhouse_calls.groups import group_rows
+from spanhouse_runtime.units import DAY_NS
 from spanhouse_storage.columns import Columns
 
 from spanhouse_query.http_api.endpoint import RequestContext
@@ -28,6 +29,7 @@ _OPERATIONS = Summary(
     sumMap(r.client_errors)::Map(UInt16, Float64) AS codes""",
     max_rows=100_000,  # of about 60 bytes
     reads_ahead=True,
+    expiry_age=3 * DAY_NS,  # built-in rules look back two days, which each round would otherwise read again
 )
 _MEASURES = {"value": ("requests", "errors"), "count": ("requests",), "sum": ("duration_sum",)}
 
