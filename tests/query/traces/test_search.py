@@ -134,6 +134,7 @@ def test_trace_has_summary(service, tenant):
         "matching_span": None,
         "values": [],
         "entry": None,
+        "arriving": None,
     }
 
 
