@@ -95,7 +95,7 @@ def _write_host_rules(directory):
     for group in rules["groups"]:
         group["interval"] = "5s"
         for rule in group["rules"]:
-            rule.pop("for")
+            rule.pop("for", None)
     (directory / "hosts.yaml").write_text(yaml.safe_dump(rules))
     (directory / "alerting.yaml").write_text("builtin_rules: false\nrule_files: [hosts.yaml]\n")
     return directory / "alerting.yaml"
