@@ -146,8 +146,8 @@ def describe_onset(alert: Alert, known_nodes: Collection[str]) -> str:
 def enumerate_names(names: Sequence[str]) -> str:
     """Return "a, b and c", or "a, b and 2 others" for more names."""
     if len(names) > _MAX_ENUMERATED_NAMES:
-        shown = names[: _MAX_ENUMERATED_NAMES - 1]
-        names = [*shown, f"{len(names) - len(shown)} others"]
+        first_names = names[: _MAX_ENUMERATED_NAMES - 1]
+        names = [*first_names, f"{len(names) - len(first_names)} others"]
     *first, last = names
     return f"{', '.join(first)} and {last}" if first else last
 
