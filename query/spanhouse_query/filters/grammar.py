@@ -6,7 +6,8 @@ negation    = "not" negation | "(" filter ")" | condition
 condition   = name ( operator value | ":" value | "in" "(" value { "," value } ")" | "exists" ) | plain text
 
 `scanner` translates other spellings to these tokens, and inserts `and` between terms that only a space separates.
-`FilterGrammar` parses them by recursive descent. The subject says which fields exist; other names are attributes.
+`FilterGrammar` parses them by recursive descent, with `name_grammar` and `comparison_grammar` for the two parts of a
+condition. The subject says which fields exist; other names are attributes.
 
 People type filters with the habits of other tools, so a condition can have several meanings. In logs, `level = error`
 can be about an attribute `level` or about the field `severity`. The parser then rewinds the tokens, parses the
@@ -23,53 +24,23 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import TypeGuard
-
-from spanhouse_runtime.durations import parse_duration_ns
 
 from spanhouse_query.filter_error import FilterError
-from spanhouse_query.filters.ast import (
-    IS_ROOT,
-    And,
-    Attribute,
-    Compare,
-    Contains,
-    Exists,
-    Field,
-    In,
-    InTrace,
-    Node,
-    Not,
-    Operator,
-    Or,
-    Value,
-)
-from spanhouse_query.filters.durations import Duration
-from spanhouse_query.filters.lexer import FILTER, QUOTES, Token, straighten
-from spanhouse_query.filters.literals import (
-    BOOLEANS,
-    EQUALITY,
-    FILTER_TYPES,
-    ORDER,
-    ROOT,
-    parse_string,
-    read_value,
-    token_text,
-)
+from spanhouse_query.filters.ast import IS_ROOT, And, Attribute, Contains, Exists, Field, InTrace, Node, Not, Or
+from spanhouse_query.filters.comparison_grammar import ComparisonGrammar
+from spanhouse_query.filters.lexer import QUOTES, Token, straighten
+from spanhouse_query.filters.literals import BOOLEANS, parse_string
+from spanhouse_query.filters.name_grammar import parse_name, parse_unquoted_name
 from spanhouse_query.filters.parser import Tokens
 from spanhouse_query.filters.pasted_text import parse_with_pasted_text
 from spanhouse_query.filters.plain_text import text_condition
 from spanhouse_query.filters.scanner import scan
 from spanhouse_query.filters.search import Reading, Search, Term
-from spanhouse_query.filters.subject import LOG, SPAN, Subject, synonym_hint
+from spanhouse_query.filters.subject import LOG, SPAN, Subject
 from spanhouse_query.filters.text_search import WILDCARD
 from spanhouse_query.filters.trace_names import Owner, split_owner
-from spanhouse_query.filters.value_matching import has_wildcard, match_wildcard, match_word
 
-KEYWORDS = ("and", "or", "not", "in", "exists", "true", "false")
-_KIND, _SEVERITY = Field("kind"), Field("severity")
-_ENUMERATIONS = (_KIND, _SEVERITY, Field("status"))
-_CAPITALIZED_BOOLEANS = ("True", "TRUE", "False", "FALSE")
+_SEVERITY = Field("severity")
 _OR = re.compile(r"or\b|\|\|", re.IGNORECASE)
 
 
@@ -103,14 +74,6 @@ def _without_guesses(search: Search) -> Search:
     return search
 
 
-def parse_names(text: str, subject: Subject = SPAN) -> list[Field | Attribute]:
-    """Parse names that are separated by commas. Here, a key with dots needs no quotes: `resource.host.name`."""
-    tokens = Tokens(text, FILTER)
-    names = list(tokens.parse_list(FilterGrammar(tokens, Search(text, subject)).unquoted_name))
-    tokens.expect_end(",")
-    return names
-
-
 class FilterGrammar:
     """The rules of the grammar. The methods that parse consume their tokens, and raise FilterError for wrong ones."""
 
@@ -118,6 +81,7 @@ class FilterGrammar:
         self._tokens = tokens
         self._search = search
         self._subject = search.subject
+        self._comparisons = ComparisonGrammar(tokens, search)
 
     def filter(self) -> Node:
         return self.alternatives(self._conjunction)
@@ -147,16 +111,6 @@ class FilterGrammar:
 
     def _conjunction(self) -> Node:
         return self._tokens.parse_connectives(("and",), self._negation, lambda _, operands: And(operands))
-
-    def value(self, name: Field | Attribute, operator: Operator = "=") -> Value:
-        """Parse the value with which a filter compares a field or attribute."""
-        token = self._tokens.take()
-        if isinstance(name, Attribute) and not self._search.is_exact and _is_duration(token, operator):
-            return Duration(token_text(token))
-        value = read_value(token, name, operator)
-        if token.kind != "string" and isinstance(value, str) and name not in _ENUMERATIONS:
-            self._search.guesses.append(token)
-        return value
 
     def _negation(self) -> Node:
         with self._tokens.nesting():
@@ -208,25 +162,28 @@ class FilterGrammar:
         key_position = token.end - len(key)
         if token.kind == "attribute":  # the key is in quotes
             attribute = Attribute("any", parse_string(Token("string", key, key_position)))
-            return _in_trace(owner, self._comparison(attribute))
+            return _in_trace(owner, self._comparisons.parse(attribute))
 
         field = SPAN.find_field(key)
         name = Field(field) if field else Attribute("any", key.removeprefix("resource."))
         operator, start = self._tokens.next, self._tokens.index
-        in_trace = _in_trace(owner, self._comparison(name))
+        in_trace = _in_trace(owner, self._comparisons.parse(name))
         whole_key = Attribute("any", token.text)
         if isinstance(name, Attribute):
             key_token = Token("name", key, key_position)
             self._search.names[key_token] = name
             self._search.terms.append(Term(key_token, name, operator.text, [], whole_key=whole_key))
         self._tokens.index = start
-        return Or((in_trace, self._comparison(whole_key)))
+        return Or((in_trace, self._comparisons.parse(whole_key)))
 
     def _row_condition(self) -> Node:
         """Parse a condition on a field or attribute of the row itself, with all meanings of its name."""
         token, start = self._tokens.next, self._tokens.index
         has_colon = self._tokens.after_next.text == ":"
-        name = self.unquoted_name(has_synonyms=True) if has_colon else self._name()
+        if has_colon:
+            name = parse_unquoted_name(self._tokens, self._subject, has_synonyms=True)
+        else:
+            name = parse_name(self._tokens, self._subject)
         candidates = [name]  # a field, if there is one, comes last
         if isinstance(name, Attribute):
             candidates += self._subject.other_meanings(token.text, has_colon=has_colon)
@@ -251,11 +208,11 @@ class FilterGrammar:
         for name in names:
             self._tokens.index = start
             with suppress(FilterError):
-                meanings[name] = self._comparison(name)
+                meanings[name] = self._comparisons.parse(name)
                 end = self._tokens.index
         self._tokens.index = end
         if not meanings:
-            self._comparison(names[-1])  # raises the error that was suppressed
+            self._comparisons.parse(names[-1])  # raises the error that was suppressed
 
         # `level >= warn` is only about the severity. `level:warn` and `level = "warn"` can be about an attribute too.
         operator, *values = self._tokens.since(start)
@@ -290,116 +247,6 @@ class FilterGrammar:
         has_pair = Contains(f"{key.text}={text}", "pair")
         return Or((node, And((lacks_attribute, has_pair))))
 
-    def _comparison(self, name: Field | Attribute) -> Node:
-        """Parse what follows the name in a condition."""
-        token = self._tokens.take()
-        operators = FILTER_TYPES.of(name).operators
-        if token.text in operators:
-            return self.compare(name, token.text)
-        if token.text == ":":
-            return self._match(name)
-        if token.text == "in":
-            return self.membership(name)
-        if token.text == "exists" and isinstance(name, Attribute):
-            return Exists(name)
-        expected = [*operators, "in"]
-        if isinstance(name, Attribute):
-            expected.append("exists")
-        raise token.error(*expected)
-
-    def compare(self, name: Field | Attribute, operator: Operator = "=") -> Node:
-        """Parse a value, and return the comparison with it."""
-        token = self._tokens.next
-        if token.text.lower() == "null" and self._search.text[token.position - 1].isspace():
-            raise token.error("a value", hint='write not name exists, or "null" for this text')
-        value = self.value(name, operator)
-        if name == _KIND and value == ROOT:
-            return IS_ROOT if operator == "=" else Not(IS_ROOT)
-        if operator in EQUALITY and has_wildcard(name, token):
-            return match_wildcard(name, operator, token.text)
-        if operator in EQUALITY and token.kind == "word" and self._is_boolean_in_any_case(value):
-            texts = (token.text.lower(), token.text.title(), token.text.upper())
-            spellings = tuple(Compare(name, operator, text) for text in texts)
-            return Or(spellings) if operator == "=" else And(spellings)
-        return Compare(name, operator, value)
-
-    def _is_boolean_in_any_case(self, value: Value) -> bool:
-        """Return whether a value stands for all of `true`, `True` and `TRUE`, or the same for false."""
-        if isinstance(value, bool):  # log lines have booleans as their program prints them
-            return self._subject is LOG and not self._search.is_exact
-        return value in _CAPITALIZED_BOOLEANS
-
-    def _match(self, name: Field | Attribute) -> Node:
-        """Parse the value after a colon. It matches a word where possible, or else the whole stored value."""
-        token = self._tokens.take()
-        if name == Field("duration"):
-            raise token.error("a comparison such as duration > 250ms")
-        if has_wildcard(name, token):
-            self._search.guesses.append(token)
-        if not self._search.is_exact and (node := match_word(name, token)):
-            return node
-        value = read_value(token, name, "=")
-        if name == _KIND and value == ROOT:
-            return IS_ROOT
-        if isinstance(value, bool):
-            value = token.text
-        return Compare(name, "=", value)
-
-    def membership(self, name: Field | Attribute) -> Node:
-        """Parse the list after `in`. Plain values become one `In`, and others, such as wildcards, alternatives."""
-        nodes = self._tokens.parse_parentheses(lambda: self._tokens.parse_list(lambda: self.compare(name)))
-        values = tuple(node.value for node in nodes if _is_equality(node, name))
-        conditions = [node for node in nodes if not _is_equality(node, name)]
-        if values:
-            conditions.insert(0, In(name, values))
-        return conditions[0] if len(conditions) == 1 else Or(tuple(conditions))
-
-    def _name(self, *, has_synonyms: bool = False) -> Field | Attribute:
-        token = self._tokens.take()
-        if token.kind == "attribute":
-            return self._attribute(token)
-        if token.kind != "name" or (token.text.lower() in KEYWORDS and not has_synonyms):
-            hint = "write this filter without braces" if token.text == "{" else ""
-            raise token.error("a field", "an attribute", self._subject.scoped_name, "(", "not", hint=hint)
-        if token.text in self._subject.fields:
-            return Field(token.text)
-        if not has_synonyms and (hint := synonym_hint(token.text, self._subject)):
-            raise token.error("a field", "an attribute with its key in quotes", hint=hint)
-        return Attribute("any", token.text)
-
-    def _attribute(self, token: Token) -> Attribute:
-        """Convert a token such as `resource."host.name"`."""
-        scope, _, quoted_key = token.text.partition(".")
-        if scope not in self._subject.scopes:
-            raise token.error(self._subject.scoped_name)
-        return Attribute(scope, parse_string(Token("string", quoted_key, token.position + len(scope) + 1)))
-
-    def unquoted_name(self, *, has_synonyms: bool = False) -> Field | Attribute:
-        """Parse the name of a field or attribute, in which a key with dots needs no quotes: `resource.host.name`.
-
-        has_synonyms: whether keywords, and the names that other tools have for fields, are names of attributes.
-        """
-        token = self._tokens.next
-        scope, _, key = token.text.partition(".")
-        if token.kind != "name" or scope not in self._subject.prefixes or not key:
-            return self._name(has_synonyms=has_synonyms)
-        self._tokens.take()
-        return Attribute(scope, key)
-
-
-def _is_duration(token: Token, operator: Operator) -> bool:
-    """Return whether an attribute is compared with a duration, as in `took = 1s`, `took > 1s` and `took > "1s"`."""
-    is_unquoted = token.kind == "duration" and (operator in EQUALITY or operator in ORDER)
-    is_quoted = token.kind == "string" and operator in ORDER
-    if not is_unquoted and not is_quoted:
-        return False
-    try:
-        text = token_text(token)
-        parse_duration_ns(text)
-    except ValueError:
-        return False
-    return text != "0"  # it parses as a duration, but has no unit
-
 
 def _in_trace(owner: Owner, condition: Node) -> Node:
     if owner == "root":
@@ -427,10 +274,3 @@ def _combine_meanings(meanings: dict[Field | Attribute, Node], operator: str) ->
         else:
             alternatives.append(meanings[name])
     return Or(tuple(alternatives))
-
-
-def _is_equality(node: Node, name: Field | Attribute) -> TypeGuard[Compare]:
-    """Return whether a node is a plain `name = value`, which `In` can replace."""
-    if not isinstance(node, Compare) or isinstance(node.value, Duration):
-        return False
-    return node.left == name and node.operator == "="

@@ -13,16 +13,8 @@ whole       = "trace.duration" operator duration
 
 from __future__ import annotations
 
-from spanhouse_query.filters.ast import (
-    And,
-    Compare,
-    Everything,
-    Field,
-    FieldName,
-    InTrace,
-    Node,
-    Not,
-)
+from spanhouse_query.filters.ast import And, Compare, Everything, Field, FieldName, InTrace, Node, Not
+from spanhouse_query.filters.comparison_grammar import ComparisonGrammar
 from spanhouse_query.filters.grammar import FilterGrammar
 from spanhouse_query.filters.lexer import Token
 from spanhouse_query.filters.literals import EQUALITY, ORDER
@@ -69,6 +61,7 @@ class _TraceGrammar:
     def __init__(self, tokens: Tokens, search: Search) -> None:
         self._tokens = tokens
         self._spans = FilterGrammar(tokens, search)
+        self._comparisons = ComparisonGrammar(tokens, search)
         self._relations = Relations()
 
     def traces(self) -> Node:
@@ -99,7 +92,7 @@ class _TraceGrammar:
 
     def _whole(self, field: FieldName) -> Node:
         if operator := self._tokens.accept(*EQUALITY, *ORDER):
-            return Compare(Field(field), operator, self._spans.value(Field(field)))
+            return Compare(Field(field), operator, self._comparisons.value(Field(field)))
         words = ("has", "in") if field == "trace_services" else ()
         if word := self._tokens.accept(*words):
             return self._services(word)
@@ -109,9 +102,9 @@ class _TraceGrammar:
         """Parse the services that a trace must contain (`has`), or to which it must be limited (`in`)."""
         service = Field("service")
         if word == "in":
-            return Not(InTrace(Not(self._spans.membership(service))))
+            return Not(InTrace(Not(self._comparisons.membership(service))))
         conditions = self._tokens.parse_parentheses(
-            lambda: self._tokens.parse_list(lambda: self._spans.compare(service))
+            lambda: self._tokens.parse_list(lambda: self._comparisons.compare(service))
         )
         each = tuple(map(InTrace, conditions))
         return each[0] if len(each) == 1 else And(each)
