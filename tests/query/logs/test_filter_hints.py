@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from spanhouse_query.traces import empty_results
+from spanhouse_query.traces.hints import advisor
 from spanhouse_storage import QueryTimeout
 
 from tests.query.service import fresh_tenant
@@ -136,6 +136,6 @@ def test_reading_is_offered_if_it_cannot_be_checked_in_time(search, monkeypatch)
     async def time_out(*_):
         raise QueryTimeout
 
-    monkeypatch.setattr(empty_results, "_is_missing", time_out)
+    monkeypatch.setattr(advisor, "_is_missing", time_out)
 
     assert search("^nothing")[1][0]["suggestions"] == ["body =~ '^nothing'"]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from spanhouse_query.traces import empty_results
+from spanhouse_query.traces.hints import advisor
 from spanhouse_storage import QueryTimeout
 
 from tests.query.service import fresh_tenant
@@ -233,7 +233,7 @@ def test_hint_is_about_the_latest_records_if_the_range_takes_too_long(search, mo
     async def time_out(*_):
         raise QueryTimeout
 
-    monkeypatch.setattr(empty_results, "_is_missing", time_out)
+    monkeypatch.setattr(advisor, "_is_missing", time_out)
 
     assert search("zz = 1")[1][0]["message"] == "none of the latest log records has the attribute zz"
 
