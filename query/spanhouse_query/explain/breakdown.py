@@ -49,7 +49,9 @@ def divide_latency(parts: Parts, requests: tuple[Integers, Integers], percentile
     is_common = (calls_before > 0) & (calls_after > 0)
     expected_times = calls_after * times_before / np.maximum(calls_before, 1e-300)
     added_times = np.where(is_common, times_after - expected_times, 0)
-    self_ns, gap_ns, peer_ns = map(round, np.bincount(parts.types, added_times, len(PART_TYPES)).tolist())
+    changes = np.bincount(parts.types, added_times, len(PART_TYPES)).tolist()
+    changes.append(after - before - sum(changes))
+    self_ns, gap_ns, peer_ns, calls_ns = _round_to_total(changes, round(after) - round(before))
     return LatencyChange(
         percentile=percentile,
         before_ns=round(before),
@@ -57,7 +59,7 @@ def divide_latency(parts: Parts, requests: tuple[Integers, Integers], percentile
         self_ns=self_ns,
         gap_ns=gap_ns,
         peer_ns=peer_ns,
-        calls_ns=round(after) - round(before) - self_ns - gap_ns - peer_ns,
+        calls_ns=calls_ns,
     )
 
 
@@ -138,6 +140,14 @@ def _measure(parts: Parts, requests: Integers, percentile: float | None) -> tupl
     times = np.bincount(parts.of_span, time_shares[forest.request] * forest.weight * forest.own_time, len(parts))
     calls = np.bincount(parts.of_span, shares[forest.request], len(parts))
     return duration, times.astype(np.float64), calls.astype(np.float64)
+
+
+def _round_to_total(values: list[float], total: int) -> list[int]:
+    """Round values so that they add up to a total. The largest takes the difference, so that a zero stays zero."""
+    rounded = [round(value) for value in values]
+    largest = int(np.argmax(np.abs(values)))
+    rounded[largest] += total - sum(rounded)
+    return rounded
 
 
 def _summarize(durations: Floats, weights: Floats, percentile: float | None) -> float:

@@ -35,6 +35,14 @@ def test_network_delay_belongs_to_the_called_service(explain):
     assert [own["service"] for own in answer["causes"]] == ["cart", "web"]
 
 
+@pytest.mark.parametrize("delay", [110, 120, 130])
+def test_parts_add_up_and_rounding_invents_no_change_of_calls(explain, delay):
+    latency = explain(Shop(network=delay))["latency"]
+
+    assert latency["calls_ns"] == 0
+    assert latency["self_ns"] + latency["gap_ns"] + latency["peer_ns"] == latency["after_ns"] - latency["before_ns"]
+
+
 def test_slow_instance_is_named_with_its_zone(explain):
     cause = likely_cause(explain(Shop(zone_b=150)))
 
