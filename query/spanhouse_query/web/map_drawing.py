@@ -70,8 +70,9 @@ def _arrange_columns(nodes: Sequence[Place], edges: Sequence[Edge]) -> list[list
     callees: dict[Place, list[Place]] = {node: [] for node in nodes}
     with_callers = set()
     for caller, callee in sorted({edge.ends for edge in edges}):
-        callees[caller].append(callee)
-        with_callers.add(callee)
+        if caller != callee:
+            callees[caller].append(callee)
+            with_callers.add(callee)
     paths = [[node] for node in nodes if node not in with_callers]
     if not paths:
         paths = [[nodes[0]]]
