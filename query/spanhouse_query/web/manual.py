@@ -12,15 +12,17 @@ from starlette.staticfiles import StaticFiles
 
 def manual_routes(directory: Path, headers: dict[str, str]) -> list[Route]:
     """Return the routes that serve the files of a directory below /manual, with the given headers."""
-    files = StaticFiles(directory=directory, check_dir=False)
+    # uv can install each file as a symbolic link into its cache.
+    files = StaticFiles(directory=directory, check_dir=False, follow_symlink=True)
 
     async def index(request: Request) -> Response:
         return RedirectResponse("/manual/docs/README.html")
 
     async def file(request: Request) -> Response:
-        response = await files.get_response(request.path_params["path"], request.scope)
+        path = request.path_params["path"]
+        response = await files.get_response(path, request.scope)
         # Drawings have inline styles, which the content security policy of the pages forbids.
-        if response.media_type != "image/svg+xml":
+        if not path.endswith(".svg"):
             response.headers.update(headers)
         return response
 
