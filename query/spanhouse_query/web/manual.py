@@ -19,11 +19,8 @@ def manual_routes(directory: Path, headers: dict[str, str]) -> list[Route]:
         return RedirectResponse("/manual/docs/README.html")
 
     async def file(request: Request) -> Response:
-        path = request.path_params["path"]
-        response = await files.get_response(path, request.scope)
-        # Drawings have inline styles, which the content security policy of the pages forbids.
-        if not path.endswith(".svg"):
-            response.headers.update(headers)
+        response = await files.get_response(request.path_params["path"], request.scope)
+        response.headers.update(headers)
         return response
 
     return [Route("/manual", index), Route("/manual/{path:path}", file)]

@@ -62,19 +62,6 @@ def test_manual_serves_only_the_files_of_its_directory(build_directory):
         assert client.get(f"/manual/{path}").status_code == 404
 
 
-def test_revalidation_does_not_forbid_the_styles_of_a_drawing(build_directory):
-    (build_directory / "manual").mkdir()
-    (build_directory / "manual/chart.svg").write_text("<svg/>")
-    client = TestClient(Starlette(routes=web_page_routes(build_directory)))
-    first = client.get("/manual/chart.svg")
-
-    second = client.get("/manual/chart.svg", headers={"If-None-Match": first.headers["ETag"]})
-
-    assert second.status_code == 304
-    assert "Content-Security-Policy" not in first.headers
-    assert "Content-Security-Policy" not in second.headers
-
-
 def test_manual_can_be_installed_as_symbolic_links(build_directory):
     (build_directory / "cached.html").write_text("page of the manual")
     (build_directory / "manual").mkdir()
