@@ -45,6 +45,7 @@ function pageWeight({ url }: Page): number {
 export class ManualSearch {
   private readonly pageIndex = createIndex(PAGE_FIELD_WEIGHTS);
   private readonly sectionIndex = createIndex(SECTION_FIELD_WEIGHTS);
+  private readonly vocabulary: string[];
 
   constructor(private readonly pages: Page[]) {
     for (const { url, title, tasks, sections } of pages) {
@@ -53,11 +54,17 @@ export class ManualSearch {
       this.pageIndex.add({ id: url, title, tasks, headings, text });
       this.sectionIndex.addAll(sections.map((section) => ({ id: `${url}#${section.anchor}`, ...section })));
     }
+    const texts = pages.flatMap(({ sections }) => sections.map(fullText));
+    const wholeText = texts.join(" ").toLowerCase();
+    this.vocabulary = [...new Set(wholeText.match(/[a-z]+/g))];
   }
 
   /** Return the matching pages, the best one first. */
   search(question: string): Result[] {
-    const terms = new Map(toTerms(question).map((term) => [term, this.termWeight(term)]));
+    const questionTerms = toTerms(question).map((term) => this.completeTerm(term));
+    if (questionTerms.length === 0) return findPhrase(this.pages, question.trim());
+
+    const terms = new Map(questionTerms.map((term) => [term, this.termWeight(term)]));
     const pageMatches = findMatches(this.pageIndex, terms);
     const sectionMatches = findMatches(this.sectionIndex, terms);
 
@@ -74,12 +81,39 @@ export class ManualSearch {
     return results.sort((first, second) => second.score - first.score);
   }
 
+  /** Return the stem for an incomplete word that is longer than its stem, such as "instal" for "installat". */
+  private completeTerm(term: string): string {
+    const isKnown = this.pageIndex.search({ queries: [term, ...synonymsOf(term)] }).length > 0;
+    if (isKnown) return term;
+    const stems = this.vocabulary.filter((word) => word.startsWith(term)).flatMap(toTerms);
+    return stems.find((stem) => term.startsWith(stem)) ?? term;
+  }
+
   /** Return the weight of a term. A question has words that are rare in the manual, but are not its topic. */
   private termWeight(term: string): number {
     if (term.includes("_")) return NAME_WEIGHT;
     const topics = this.pageIndex.search({ queries: [term, ...synonymsOf(term)] }, { fields: ["title", "tasks"] });
     return topics.length > 0 ? 1 : INCIDENTAL_TERM_WEIGHT;
   }
+}
+
+function fullText({ heading, text }: Section): string {
+  return `${heading} ${text}`;
+}
+
+/** Return the pages that have a phrase as it is written. The index omits common words, as in `spanhouse up`. */
+function findPhrase(pages: Page[], phrase: string): Result[] {
+  if (!phrase) return [];
+  const escapedPhrase = phrase.replace(/\W/g, "\\$&");
+  const pattern = new RegExp(`(?<!\\w)${escapedPhrase}(?![\\w-])`, "gi");
+  const terms = splitWords(phrase.toLowerCase());
+  const results = pages.flatMap((page) => {
+    const counts = page.sections.map((section) => fullText(section).match(pattern)?.length ?? 0);
+    const bestCount = Math.max(...counts);
+    if (bestCount <= 0) return [];
+    return { page, section: page.sections[counts.indexOf(bestCount)]!, terms, score: bestCount * pageWeight(page) };
+  });
+  return results.sort((first, second) => second.score - first.score);
 }
 
 function createIndex(weights: Record<string, number>): MiniSearch {
