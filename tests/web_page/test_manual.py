@@ -48,6 +48,53 @@ def test_result_on_the_same_page_shows_its_section(session):
     expect(page.get_by_role("heading", name="Serve under a path prefix")).to_be_in_viewport()
 
 
+def test_back_returns_to_the_results(session):
+    page = session.open("/manual/docs/operate/access.html")
+    for question in ["serve under a path prefix", "grafana"]:  # on the same page, and on another
+        result = search(page, question).first
+        result.click()
+        expect(page.locator(":target")).to_be_in_viewport()
+        page.go_back()
+        expect(result).to_be_visible()
+        page.go_forward()
+        expect(page.locator(":target")).to_be_in_viewport()
+
+
+def test_closing_the_search_returns_to_the_reading_position(session):
+    page = session.open("/manual/docs/operate/access.html#serve-under-a-path-prefix")
+    page.keyboard.type("/tls")
+    expect(page.get_by_role("status")).to_contain_text("tls")
+    page.keyboard.press("Escape")
+    expect(page.locator(":target")).to_be_in_viewport()
+
+
+def test_enter_moves_to_the_first_result_unless_it_belongs_to_an_input_method(session):
+    page = session.open("/manual")
+    results = search(page, "logs")
+    field = page.get_by_role("searchbox")
+    field.dispatch_event("keydown", {"key": "Enter", "isComposing": True})
+    expect(field).to_be_focused()
+    field.press("Enter")
+    expect(results.first).to_be_focused()
+
+
+def test_search_works_if_the_browser_denies_storage(session):
+    session.page.add_init_script("Object.defineProperty(window, 'localStorage', {get() { throw Error('denied') }})")
+    expect(search(session.open("/manual"), "logs").first).to_be_visible()
+
+
+def test_printed_page_is_light_and_cuts_nothing_off(session):
+    session.page.set_viewport_size({"width": 720, "height": 1000})
+    page = session.open("/manual/docs/guides/sending-data.html")
+    light_theme_color = page.evaluate("getComputedStyle(document.body).color")
+    page.evaluate("document.documentElement.dataset.theme = 'dark'")
+
+    page.emulate_media(media="print")
+
+    expect(page.locator("body")).to_have_css("color", light_theme_color)
+    assert page.locator("pre, table").evaluate_all("nodes => nodes.every(node => node.scrollWidth <= node.clientWidth)")
+
+
 def test_search_works_without_a_server_and_with_a_misspelled_word(built_page, browser):
     with browser.new_context(offline=True) as context:
         page = context.new_page()

@@ -2,7 +2,15 @@
 import { connectSearchPanel } from "./search-panel";
 import "./style.css";
 
-const theme = localStorage.getItem("theme") ?? "system";
+function selectedTheme(): string {
+  try {
+    return localStorage.getItem("theme") ?? "system";
+  } catch {
+    return "system"; // a browser that blocks cookies also denies access to the storage
+  }
+}
+
+const theme = selectedTheme();
 document.documentElement.dataset["theme"] = theme;
 
 /** Make screenshots follow a selected theme. By themselves, they follow that of the system. */

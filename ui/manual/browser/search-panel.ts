@@ -1,6 +1,6 @@
 /** The search field, and the results that replace the article while the field has a text. */
 import { ManualSearch, type Page, type Result } from "./search";
-import { toTerms } from "./terms";
+import { splitWords, toTerm } from "./terms";
 
 declare const searchDocuments: Page[];
 
@@ -26,42 +26,76 @@ function loadSearch(): Promise<ManualSearch> {
   return loadedSearch;
 }
 
-export function connectSearchPanel(): void {
-  const field = document.querySelector("input")!;
-  const panel = document.getElementById("search-panel")!;
-  const status = panel.querySelector("p")!;
-  const list = panel.querySelector("ol")!;
+class SearchPanel {
+  readonly field = document.querySelector("input")!;
+  private readonly panel = document.getElementById("search-panel")!;
+  private readonly status = this.panel.querySelector("p")!;
+  private readonly list = this.panel.querySelector("ol")!;
+  private readingPosition = 0;
 
-  async function showResults(): Promise<void> {
-    panel.hidden = !field.value.trim();
-    if (panel.hidden) return;
+  /** Show the results for the text of the field, or the article if the field is empty. */
+  async update(): Promise<void> {
+    if (!this.field.value.trim()) return this.close();
+    if (this.panel.hidden) this.readingPosition = window.scrollY;
+    this.panel.hidden = false;
     window.scrollTo(0, 0);
-    status.textContent = "Searching…";
+    this.status.textContent = "Searching…";
     try {
       const search = await loadSearch();
-      const results = search.search(field.value).slice(0, MAX_RESULTS);
-      status.textContent = `${results.length ? "The best" : "There are no"} results for “${field.value}”`;
-      list.replaceChildren(...results.map(renderResult));
+      const results = search.search(this.field.value).slice(0, MAX_RESULTS);
+      this.status.textContent = `${results.length ? "The best" : "There are no"} results for “${this.field.value}”`;
+      this.list.replaceChildren(...results.map(renderResult));
     } catch {
-      status.textContent = "The search could not be loaded.";
+      this.status.textContent = "The search could not be loaded.";
     }
   }
 
-  field.addEventListener("input", showResults);
-  field.addEventListener("keydown", async ({ key }) => {
-    if (key !== "Enter") return;
-    await showResults();
-    list.querySelector("a")?.focus();
-  });
-  // A link to a section of this page loads no new document, so the article must appear again.
+  async focusFirstResult(): Promise<void> {
+    await this.update();
+    this.list.querySelector("a")?.focus();
+  }
+
+  close(): void {
+    if (this.panel.hidden) return;
+    this.panel.hidden = true;
+    window.history.replaceState(null, "");
+    window.scrollTo(0, this.readingPosition);
+  }
+
+  /** Store the question in the history before the browser follows a link, so that Back returns to the results. */
+  leaveFor(link: HTMLAnchorElement): void {
+    if (this.panel.hidden) return;
+    window.history.replaceState({ question: this.field.value }, "");
+    // A link to a section of this page loads no new document, so the article must appear again.
+    if (link.pathname === window.location.pathname) this.panel.hidden = true;
+  }
+
+  restoreFromHistory(): void {
+    this.panel.hidden = true;
+    const question = window.history.state?.question;
+    if (!question) return;
+    this.field.value = question;
+    void this.update();
+  }
+}
+
+export function connectSearchPanel(): void {
+  const panel = new SearchPanel();
+  panel.restoreFromHistory();
+  window.addEventListener("popstate", () => panel.restoreFromHistory());
+  panel.field.addEventListener("input", () => panel.update());
   document.addEventListener("click", ({ target }) => {
-    if ((target as Element).closest("a")?.pathname === window.location.pathname) panel.hidden = true;
+    const link = (target as Element).closest("a");
+    if (link) panel.leaveFor(link);
   });
   document.addEventListener("keydown", (event) => {
-    if (event.key === "Escape") panel.hidden = true;
-    if (event.key === "/" && event.target !== field) {
+    if (event.isComposing) return; // the key belongs to an input method, such as one for Japanese
+    const isInField = event.target === panel.field;
+    if (event.key === "Escape") panel.close();
+    if (event.key === "Enter" && isInField) void panel.focusFirstResult();
+    if (event.key === "/" && !isInField) {
       event.preventDefault();
-      field.focus();
+      panel.field.focus();
     }
   });
 }
@@ -77,7 +111,8 @@ function renderResult({ page, section, terms }: Result): HTMLElement {
 /** Return the part of a text that has the most terms, and mark them. */
 function renderExcerpt(text: string, terms: string[]): HTMLElement {
   const words = text.trim().split(/\s+/);
-  const matches = words.map((word) => toTerms(word).filter((term) => terms.includes(term)));
+  const termsOf = (word: string) => splitWords(word).map((part) => toTerm(part) ?? part.toLowerCase());
+  const matches = words.map((word) => termsOf(word).filter((term) => terms.includes(term)));
   const termsFrom = (index: number) => new Set(matches.slice(index, index + EXCERPT_WORDS - LEADING_WORDS).flat());
   const counts = matches.map((match, index) => (match.length ? termsFrom(index).size : 0));
   const start = Math.max(0, counts.indexOf(Math.max(...counts)) - LEADING_WORDS);
