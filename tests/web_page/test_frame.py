@@ -128,6 +128,16 @@ def test_selected_theme_applies_before_the_scripts_load(session: BrowserSession)
     expect(body).to_have_css("background-color", dark)
 
 
+def test_page_works_if_the_browser_denies_storage(session):
+    for name in ("localStorage", "sessionStorage"):
+        session.page.add_init_script(f"Object.defineProperty(window, '{name}', {{get() {{ throw Error('denied') }}}})")
+    page = session.open("/status")
+
+    choose(page, "Theme", "Dark theme")
+
+    expect(page.locator("body")).to_have_css("background-color", "rgb(14, 16, 20)")
+
+
 def test_timeout_says_what_to_do_and_offers_retry(session: BrowserSession) -> None:
     problem = problem_from_error(TimeoutError(), "narrow the time range (from, to)")
     session.page.route("**/api/v1/metrics?*", lambda route: route.fulfill(status=504, json={"detail": problem.detail}))

@@ -91,7 +91,8 @@ def web_page_routes(directory: Path = BUILD_DIRECTORY, prefix: str = "") -> list
 
 def _document_headers(html: str) -> dict[str, str]:
     """Return the headers of the page. Its policy allows the inline script that selects the theme, and no other."""
-    digests = [hashlib.sha256(script.encode()).digest() for script in re.findall("<script>(.*?)</script>", html)]
+    inline_scripts = re.findall("<script>(.*?)</script>", html, re.DOTALL)
+    digests = [hashlib.sha256(script.encode()).digest() for script in inline_scripts]
     scripts = "".join(f" 'sha256-{base64.b64encode(digest).decode()}'" for digest in digests)
     return {
         "Content-Security-Policy": f"default-src 'none'; script-src 'self'{scripts}; style-src 'self'; "

@@ -1,16 +1,9 @@
 /** The script of each page of the manual. It runs before the first paint, to apply the theme of the web UI. */
+import { browserStorage } from "../../src/state/storage";
 import { connectSearchPanel } from "./search-panel";
 import "./style.css";
 
-function selectedTheme(): string {
-  try {
-    return localStorage.getItem("theme") ?? "system";
-  } catch {
-    return "system"; // a browser that blocks cookies also denies access to the storage
-  }
-}
-
-const theme = selectedTheme();
+const theme = browserStorage.getItem("theme") ?? "system";
 document.documentElement.dataset["theme"] = theme;
 
 /** Make screenshots follow a selected theme. By themselves, they follow that of the system. */

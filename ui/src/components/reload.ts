@@ -1,5 +1,6 @@
 /** Recovery from a failed import: the service is down, or an upgrade has replaced the files of the page. */
 import { browserUrl } from "../state/path-prefix";
+import { survivesReload, tabStorage } from "../state/storage";
 
 const STORAGE_KEY = "reloaded";
 const RETRY_MS = 2000;
@@ -18,8 +19,9 @@ export async function reloadWhenAvailable(signal: AbortSignal): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     if (signal.aborted) return;
   }
-  if (signal.aborted || (!wasUnavailable && sessionStorage.getItem(STORAGE_KEY))) return;
-  sessionStorage.setItem(STORAGE_KEY, "yes");
+  const mayHaveReloaded = tabStorage.getItem(STORAGE_KEY) !== null || !survivesReload(tabStorage);
+  if (signal.aborted || (!wasUnavailable && mayHaveReloaded)) return;
+  tabStorage.setItem(STORAGE_KEY, "yes");
   isReloading = true;
   window.location.reload();
   await new Promise(() => undefined); // nothing else may run until the new document replaces this one
@@ -27,7 +29,7 @@ export async function reloadWhenAvailable(signal: AbortSignal): Promise<void> {
 
 /** Allow another reload, after an import succeeded. */
 export function clearReloadMarker(): void {
-  if (!isReloading) sessionStorage.removeItem(STORAGE_KEY);
+  if (!isReloading) tabStorage.removeItem(STORAGE_KEY);
 }
 
 async function isAvailable(): Promise<boolean> {

@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import { Icon } from "../components/icon";
 import { link } from "../state/location";
 import { isPhone, mediaSignal } from "../state/media";
+import { browserStorage } from "../state/storage";
 import { tenant } from "../state/tenant";
 import { AccountMenu } from "./account-menu";
 import { AlertCounts } from "./alert-counts";
@@ -27,7 +28,7 @@ const BAR_PAGES = ["", "incidents", "services", "map", "traces", "errors"];
 const STORAGE_KEY = "sidebar";
 const isWindowNarrow = mediaSignal("(max-width: 1200px)");
 /** "collapsed" or "expanded". Until the user decides, the width of the window does. */
-const preference = signal(localStorage.getItem(STORAGE_KEY));
+const preference = signal(browserStorage.getItem(STORAGE_KEY));
 
 interface Props {
   currentPage: Page | undefined;
@@ -40,7 +41,7 @@ export function Navigation(props: Props) {
 function Sidebar({ currentPage }: Props) {
   const isCollapsed = preference.value ? preference.value === "collapsed" : isWindowNarrow.value;
   const toggleLabel = `${isCollapsed ? "Expand" : "Collapse"} the sidebar`;
-  const toggle = () => localStorage.setItem(STORAGE_KEY, (preference.value = isCollapsed ? "expanded" : "collapsed"));
+  const toggle = () => browserStorage.setItem(STORAGE_KEY, (preference.value = isCollapsed ? "expanded" : "collapsed"));
   return (
     <nav class={isCollapsed ? "sidebar collapsed" : "sidebar"} aria-label="Pages">
       <div class="sidebar-top">

@@ -8,6 +8,7 @@ import { createRefreshScheduler } from "../api/refresh-scheduler";
 import type { Me } from "../api/schemas";
 import { linkHere } from "../state/location";
 import { browserUrl } from "../state/path-prefix";
+import { browserStorage, tabStorage } from "../state/storage";
 import { tenant } from "../state/tenant";
 
 /** In the storage of all tabs, so that none returns to the provider after the user has signed out in another. */
@@ -38,7 +39,7 @@ export function signInUrl(path: "/sign-in" | "/sign-in/provider" = "/sign-in"): 
 
 /** End the session and leave the page. Return the reason if that fails. */
 export async function signOut(): Promise<string | undefined> {
-  localStorage.removeItem(USES_PROVIDER_KEY);
+  browserStorage.removeItem(USES_PROVIDER_KEY);
   const error = await changeSession("/api/v1/sign-out");
   if (!error) window.location.assign(browserUrl(me.peek()?.access === "required" ? "/sign-in" : "/"));
   return error;
@@ -73,8 +74,8 @@ async function apply(current: Me): Promise<true> {
     window.location.replace(browserUrl(destination));
     await new Promise(() => undefined); // refused requests show no error while the next document loads
   }
-  if (current.method === "provider") localStorage.setItem(USES_PROVIDER_KEY, "yes");
-  else if (isIdentified(current)) localStorage.removeItem(USES_PROVIDER_KEY);
+  if (current.method === "provider") browserStorage.setItem(USES_PROVIDER_KEY, "yes");
+  else if (isIdentified(current)) browserStorage.removeItem(USES_PROVIDER_KEY);
   if (JSON.stringify(current) !== JSON.stringify(me.peek())) me.value = current;
   return true;
 }
@@ -94,8 +95,8 @@ function findDestination(current: Me): string | undefined {
 
 /** Return whether to renew the session at the provider without a click, and note the time if so. */
 function startProviderVisit(): boolean {
-  const isRecent = Date.now() - Number(sessionStorage.getItem(PROVIDER_VISIT_KEY)) < MIN_PROVIDER_PAUSE_MS;
-  if (isRecent || !localStorage.getItem(USES_PROVIDER_KEY)) return false;
-  sessionStorage.setItem(PROVIDER_VISIT_KEY, String(Date.now()));
+  const isRecent = Date.now() - Number(tabStorage.getItem(PROVIDER_VISIT_KEY)) < MIN_PROVIDER_PAUSE_MS;
+  if (isRecent || !browserStorage.getItem(USES_PROVIDER_KEY)) return false;
+  tabStorage.setItem(PROVIDER_VISIT_KEY, String(Date.now()));
   return true;
 }

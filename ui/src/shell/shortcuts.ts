@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 
 import { link, navigate } from "../state/location";
+import { browserStorage } from "../state/storage";
 import { helpIsOpen, paletteIsOpen } from "./open-dialogs";
 import { availablePages } from "./pages";
 
@@ -10,11 +11,11 @@ const SEQUENCE_MS = 1500;
 const ROWS = "main tbody tr, main [data-row]";
 
 /** Whether single-letter shortcuts work. They get in the way of speech input, so users can disable them. */
-export const areShortcutsEnabled = signal(localStorage.getItem(STORAGE_KEY) !== "off");
+export const areShortcutsEnabled = signal(browserStorage.getItem(STORAGE_KEY) !== "off");
 
 export function setShortcutsEnabled(isEnabled: boolean): void {
   areShortcutsEnabled.value = isEnabled;
-  localStorage.setItem(STORAGE_KEY, isEnabled ? "on" : "off");
+  browserStorage.setItem(STORAGE_KEY, isEnabled ? "on" : "off");
 }
 
 /** Whether a key press belongs to an input field. */

@@ -1,13 +1,14 @@
 import { me, user } from "../api/me";
 import { SelectControl } from "../components/select";
 import { link, navigate, pathSegments } from "../state/location";
+import { tabStorage } from "../state/storage";
 import { DEFAULT_TENANT, tenant } from "../state/tenant";
 
 const STORAGE_KEY = "tenants";
 
 /** The tenants that this tab has shown. Without roles, the service names none. */
-const visited = [...new Set([...(JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "[]") as string[]), tenant])];
-if (tenant) sessionStorage.setItem(STORAGE_KEY, JSON.stringify(visited));
+const visited = [...new Set([...(JSON.parse(tabStorage.getItem(STORAGE_KEY) ?? "[]") as string[]), tenant])];
+if (tenant) tabStorage.setItem(STORAGE_KEY, JSON.stringify(visited));
 
 /** Selects the tenant. Shown to users with several, and whenever the address names one. */
 export function TenantSelect() {

@@ -2,6 +2,7 @@
 import { computed, signal } from "@preact/signals";
 
 import { mediaSignal } from "./media";
+import { browserStorage } from "./storage";
 
 export const THEMES = { light: "Light", dark: "Dark", system: "System" } as const;
 export type Theme = keyof typeof THEMES;
@@ -14,7 +15,7 @@ export const theme = signal(storedTheme());
 export const isDark = computed(() => (theme.value === "system" ? isSystemDark.value : theme.value === "dark"));
 
 export function selectTheme(selected: Theme): void {
-  localStorage.setItem(STORAGE_KEY, selected);
+  browserStorage.setItem(STORAGE_KEY, selected);
   applyStoredTheme();
 }
 
@@ -27,6 +28,6 @@ function applyStoredTheme(): void {
 }
 
 function storedTheme(): Theme {
-  const stored = localStorage.getItem(STORAGE_KEY);
+  const stored = browserStorage.getItem(STORAGE_KEY);
   return stored === "light" || stored === "dark" ? stored : "system";
 }

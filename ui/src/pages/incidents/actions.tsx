@@ -2,6 +2,7 @@
 import { loadAlertSummary } from "../../api/alert-summary";
 import { sendJson } from "../../api/client";
 import { showToast } from "../../components/toast";
+import { browserStorage } from "../../state/storage";
 import { incidentPath } from "../alerts/requests";
 import type { Incident, Silence } from "../alerts/types";
 import { WriteButton } from "./write-button";
@@ -24,12 +25,12 @@ export function report(error: string | undefined, success: string, failure: stri
 }
 
 async function acknowledge(id: string, fields: object = {}): Promise<void> {
-  const error = await change("POST", `${incidentPath(id)}/acknowledge`, { by: localStorage.getItem(NAME_KEY) ?? "", ...fields });
+  const error = await change("POST", `${incidentPath(id)}/acknowledge`, { by: browserStorage.getItem(NAME_KEY) ?? "", ...fields });
   report(error, "Incident acknowledged", "The incident was not acknowledged", () => unacknowledge(id));
 }
 
 async function unacknowledge(id: string, earlier?: Incident["acknowledged"]): Promise<void> {
-  const body = { by: localStorage.getItem(NAME_KEY) ?? "", until: "now" };
+  const body = { by: browserStorage.getItem(NAME_KEY) ?? "", until: "now" };
   const error = await change("POST", `${incidentPath(id)}/acknowledge`, body);
   const undo = earlier ? () => acknowledge(id, { by: earlier.by, comment: earlier.comment, until: earlier.until }) : undefined;
   report(error, "Incident unacknowledged", "The incident is still acknowledged", undo);

@@ -8,6 +8,7 @@ import { FormDialog } from "../../components/form-dialog";
 import { Select, TextInput } from "../../components/inputs";
 import { showToast } from "../../components/toast";
 import { plural } from "../../format";
+import { browserStorage } from "../../state/storage";
 import { formatMatchers, parseMatchers } from "../alerts/matchers";
 import { incidentPath, useAlertQuery } from "../alerts/requests";
 import { NAME_KEY, SILENCES_PATH, change } from "./actions";
@@ -79,11 +80,11 @@ interface FormProps {
 }
 
 function Form({ title, confirmation, hours: initialHours, submit, close, children }: FormProps) {
-  const [by, setBy] = useState(localStorage.getItem(NAME_KEY) ?? "");
+  const [by, setBy] = useState(browserStorage.getItem(NAME_KEY) ?? "");
   const [comment, setComment] = useState("");
   const [hours, setHours] = useState(initialHours);
   const handleSubmit = async () => {
-    localStorage.setItem(NAME_KEY, by);
+    browserStorage.setItem(NAME_KEY, by);
     const error = await submit({ by, comment, until: new Date(Date.now() + Number(hours) * 3_600_000) });
     if (!error) showToast(confirmation);
     return error;
