@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from urllib.parse import quote
 
 from starlette.requests import Request
 from starlette.responses import RedirectResponse, Response
@@ -19,8 +20,12 @@ def manual_routes(directory: Path, headers: dict[str, str]) -> list[Route]:
         return RedirectResponse("/manual/docs/README.html")
 
     async def file(request: Request) -> Response:
-        response = await files.get_response(request.path_params["path"], request.scope)
+        path = request.path_params["path"]
+        if path.endswith("/"):  # the relative links of the page would resolve below it
+            return RedirectResponse(f"/manual/{quote(path.rstrip('/'))}")
+        response = await files.get_response(path, request.scope)
         response.headers.update(headers)
         return response
 
-    return [Route("/manual", index), Route("/manual/{path:path}", file)]
+    index_routes = [Route(path, index) for path in ("/manual", "/manual/", "/manual/docs")]
+    return [*index_routes, Route("/manual/{path:path}", file)]
