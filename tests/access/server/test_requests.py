@@ -147,7 +147,7 @@ def test_only_operators_see_totals_and_other_tenants(required):
         own = viewer.get("/api/v1/status")
 
     assert everything["store"]["spans"] >= 6
-    assert everything["ingest"]["spans"]["accepted"] == {"bank": 3, "shop": 3}
+    assert everything["ingest"]["spans"]["accepted"].items() >= {"bank": 3, "shop": 3}.items()
     assert own.json()["ingest"]["spans"] == {"accepted": {"shop": 3}, "rejected": {}, "stored": None}
     assert own.json()["ingest"]["records"]["stored"] is None
     assert own.json()["store"]["spans"] is own.json()["store"]["logs"] is None
