@@ -13,6 +13,7 @@ from spanhouse_alerting.evaluation.promql import evaluate_expression
 from spanhouse_alerting.rules.new_exceptions import NewExceptionCounter
 from spanhouse_alerting.templates import expand_rule_template
 from spanhouse_instrumentation import peers
+from spanhouse_instrumentation.peers import newcomers
 from spanhouse_query.documents import Documents
 from spanhouse_query.errors import states as error_states
 from spanhouse_query.errors.details import ErrorIdParameters, mute_error
@@ -377,11 +378,15 @@ def test_large_message_is_described_with_its_size(hosts):
 
 
 @pytest.mark.slow
-def test_instrumentation_sends_all_metrics_that_rules_for_peers_read(service, system):
+def test_instrumentation_sends_all_metrics_that_rules_for_peers_read(service, system, monkeypatch):
     reader = InMemoryMetricReader()
     provider = MeterProvider([reader], shutdown_on_exit=False)
     peers.Channel("gossip", trust="trust", meter_provider=provider).handler(len)(b"hello")
-    peers.ConnectionMetrics(meter_provider=provider).opened(known_bad=True)
+    connections = peers.ConnectionMetrics(meter_provider=provider)
+    later = newcomers.monotonic() + 600  # ids do not count as new right after the start
+    monkeypatch.setattr(newcomers, "monotonic", lambda: later)
+    for peer in "abcde":  # a network is reported from five new ids on
+        connections.opened(peer=peer, address="203.0.113.7", known_bad=True)
     dht = peers.DhtMetrics(meter_provider=provider)
     dht.put()
     dht.lookup(consistent=False)
@@ -393,7 +398,7 @@ def test_instrumentation_sends_all_metrics_that_rules_for_peers_read(service, sy
 
     expressions = [Expression.parse(rule.expr) for rule in RULES.values() if "spanhouse_peers" in rule.expr]
     names = {name for expression in expressions for name in expression.names if name.startswith("spanhouse_peers")}
-    assert len(names) == 8
+    assert len(names) == 9
     assert names <= anyio.run(read_catalogue).parts.keys()
     # Only then does a rule need no query while its metrics do not exist.
     assert all(expression.needs_data for expression in expressions)
