@@ -58,8 +58,8 @@ def test_manual_serves_only_the_files_of_its_directory(build_directory):
 
     assert response.text == "index of the manual"
     assert "default-src 'none'" in response.headers["Content-Security-Policy"]
-    for path in ("", "docs", "docs/", "docs/README.html/"):
-        assert client.get(f"/manual/{path}").url == response.url
+    for path in ("/manual/", "/manual/docs", "/manual/docs/", "/manual/docs/README.html/"):
+        assert client.get(path).url == response.url
     for path in ("missing.html", "docs/%2e", "%2e%2e/index.html", build_directory / "index.html", "%00"):
         assert client.get(f"/manual/{path}").status_code == 404
 
