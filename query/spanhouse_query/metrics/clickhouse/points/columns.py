@@ -26,7 +26,8 @@ TABLES: Mapping[MetricType, str] = {
     "exponential_histogram": "metric_exponential_histograms",
     "summary": "metric_summaries",
 }
-_STALE = f"reinterpretAsFloat64({STALE_NAN}::UInt64)"
+# A constant would reach other shards as the text `nan`, without the bits that make it a staleness marker.
+_STALE = f"reinterpretAsFloat64(materialize({STALE_NAN}::UInt64))"
 # The year 2100 in unix milliseconds: the largest time that the table's DateTime columns compare with.
 _LATEST = 4_102_444_800_000
 
