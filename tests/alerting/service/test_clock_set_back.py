@@ -95,6 +95,7 @@ async def test_analyses_and_counts_continue(store, tmp_path, webhook, set_back):
     assert [totals.until for totals in process.records(CountTotals)] == [START - 60_000]
 
 
+@pytest.mark.not_on_cluster("only the embedded engine has an expiry hold")
 async def test_silence_survives_the_clean_up_and_applies_again(store, tmp_path, webhook, monkeypatch):
     process = Process(store, write_files(tmp_path, webhook.url))
     silence = Silence(id="a", matchers=(Matcher("team", "=", "web"),), starts_at=START, ends_at=START + HOUR * 1000)
