@@ -64,7 +64,7 @@ async def _probe_names(advisor: Advisor, term_of: dict[Attribute, Term], *, is_e
 
 
 async def _occurs_as_text(advisor: Advisor, term: Term) -> bool:
-    """Return whether rows contain the term itadvisor. Then it is text, as in `-localhost:8080`."""
+    """Return whether rows contain the term itself. Then it is text, as in `-localhost:8080`."""
     if term.operator not in (":", "="):
         return False
     last_token = term.values[-1] if term.values else term.token
