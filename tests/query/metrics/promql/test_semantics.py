@@ -206,6 +206,7 @@ def test_histogram_point_without_recorded_value_ends_all_buckets(service, tenant
     assert len(query_instant(service, tenant, "latency_seconds_bucket", 30)) == 2
     assert query_instant(service, tenant, "latency_seconds_bucket", 61) == []
     assert query_instant(service, tenant, "latency_seconds_count", 61) == []
+    assert query_instant(service, tenant, "latency_seconds_sum", 61) == []
 
 
 def test_summary_point_without_recorded_value_ends_all_quantiles(service, tenant):
