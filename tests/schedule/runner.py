@@ -14,6 +14,9 @@ from tempfile import TemporaryDirectory
 from tests.schedule.plugin import NOT_STARTED, Stage
 from tests.schedule.units import Suite, Unit
 
+# Many tests have ten times as many inputs in a release.
+_RELEASE_TIMEOUTS = ("-o", "timeout=1800", "-o", "faulthandler_timeout=1780")
+
 
 @dataclass
 class Plan:
@@ -79,7 +82,8 @@ def _run_stage(plan, suite, last_starts, pytest_arguments):
         stage_file.write_text(json.dumps(asdict(stage)))
         results_file.write_text("{}")
 
-        arguments = ["-p", "tests.schedule.plugin", f"--stage={stage_file}", *pytest_arguments]
+        timeouts = _RELEASE_TIMEOUTS if plan.is_release else ()
+        arguments = ["-p", "tests.schedule.plugin", f"--stage={stage_file}", *timeouts, *pytest_arguments]
         is_slow_only = suite is Suite.MAIN and not plan.is_release
         variables = {
             "ARGS": shlex.join(arguments),

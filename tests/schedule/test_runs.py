@@ -143,6 +143,7 @@ def test_parts_of_a_release_run_all_cases_with_more_inputs():
     output = make("test-release", "PART=1/2").stdout + make("test-release", "PART=2/2").stdout
 
     assert output.count(f"{CART}: 4 passed\n") == output.count(f"{STOCK}: 4 passed\n") == 1
+    assert "timeout: 1800.0s" in output
 
 
 def test_invalid_arguments_are_named():
