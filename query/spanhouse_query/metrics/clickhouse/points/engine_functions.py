@@ -54,13 +54,13 @@ _FUNCTIONS: Mapping[str, str] = {
 _DELTA_FUNCTIONS: Mapping[str, str] = {"rate": "Sum", "increase": "Sum"}
 
 _NEEDS_SAMPLES = "max(toUnixTimestamp64Milli(started)) >= min(toUnixTimestamp64Milli(ts)) OR NOT min(isFinite(value))"
-# Later versions return counts as integers.
+# Later versions return counts as integers. Without `materialize`, other servers would receive the constant as `nan`.
 _STEPS = """
 SELECT
     series,
     {needs_samples} AS needs_samples,
     arrayMap(
-        x -> ifNull(toFloat64(x), reinterpretAsFloat64({absent}::UInt64)),
+        x -> ifNull(toFloat64(x), reinterpretAsFloat64(materialize({absent}::UInt64))),
         timeSeries{function}ToGrid('{start}', '{end}', '{step}', '{window}')(ts, value)
     ) AS grid
 FROM {table}
