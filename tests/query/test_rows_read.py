@@ -1,8 +1,10 @@
 """The cost of a request depends on its tenant and time range, not on other stored spans and log records."""
 
+import math
 from functools import partial
 
 import pytest
+from spanhouse_storage import span_source
 
 from tests.query.service import fresh_tenant
 from tests.support.clock import NOW
@@ -39,7 +41,10 @@ FROM numbers({records:UInt32})
 
 @pytest.fixture(scope="module", params=[False, True], ids=["blocks", "views"])
 def feed(request, service):
-    return partial(service.feed, use_views=request.param)
+    # Otherwise, queries on a cluster soon check again whether `spans` has rows, and the rows of that check count too.
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(span_source, "MAX_REPLICA_DELAY", math.inf)
+        yield partial(service.feed, use_views=request.param)
 
 
 @pytest.fixture(scope="module")
