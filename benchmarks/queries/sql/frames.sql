@@ -1,5 +1,6 @@
--- Group spans into the frames of a log segment (otlp.proto), one for each resource.
 SELECT
+    -- Group spans into the frames of a log segment (otlp.proto), one for each resource.
+    -- With a comment before SELECT, the store would count this as a write, which invalidates all cached results.
     {tenant:String} AS tenant,
     {received_at:UInt64} AS received_at,
     tuple([(tuple(arrayMap((key, text) -> (key, tuple(text)), resource.1, resource.2)), [(tuple(scope), spans)])])
