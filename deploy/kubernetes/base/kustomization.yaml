@@ -18,4 +18,4 @@ configMapGenerator:
   - SPANHOUSE_LOG_FORMAT=json
 images:
 - name: spanhouse
-  newTag: 0.3.0
+  newTag: 0.4.0
