@@ -9,6 +9,7 @@ from spanhouse_storage import EmbeddedConfig, StoreConfig, open_store
 
 from tests.support.command import running_server
 from tests.support.earlier_version import (
+    FIFTH_COMMIT,
     FIRST_COMMIT,
     FOURTH_COMMIT,
     SECOND_COMMIT,
@@ -36,6 +37,8 @@ RELEASES = {
     "third-blocks": (THIRD_COMMIT, "spanhouse-third-native"),
     "fourth-views": (FOURTH_COMMIT, None),
     "fourth-blocks": (FOURTH_COMMIT, "spanhouse-fourth-native"),
+    "fifth-views": (FIFTH_COMMIT, None),
+    "fifth-blocks": (FIFTH_COMMIT, "spanhouse-fifth-native"),
 }
 COMMITS_WITHOUT_LOGS = (FIRST_COMMIT, SECOND_COMMIT)
 FIRST_FLAGS = ("--no-self-metrics", "--no-self-tracing", "--metrics-segment-age=200ms")
