@@ -13,16 +13,23 @@ from opentelemetry.sdk.trace.export import SpanExportResult
 
 from spanhouse_instrumentation.coexistence.added_processor import IS_EXPORTED
 from spanhouse_instrumentation.coexistence.span_copies import export_span
+from spanhouse_instrumentation.errors import warn_once
 from spanhouse_instrumentation.otel_variables import Signal
 from spanhouse_instrumentation.own_providers import program
 from spanhouse_instrumentation.privacy.censor import Censor, CensoredResource
 from spanhouse_instrumentation.settings import Settings
 from spanhouse_instrumentation.span_places import find_place
 
+_NOISE_WARNING = (
+    "with SPANHOUSE_OTEL_NOISE, the program's metric exporter for Spanhouse sends nothing; "
+    "only the measurements of the global meter provider arrive"
+)
+
 
 def redirect(exporter: Any, signal: Signal, settings: Settings, censor: Censor) -> None:
     """Replace the method `export` of one exporter."""
     if signal == "metrics" and settings.noise:  # only our provider adds it
+        warn_once(_NOISE_WARNING)
         exporter.export = _discard_metrics
     elif signal == "traces":
         exporter.export = _export_spans

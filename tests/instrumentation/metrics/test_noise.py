@@ -1,4 +1,5 @@
 import re
+import textwrap
 
 import pytest
 from opentelemetry.sdk.metrics import AlwaysOnExemplarFilter
@@ -178,3 +179,22 @@ def test_no_metrics_are_sent_with_invalid_rules(tmp_path):
 
     assert exports == []
     assert "SPANHOUSE_OTEL_NOISE is invalid, so no metrics are sent" in log
+
+
+@pytest.mark.slow
+def test_exporter_of_the_program_sends_no_exact_values_and_warns(tmp_path):
+    own_provider = textwrap.dedent("""
+        from opentelemetry import metrics
+        from opentelemetry.exporter.otlp.proto.http.metric_exporter import OTLPMetricExporter
+        from opentelemetry.sdk.metrics import MeterProvider
+        from opentelemetry.sdk.metrics.export import PeriodicExportingMetricReader
+        metrics.set_meter_provider(MeterProvider([PeriodicExportingMetricReader(OTLPMetricExporter())]))
+        meter = metrics.get_meter("shop")
+        meter.create_counter("orders").add(1000, {"plan": "secret"})
+        meter.create_counter("visits").add(5)
+    """)
+
+    log, exports = run_program(tmp_path, f"orders: {{{EXACT}}}", own_provider)
+
+    assert exports == [{"orders": [3], "visits": [5]}]
+    assert "the program's metric exporter for Spanhouse sends nothing" in log
