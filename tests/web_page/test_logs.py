@@ -18,7 +18,7 @@ from tests.support.logs import ERROR, INFO, WARN, logs_request, record
 from tests.support.long_search import ORDER_ID, RETRIES, store_bursts
 from tests.support.native import require_native
 from tests.support.polling import eventually
-from tests.support.spans import MILLISECOND, SECOND, SERVER, request, span
+from tests.support.spans import MILLISECOND, SECOND, SERVER, key_values, request, span
 from tests.web_page.browsing import BrowserSession, wait_until_loaded
 from tests.web_page.page_checks import choose, fits, violations
 
@@ -261,6 +261,18 @@ def test_panels_show_records_counts_and_patterns_and_counts_become_a_rule(sessio
     choose(page, "Menu of Log records", "Create alert")
     query = 'sum(increase(logs_records_total{service="pay", severity=~"fatal|error|warn"}[5m]))'
     expect(page.get_by_role("dialog").locator("textarea")).to_have_value(query)
+
+
+def test_form_for_an_alert_says_that_it_leaves_out_the_environment(session, server):
+    export = logs_request({"web": [record("opened")]})
+    export.resource_logs[0].resource.attributes.extend(key_values({"deployment.environment.name": "staging"}))
+    server.export(export, "staged-logs")
+    eventually(lambda: server.get_json("/api/v1/logs/counts", "staged-logs")["total"] == 1)
+    page = visit(session, tenant="staged-logs", environment="staging")
+
+    choose(page, "Menu of Log records", "Create alert")
+
+    expect(page.get_by_role("dialog")).to_contain_text("This rule leaves out: the environment staging")
 
 
 @pytest.mark.parametrize(

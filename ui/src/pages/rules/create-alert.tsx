@@ -33,9 +33,10 @@ export function CreateAlert({ panel, close }: { panel: PanelDraft; close: () => 
     }
     case "logs": {
       const { omitted, ...rule } = countQuery(panel.q ?? "");
+      const ignored = [omitted, environment.value && `the environment ${environment.value}`].filter(Boolean).join(", and ");
       const note =
-        omitted &&
-        `A rule selects logs only by service and severity. For any filter, define a count in the alerting file. This rule leaves out: ${omitted}`;
+        ignored &&
+        `A rule selects logs only by service and severity. For any filter, define a count in the alerting file. This rule leaves out: ${ignored}`;
       return <RuleForm initial={{ ...NEW_RULE, ...rule, measure: "promql" }} note={note} close={close} />;
     }
     default:
