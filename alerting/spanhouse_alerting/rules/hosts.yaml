@@ -65,8 +65,7 @@ groups:
         Only {{ $value | humanizePercentage }} of {{ or $labels.mountpoint $labels.system_filesystem_mountpoint }}
         is free on host {{ or $labels.host $labels.host_name $labels.instance $labels.job }}
       description: Writes fail when it is full.
-  # Spanhouse computes this series for the hosts of agents. A week includes working days, and an hour excludes a
-  # temporary file.
+  # Spanhouse computes this series. A week includes working days, and an hour excludes a temporary file.
   - alert: HostDiskFillingUp
     expr: host_seconds_until_full{resource="disk"} / 86400 < 7
     for: 1h

@@ -18,7 +18,7 @@ _MEMORY = 10.0  # seconds after which a measured rate counts for a third
 def retry_delay(seconds: float) -> float:
     """Return how many seconds a refused sender should wait. seconds: estimated time until there is capacity again.
 
-    Up to half of the delay is random, so that refused senders do not all return at once.
+    Up to a third of the delay is random, so that refused senders do not all return at once.
     """
     return min(max(seconds, MIN_DELAY), MAX_DELAY) * random.uniform(1.0, 1.5)  # noqa: S311 - jitter
 

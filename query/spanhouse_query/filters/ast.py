@@ -195,8 +195,8 @@ class Or:
 Node = Compare | CompareTerms | In | Exists | Contains | Everything | InTrace | HasRelative | InGroup | Not | And | Or
 
 IS_ROOT = Compare(Field("parent_id"), "=", "0" * 16)
-IS_REQUEST = Compare(Field("kind"), "=", "request")
 """Condition that the span names no parent."""
+IS_REQUEST = Compare(Field("kind"), "=", "request")
 
 
 def walk(node: Node) -> Iterator[Node]:
