@@ -136,6 +136,6 @@ def _is_duration(token: Token, operator: Operator) -> bool:
 
 def _is_equality(node: Node, name: Field | Attribute) -> TypeGuard[Compare]:
     """Return whether a node is a plain `name = value`, which `In` can replace."""
-    if not isinstance(node, Compare) or isinstance(node.value, Duration):
+    if not isinstance(node, Compare) or isinstance(node.value, Duration) or node == IS_REQUEST:
         return False
     return node.left == name and node.operator == "="

@@ -142,6 +142,7 @@ def test_internal_span_without_a_parent_is_a_job_unless_a_library_made_it(servic
     assert count(get) == {"web": (requests, 0)}
     assert get("analyze", q="kind = request")["total"]["values"] == [requests]
     assert get("analyze", q="kind != request")["total"]["values"] == [2 - requests]
+    assert get("analyze", q="kind in (client, request)")["total"]["values"] == [requests]
     assert sum(peer["requests"] for peer in get("topology")["nodes"]) == requests
 
 

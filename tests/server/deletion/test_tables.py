@@ -10,6 +10,7 @@ from spanhouse_collector.config import RollupConfig
 from spanhouse_collector.edges.rollup import EdgeRollup
 from spanhouse_collector.internal_telemetry.metrics import CollectorMetrics
 from spanhouse_query.explain.answer import Evidence
+from spanhouse_server.maintenance.deletion.filters import parse_filters
 from spanhouse_storage import QueryPool, StoreUnavailable, engine, native
 from spanhouse_storage.deletion import mutations
 
@@ -246,6 +247,8 @@ def test_incidents_lose_the_text_that_quotes_deleted_data(tenant):
         ({"where": "duration >= 0ms"}, "matches everything"),
         ({"where": "not nothing exists"}, "matches everything"),
         ({"where": 'service = "web" and not root.tenant.id = "acme"'}, "other spans of a trace"),
+        ({"where": 'service = "web" and kind != request'}, "kind = request"),
+        ({"where": 'service = "web" and kind in (client, request)'}, "kind = request"),
         ({"where": 'a =~ "("'}, "regular expression"),
         ({"traces": []}, "at least 1"),
         ({"traces": ["0" * 32]}, "complete id"),
@@ -256,3 +259,7 @@ def test_incidents_lose_the_text_that_quotes_deleted_data(tenant):
 )
 def test_unclear_selection_is_refused(other, body, message):
     assert message in other.send("/deletions", body, 400)["detail"]
+
+
+def test_quoted_kind_request_is_only_an_attribute_of_log_records():
+    assert list(parse_filters('kind = "request"')) == ["logs"]

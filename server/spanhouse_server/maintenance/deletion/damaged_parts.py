@@ -40,4 +40,5 @@ def _unchanged_tables(selection: Selection) -> set[str]:
         kinds.append(Deletion.COUNTS)
         if not selection.service:
             kinds += [Deletion.SERIES, Deletion.NAMES] if selection.names == NOTHING else [Deletion.SERIES]
-    return {table for kind in kinds for table in DELETIONS[kind]}
+    tables = {table for kind in kinds for table in DELETIONS[kind]}
+    return tables if selection.addresses == NOTHING else tables - {"metric_series"}

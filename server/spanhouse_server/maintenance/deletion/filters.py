@@ -10,6 +10,7 @@ from functools import partial
 from spanhouse_calls.qualified_names import BROKER_MARK, NAMESPACE_MARK
 from spanhouse_query.filters import LOG, SPAN, FilterError, Subject, parse, parse_search
 from spanhouse_query.filters.ast import (
+    IS_REQUEST,
     And,
     Attribute,
     Compare,
@@ -66,6 +67,10 @@ def parse_filters(text: str) -> Filters:
         raise invalid_body("the filter searches for an empty text, which is in everything", "where")
     for node in filters.values():
         _refuse_negated_trace_names(node)
+    # Which spans are requests depends on the roles of services, which a deletion does not read.
+    filters = {signal: node for signal, node in filters.items() if IS_REQUEST not in leaves(node)}
+    if not filters:
+        raise invalid_body("a deletion cannot select by kind = request; name a kind such as server", "where")
     # As a missing attribute, the field of the other signal would make `not status = ok` select all log records.
     foreign = {Attribute("any", name) for name in {*SPAN.fields} ^ {*LOG.fields}}
     return {signal: node for signal, node in filters.items() if foreign.isdisjoint(names_in(node))} or filters
