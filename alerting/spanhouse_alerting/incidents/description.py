@@ -13,6 +13,7 @@ The title also names the only route of the cause, or else of all alerts: "POST /
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
@@ -76,7 +77,7 @@ def write_title(alerts: Sequence[Alert], cause: Cause | None, environment: str =
     if route and route.request not in title and len(alerts) > 1:
         title += f"; it affects {route.name(route.service)}"
     suffix = " (cause outdated)" if cause and cause.is_outdated else ""
-    if environment and f" in {environment}" not in title:
+    if environment and not re.search(rf" in {re.escape(environment)}(?![\w-])", title):
         title = f"{environment}: {title}"
     return shorten(one_line(title), _MAX_TITLE_LENGTH - len(suffix)) + suffix
 

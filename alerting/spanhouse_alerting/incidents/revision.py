@@ -23,7 +23,7 @@ def describe_case(case: Case, cases: Iterable[Case], graph: CallGraph, now: int)
     """Write the cause, title and severity of an incident. cases: all of them."""
     alerts = sorted(case.alerts, key=lambda alert: (fired_at(alert), alert.key))
     environments, nodes = environments_of(alerts), nodes_of_alerts(alerts)
-    is_one_of_several = len(environments) == 1 and bool(graph.by_environment)
+    is_one_of_several = len(environments) == 1 and len(graph.by_environment.keys() - {""}) > 1
     graph = graph.of(environments)
     _revise(case, graph, now)
     incident = case.incident

@@ -94,7 +94,11 @@ def test_failing_calls_of_another_environment_join_nothing(system):
 
     alerts = [failing(name, environment=place) for name in ("web", "api") for place in ("production", "staging")]
 
-    assert sorted(group(system, *alerts)) == ["api fails", "api fails, and with it web", "web fails"]
+    assert sorted(group(system, *alerts)) == [
+        "production: api fails",
+        "production: web fails",
+        "staging: api fails, and with it web",
+    ]
 
 
 def test_caller_joins_an_acknowledged_outage_that_is_older_than_the_last_hour(system):
