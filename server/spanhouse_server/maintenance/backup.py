@@ -109,7 +109,11 @@ ENDPOINTS = [
         is_query=False,
     )
     for route, handler, summary in (
-        ("POST /backup", create_backup, "Write a backup on the server"),
-        ("POST /restore-settings", restore_backup_settings, "Restore the settings of a backup on the server"),
+        ("POST /backup", create_backup, "Write a backup on the server (only with `owner.token`)"),
+        (
+            "POST /restore-settings",
+            restore_backup_settings,
+            "Restore the settings of a backup on the server (only with `owner.token`)",
+        ),
     )
 ]

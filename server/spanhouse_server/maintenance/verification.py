@@ -74,7 +74,7 @@ ENDPOINTS = [
     Endpoint(
         "POST /verification",
         verify_store,
-        "Check the files of the store, set damaged parts aside, or discard them",
+        "Check the files of the store, set damaged parts aside, or discard them (only with `owner.token`)",
         Action.MANAGE_DATA,
         response_model=Verification,
         media_types=PROGRESS_MEDIA_TYPES,

@@ -14,9 +14,11 @@ import httpx
 from tests.engines.answers import QUIET, send
 from tests.engines.traffic import HOUR, MINUTE, order_logs, orders, shop_metrics
 from tests.support.command import running_server
+from tests.support.enrolment import agent_secret, bearer, create_enrolment, enrol
+from tests.support.kubernetes import Cluster, pod
 from tests.support.metrics import gauge, metrics_request, number
 from tests.support.polling import MAX_SECONDS, eventually
-from tests.support.spans import SECOND
+from tests.support.spans import SECOND, key_values
 
 URL = "http://127.0.0.1:8080"
 _LINE = re.compile(r"(?P<status>\d+) (?P<method>[A-Z]+) (?P<target>\S+)(?: (?!->)(?P<body>.+?))?(?: -> (?P<names>.+))?")
@@ -36,8 +38,8 @@ def record(directory):
     """Return the OpenAPI document, and the examples in their order."""
     flags = (*QUIET, "--metrics-segment-age=200ms", "--query-timeout=2m")
     with running_server("up", directory / "data", *flags) as server:
-        values = {"directory": str(directory), "url": server.url, **_send_shop(server)}
         token = (server.data_dir / "owner.token").read_text().strip()
+        values = {"directory": str(directory), "url": server.url, **_send_shop(server, token)}
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json", "Accept": "*/*"}
         with httpx.Client(base_url=server.url, headers=headers, timeout=MAX_SECONDS, trust_env=False) as client:
             lines = Path(__file__).with_name("requests.txt").read_text().splitlines()
@@ -52,17 +54,37 @@ def record(directory):
     return document, examples
 
 
-def _send_shop(server):
+def _send_shop(server, token):
     now = time.time_ns()
-    spans = orders(*range(now - 3 * MINUTE, now - 2 * HOUR, -30 * SECOND))
-    send(server, spans, order_logs(spans), shop_metrics(now - 150 * MINUTE, now + 10 * MINUTE, now - 3 * HOUR))
+    spans = _orders("1.4", now - 3 * MINUTE, now - 40 * MINUTE)
+    send(server, _orders("1.3", now - 40 * MINUTE, now - 2 * HOUR), spans, order_logs(spans))
+    send(server, shop_metrics(now - 150 * MINUTE, now + 10 * MINUTE, now - 3 * HOUR), _report_pod(now))
     send(server, _report_host("web-1", now), _report_host("retired", now - HOUR))
+    enrolment = create_enrolment(server, bearer(token))
+    assert enrol(server, enrolment["token"], agent_secret(), "web-2", location="paris")[0] == 200
     root, _, message, *_ = spans.resource_spans[0].scope_spans[0].spans
     return {"trace": root.trace_id.hex(), "span": message.span_id.hex()}
 
 
+def _orders(version, last, first):
+    spans = orders(*range(last, first, -30 * SECOND))
+    for group in spans.resource_spans:
+        attributes = group.resource.attributes
+        (own_version,) = [attribute for attribute in attributes if attribute.key == "service.version"]
+        own_version.value.string_value = version
+        attributes.extend(key_values({"deployment.environment.name": "production", "team": "orders"}))
+    return spans
+
+
+def _report_pod(now):
+    cluster = Cluster(now - 10 * MINUTE)
+    cluster.run(pod("shop-1"), range(10), restarts=1, last="OOMKilled")
+    return cluster.request()
+
+
 def _report_host(name, at):
     agent = {"service.instance.id": name, "host.name": name, "spanhouse.agent.location": "paris"}
+    agent["spanhouse.agent.coordinates"] = "48.86,2.35"
     usage = {"spanhouse.agent.uptime": 86_400.0, "system.cpu.utilization": 0.31, "system.memory.utilization": 0.58}
     metrics = [gauge(metric, number(value, at=at)) for metric, value in usage.items()]
     return metrics_request({"spanhouse-agent": metrics}, resource=agent)
