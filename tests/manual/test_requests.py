@@ -1,4 +1,4 @@
-"""Each query that the manual shows gets the status that it promises, from a server with the data that it names."""
+"""Each request that the manual shows gets the status that it promises, from a server with the data that it names."""
 
 import json
 import re
@@ -24,8 +24,9 @@ pytestmark = pytest.mark.slow
 
 TRACE_ID = "d9ed5abfdb652728601f0ea59f1bfac0"
 FAILING = "retries in 5"
-# Requests that change something, or that need headers, have the tests of their guides.
 QUERY = re.compile(r"^    (curl (?:-G |-o \S+ )?'?http://127.0.0.1:8080/(?!.* -[HX] ).*)", re.MULTILINE)
+# The requests with a placeholder or a file cannot run as they are written.
+WITH_HEADER = re.compile(r"^    (curl (?=.*-H )(?!.*(?:/ID/| @)).*http://127.0.0.1:8080/.*)", re.MULTILINE)
 
 
 @pytest.fixture(scope="module")
@@ -65,13 +66,27 @@ def run(server, command):
     return server.get(str(httpx.URL(url).copy_merge_params(parameters)))
 
 
-def test_documented_queries_succeed(server):
+def find_commands(pattern):
     pages = (page.read_text("utf-8").replace("\\\n", "") for page in sorted(ROOT.glob("docs/**/*.md")))
-    commands = [command for page in pages for command in QUERY.findall(page) if FAILING not in command]
+    return [command for page in pages for command in pattern.findall(page)]
+
+
+def test_documented_queries_succeed(server):
+    commands = [command for command in find_commands(QUERY) if FAILING not in command]
     responses = {command: run(server, command) for command in commands}
 
     assert len(responses) > 35
     assert {command: body for command, (status, body) in responses.items() if status != 200} == {}
+
+
+def test_documented_requests_with_headers_succeed(server, reader):
+    reader.connect(server)
+    reader.replacements |= dict.fromkeys(("blog.example", "hooks.slack.com"), "127.0.0.1:9")
+    commands = find_commands(WITH_HEADER)
+    statuses = {command: reader.run(f"{command} -s -w '\\n%{{http_code}}'").splitlines()[-1] for command in commands}
+
+    assert len(statuses) > 10
+    assert {command: status for command, status in statuses.items() if status != "200"} == {}
 
 
 def test_failing_query_gets_the_documented_error(server):
