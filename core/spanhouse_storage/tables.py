@@ -81,7 +81,7 @@ class Entry:
     """The rules for a table or view.
 
     ttl: None if the retention options do not apply.
-    copy: None if it stores no rows, or describes its own database.
+    copy: None if it stores no rows, describes its own database, or has only messages between its collectors.
     """
 
     placement: Placement

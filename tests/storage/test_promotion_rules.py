@@ -42,7 +42,7 @@ def test_history_expires(tables):
 
 
 def test_every_table_has_one_rule(tables):
-    assert sorted(tables) == sorted(("schema_migrations", *STATE, *HISTORY))
+    assert sorted(tables) == sorted(("schema_migrations", "edge_tasks", *STATE, *HISTORY))
     assert not any(map(is_sharded, STATE))
 
 
