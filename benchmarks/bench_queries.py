@@ -287,10 +287,9 @@ async def _measure_rollup(store: Store, pool: TimedPool, dataset: Dataset, direc
 
 
 def _combine_edge_statements(statements: Sequence[Statement]) -> Statement:
-    """Combine the statements that match client and server spans and store the edges into a single one."""
-    first = next(statement for statement in statements if "FROM call_halves AS s\nWHERE s.tenant =" in statement.sql)
+    """Combine the statements of a step, up to the one that stores the edges, into a single one."""
     last = next(statement for statement in statements if statement.target == "service_edges_1m")
-    return Statement(last.sql, first.start, last.end)
+    return Statement(last.sql, statements[0].start, last.end)
 
 
 def _format_report(result: dict[str, Any]) -> str:
