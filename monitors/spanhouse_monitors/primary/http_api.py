@@ -89,9 +89,9 @@ def _describe(group: Group) -> PrimaryAnswer:
     )
 
 
-_HANDOVER = "Begin a handover to another member, which takes about seven seconds."
+_HANDOVER = "Begin a handover to another member, which takes about seven seconds"
 _endpoint = partial(Endpoint, is_query=False)
 ENDPOINTS = [
-    _endpoint("GET /primary", PrimaryApi.get_primary, "The primary, and the members that elect it.", Action.READ),
+    _endpoint("GET /primary", PrimaryApi.get_primary, "The primary, and the members that elect it", Action.READ),
     _endpoint("POST /primary", PrimaryApi.hand_over, _HANDOVER, Action.HAND_OVER),
 ]
