@@ -39,7 +39,7 @@ configMapGenerator:
   - config/ready.sh
 images:
 - name: spanhouse
-  newTag: 0.4.0
+  newTag: 0.5.0
 - name: docker.io/clickhouse/clickhouse-server
   newTag: "26.9"
 - name: docker.io/clickhouse/clickhouse-keeper
