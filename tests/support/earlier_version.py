@@ -19,6 +19,7 @@ SECOND_COMMIT = "bbcd95a51f5a2cc05974cdcd741350cf2640ced2"
 THIRD_COMMIT = "080b59c00cbab759fd20976f87147dc0b67a1395"
 FOURTH_COMMIT = "94147316ad9bca4e948514b77742b96f30486dab"
 FIFTH_COMMIT = "5be426ae1e486a368a9a3290bcf1bafe5338b838"  # has the same product as the release commit b60eb45e
+SIXTH_COMMIT = "0ec608641727b73fe7d6ab21d965277acc5c6954"
 
 
 def extract_earlier_source(directory: Path, commit: str = FIRST_COMMIT) -> str:

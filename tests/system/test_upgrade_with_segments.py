@@ -13,6 +13,7 @@ from tests.support.earlier_version import (
     FIRST_COMMIT,
     FOURTH_COMMIT,
     SECOND_COMMIT,
+    SIXTH_COMMIT,
     THIRD_COMMIT,
     extract_earlier_source,
     provide_earlier_native,
@@ -39,6 +40,8 @@ RELEASES = {
     "fourth-blocks": (FOURTH_COMMIT, "spanhouse-fourth-native"),
     "fifth-views": (FIFTH_COMMIT, None),
     "fifth-blocks": (FIFTH_COMMIT, "spanhouse-fifth-native"),
+    "sixth-views": (SIXTH_COMMIT, None),
+    "sixth-blocks": (SIXTH_COMMIT, "spanhouse-sixth-native"),
 }
 COMMITS_WITHOUT_LOGS = (FIRST_COMMIT, SECOND_COMMIT)
 FIRST_FLAGS = ("--no-self-metrics", "--no-self-tracing", "--metrics-segment-age=200ms")

@@ -11,8 +11,13 @@ from spanhouse_runtime.units import HOUR_NS, SECOND_NS
 
 _ORIGIN = "http://127.0.0.1:8080"
 _CURL = re.compile(rf"^ *(curl .*{re.escape(_ORIGIN)}.*)", re.MULTILINE)
-# They describe the process or the present. `saved.py` compares the SLOs.
-_NOT_COMPARED = ("/metrics", "/api/v1/status", "/api/v1/insights/overview", "/api/v1/weekly-report", "/api/v1/slos")
+# They describe the process or the present, or depend on when a periodic job ran. `saved.py` compares SLOs and alerts.
+_NOT_COMPARED = {
+    *("/metrics", "/api/v1/status", "/api/v1/me", "/api/v1/fleet", "/api/v1/stream", "/api/v1/logs/tail"),
+    *("/api/v1/errors/first", "/api/v1/important-traces", "/api/v1/weekly-report", "/api/v1/slos"),
+    *("/api/v1/insights", "/api/v1/insights/overview", "/api/v1/incidents", "/api/v1/notifications"),
+    *("/api/v1/alerts", "/api/v1/alerts/rules", "/api/v1/alerts/summary"),
+}
 _DEFAULT_TIMES = {"from": HOUR_NS, "to": 0, "start": HOUR_NS, "end": 0, "time": 0}
 
 

@@ -11,7 +11,13 @@ import pytest
 from spanhouse_runtime.units import HOUR_NS, MINUTE_NS
 
 from tests.support.command import running_server
-from tests.support.earlier_version import FIFTH_COMMIT, FOURTH_COMMIT, extract_earlier_source, provide_earlier_native
+from tests.support.earlier_version import (
+    FIFTH_COMMIT,
+    FOURTH_COMMIT,
+    SIXTH_COMMIT,
+    extract_earlier_source,
+    provide_earlier_native,
+)
 from tests.support.native import require_native
 from tests.support.polling import MAX_SECONDS, eventually
 from tests.system.api import is_log_empty, wait_for_rollup
@@ -23,6 +29,7 @@ from tests.system.earlier_answers.shop import Environment
 # The commit and the build cache of each release, the newest first. After a release, add it, and give its version to
 # the table `unreleased` in `differences.toml`.
 RELEASES = {
+    "0.5.0": (SIXTH_COMMIT, "spanhouse-sixth-native"),
     "0.4.0": (FIFTH_COMMIT, "spanhouse-fifth-native"),
     "0.3.0": (FOURTH_COMMIT, "spanhouse-fourth-native"),
 }
